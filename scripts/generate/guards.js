@@ -22,6 +22,9 @@ export async function guardFiles() {
     await load('mysql/admin/script.ts')
   );
   const { grantSql } = /** @type {{ grantSql: (account: string) => string }} */ (await load('mysql/admin/grant.ts'));
+  const { installedQueries } = /** @type {{ installedQueries: () => string[] }} */ (
+    await load('mysql/admin/migrate.ts')
+  );
   const { preparedCommands } = /** @type {{ preparedCommands: (none: []) => { script: { lua: string } } }} */ (
     await load('redis/script.ts')
   );
@@ -34,6 +37,7 @@ export async function guardFiles() {
     'postgres.sql': NOTICE + sqlFilesOf('postgres').join('\n'),
     'mysql.sql': split(sqlFilesOf('mysql').join('\n')),
     'mysql-grant.sql': split(grantSql('ACCOUNT')),
+    'mysql-installed.sql': split(installedQueries().join(';')),
     'redis.lua': `${preparedCommands([]).script.lua}\n${NOTICE}`,
   };
   return Object.fromEntries(

@@ -1,4 +1,4 @@
--- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 4.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 5.
 --
 -- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
 -- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed.
@@ -24,19 +24,22 @@
 -- MySQL. No server runs those marked !999999. Their quotes make a client take the statement for a string, because the
 -- client of MySQL 8.0 would otherwise remove MariaDB's comments. Such a statement must contain no other double quote.
 --
--- MariaDB replaces existing procedures. MySQL keeps them: it can only drop one, which would revoke its grants. Each
--- procedure must therefore work beside the earlier forms of the others.
+-- MariaDB replaces existing procedures. MySQL keeps them: it can only drop one, which would revoke its grants and
+-- fail its callers. Each procedure must therefore work beside the earlier forms of the others.
 --
 -- A procedure runs each declared variable and each assignment of a SET as a statement of its own, and the number of
 -- statements decides the cost of a guarded transaction. So rare paths declare their own variables, and MariaDB assigns
 -- session variables with one DO. MySQL has deprecated that form.
 
-set @fencing_mode = @@session.sql_mode;
+set @fencing_mode = @@session.sql_mode, @fencing_ddl_wait = @@session.lock_wait_timeout,
+  @fencing_row_wait = @@session.innodb_lock_wait_timeout;
 -- A procedure always runs in the SQL mode in which it was created, regardless of its caller. On an unsupported server
 -- the invalid mode stops the script before it creates anything; SIGNAL cannot be conditional outside a procedure.
 set session sql_mode = if(/*!999999 " */ /*M!100600 true or */ /*!80029 true or */ false /*!999999 " */,
   'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO',
   'fencing needs MariaDB 10.6 or MySQL 8.0.29 or later and a client that sends version comments');
+-- Other sessions queue behind a statement that waits for a lock. After error 1205, apply the file again.
+set session lock_wait_timeout = 1, innodb_lock_wait_timeout = 1;
 
 create table if not exists fencing_settings (
   only_row tinyint not null default 1 primary key check (only_row = 1),
@@ -57,7 +60,15 @@ create table if not exists fencing_fence (
   raised_at timestamp(6) not null default current_timestamp(6)
 ) engine = InnoDB;
 
--- The audit log of fencing_reset and fencing_allow_issuer.
+-- The prefixes that have a floor, which is the row `floor of PREFIX` in fencing_fence. Searching that table for floors
+-- would lock the gaps around them, and the first uses of two domains would deadlock there. The empty prefix has no
+-- floor: every reader locks its row, and fencing_add_prefix writes it.
+create table if not exists fencing_prefix (
+  prefix varbinary(246) not null primary key,
+  writes bigint unsigned not null default 0
+) engine = InnoDB;
+
+-- The audit log of the operator's procedures.
 create table if not exists fencing_history (
   id bigint unsigned not null auto_increment primary key,
   at timestamp(6) not null default current_timestamp(6),
@@ -77,7 +88,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 4) then
+  if exists (select 1 from fencing_settings s where s.version > 5) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -85,7 +96,11 @@ begin
     where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
     alter table fencing_settings add id char(36) character set ascii;
   end if;
-  insert into fencing_settings (version, id) values (4, v_id) on duplicate key update version = 4, id = coalesce(id, v_id);
+  insert ignore into fencing_prefix (prefix) values ('');
+  -- Every raise holds a shared lock on this row.
+  if not exists (select 1 from fencing_settings s where s.version = 5 and s.id is not null) then
+    insert into fencing_settings (version, id) values (5, v_id) on duplicate key update version = 5, id = coalesce(id, v_id);
+  end if;
 end //
 call fencing_install() //
 drop procedure fencing_install //
@@ -737,6 +752,229 @@ begin
   select v_token is not null as done;
 end /*!999999 " */ //
 
+-- Starts a new fence at the highest floor that covers its domain, with the issuer of the longest prefix. A trigger on
+-- fencing_fence calls it, so the procedures of every version obey floors. The locks keep fencing_prune from deleting
+-- the fence between this call and the insert. Locking reads also see the latest commit, and fix no snapshot.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_apply_floors(p_domain varbinary(255), inout io_token bigint, inout io_issuer varbinary(512))
+begin
+  declare v_prefix varbinary(246);
+  declare c_prefixes cursor for
+    select p.prefix from fencing_prefix p where p.prefix = left(p_domain, length(p.prefix))
+    order by p.prefix lock in share mode;
+  declare exit handler for not found begin end;
+  if io_token = 0 and left(p_domain, 9) <> 'floor of ' then
+    open c_prefixes;
+    loop
+      fetch c_prefixes into v_prefix;
+      if v_prefix <> '' then
+        select greatest(io_token, coalesce(max(f.token), 0)), coalesce(max(f.issuer), io_issuer) into io_token, io_issuer
+        from fencing_fence f where f.domain = concat('floor of ', v_prefix) lock in share mode;
+      end if;
+    end loop;
+  end if;
+end /*!999999 " */ //
+
+-- Returns the statements that create the trigger for floors, or none if it exists. Run them before the first
+-- fencing_prune. This file does not, because a trigger can need SUPER, and it slows every raise. The trigger belongs to
+-- the owner, so it outlives an operator's account. A name that starts with fencing_ would mark a protected table.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_enable_floors_sql()
+begin
+  declare v_host text character set utf8mb4 default substring_index(current_user(), '@', -1);
+  declare v_user text character set utf8mb4 default left(current_user(), char_length(current_user()) - char_length(v_host) - 1);
+  select s.statement from (
+    select 1 as step, 'set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1;' as statement
+    union all select 2, concat('create definer = ', quote(v_user), '@', quote(v_host),
+      ' trigger if not exists fencepost_floors before insert on fencing_fence for each row',
+      ' call fencing_apply_floors(new.domain, new.token, new.issuer);')
+    union all select 3, 'set session lock_wait_timeout = @fencing_ddl_wait;'
+  ) s where not exists (select 1 from information_schema.triggers t where t.event_object_schema = database()
+    and t.event_object_table = 'fencing_fence' and t.trigger_name = 'fencepost_floors')
+  order by s.step;
+end /*!999999 " */ //
+
+-- Gives a prefix its row for a floor, and commits. It waits for the transactions that have read the prefixes without it.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_add_prefix(p_prefix varbinary(246))
+sql security invoker
+begin
+  declare v_known boolean;
+  select count(*) into v_known from fencing_prefix p, fencing_fence f
+  where p.prefix = p_prefix and f.domain = concat('floor of ', p_prefix);
+  if not v_known then
+    update fencing_prefix p set p.writes = p.writes + 1 where p.prefix = '';
+    insert ignore into fencing_prefix (prefix) values (p_prefix);
+    insert ignore into fencing_fence (domain, token) values (concat('floor of ', p_prefix), 0);
+  end if;
+  commit and chain no release;
+end /*!999999 " */ //
+
+-- Begins the transaction for the next 1000 fences under a prefix, which lie from `o_first` to `o_last`. `o_next` is the
+-- cursor of the following batch, or null. The caller restores innodb_lock_wait_timeout.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_begin_batch(
+  p_prefix blob, p_note text character set utf8mb4, p_cursor varchar(512),
+  out o_first varbinary(256), out o_last varbinary(256), out o_next varchar(512)
+)
+sql security invoker
+begin
+  if coalesce(length(p_prefix), 0) not between 1 and 246 or coalesce(trim(p_note), '') = '' then
+    signal sqlstate '22023' set message_text = 'the prefix must have 1 to 246 bytes, and the note must not be empty';
+  end if;
+  set session innodb_lock_wait_timeout = 1;
+  commit and no chain no release;
+  -- This level locks no gaps.
+  set transaction isolation level read committed;
+  start transaction;
+  set o_first = greatest(p_prefix, coalesce(unhex(p_cursor), p_prefix));
+  -- UTF-8 never contains the byte ff.
+  select max(b.domain), if(count(*) = 1000, concat(hex(max(b.domain)), '00'), null) into o_last, o_next from (
+    select f.domain from fencing_fence f where f.domain >= o_first and f.domain < concat(p_prefix, x'ff')
+    order by f.domain limit 1000
+  ) b;
+end /*!999999 " */ //
+
+-- For operators: deletes the fences under a prefix that were last raised over `p_older_than_ms` ago, and raises the
+-- prefix's floor above their tokens. It skips fences in use. Each call commits one batch, and returns one row with
+-- `pruned`, `floor` and `next`. Pass null as the first cursor, and then `next` until that is null. The call waits one
+-- second for open transactions that have raised a fence; repeat it after error 1205 or 1213.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_prune(
+  p_prefix text character set utf8mb4, p_older_than_ms bigint, p_note text character set utf8mb4, p_cursor varchar(512)
+)
+sql security invoker
+begin
+  declare v_wait bigint unsigned default @@session.innodb_lock_wait_timeout;
+  declare v_prefix blob default p_prefix;
+  declare v_name blob default concat('floor of ', v_prefix);
+  declare v_cutoff decimal(30, 6) default @@session.timestamp - p_older_than_ms / 1000;
+  declare v_first, v_last, v_domain varbinary(256);
+  declare v_next varchar(512);
+  declare v_count, v_pruned integer default 0;
+  declare v_token, v_floor, v_floor_before bigint;
+  declare v_issuer, v_floor_issuer, v_issuer_before varbinary(512);
+  declare v_same boolean;
+  -- No floor is above the highest possible token.
+  declare c_old cursor for
+    select f.domain, f.token, f.issuer from fencing_fence f
+    where f.domain between v_first and v_last and left(f.domain, 9) <> 'floor of '
+      and unix_timestamp(f.raised_at) <= v_cutoff and f.token < 9223372036854775807
+    for update skip locked;
+  declare exit handler for sqlexception begin rollback; set session innodb_lock_wait_timeout = v_wait; resignal; end;
+  if p_older_than_ms is null or p_older_than_ms < 0 then
+    signal sqlstate '22023' set message_text = 'fencing_prune: the age must be 0 or more milliseconds';
+  end if;
+  call fencing_begin_batch(v_prefix, p_note, p_cursor, v_first, v_last, v_next);
+  if not exists (select 1 from information_schema.triggers t where t.event_object_schema = database()
+    and t.event_object_table = 'fencing_fence' and t.trigger_name = 'fencepost_floors') then
+    signal sqlstate '55000' set message_text =
+      'fencing_prune: no trigger checks floors. As the owner, run the statements that fencing_enable_floors_sql returns';
+  end if;
+  if p_cursor is null then
+    select count(distinct if(locate(':', f.issuer) > 0, f.issuer, concat('fencepost:', f.issuer))) into v_count
+    from fencing_fence f
+    where f.domain between v_prefix and concat(v_prefix, x'ff') and left(f.domain, 9) <> 'floor of '
+      or f.domain between v_name and concat(v_name, x'ff');
+    if v_count > 1 then
+      signal sqlstate 'FT003' set message_text =
+        'the fences under this prefix have several issuers: prune a longer prefix, or run fencepost fence allow-issuer';
+    end if;
+  end if;
+
+  call fencing_add_prefix(v_prefix);
+  select count(*) into v_count from fencing_fence f
+  where f.domain between v_first and v_last and unix_timestamp(f.raised_at) <= v_cutoff;
+  if v_count > 0 then
+    -- A raise also locks the floor before its fence.
+    select f.token, f.issuer, f.token, f.issuer into v_floor, v_floor_issuer, v_floor_before, v_issuer_before
+    from fencing_fence f where f.domain = v_name for update;
+    open c_old;
+    begin
+      declare exit handler for not found begin end;
+      loop
+        fetch c_old into v_domain, v_token, v_issuer;
+        -- Another issuer may have appeared since the first batch.
+        call fencing_same_issuer(v_issuer, v_floor_issuer, v_same);
+        if v_same is not false then
+          delete from fencing_fence where domain = v_domain;
+          if v_token > 0 then
+            set v_pruned = v_pruned + 1, v_floor = greatest(v_floor, v_token + 1),
+              v_floor_issuer = coalesce(v_floor_issuer, v_issuer);
+          end if;
+        end if;
+      end loop;
+    end;
+    close c_old;
+  end if;
+  if v_pruned > 0 then
+    update fencing_fence f set f.token = v_floor, f.issuer = v_floor_issuer, f.raised_at = current_timestamp(6)
+    where f.domain = v_name;
+    insert into fencing_history (account, domain, token_before, token_after, issuer_before, issuer_after, note)
+      values (session_user(), v_name, nullif(v_floor_before, 0), v_floor, v_issuer_before, v_floor_issuer, p_note);
+  end if;
+  select max(f.token) into v_floor from fencing_fence f where f.domain = v_name;
+  commit and no chain no release;
+  set session innodb_lock_wait_timeout = v_wait;
+  select v_pruned as pruned, cast(nullif(v_floor, 0) as char) as floor, v_next as next;
+end /*!999999 " */ //
+
+-- For operators: does what fencing_allow_issuer does for the floors and fences under a prefix. If a shorter prefix has
+-- a floor, this one gets its own. It works in batches like fencing_prune, and returns `changed` and `next`.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_allow_issuer_under(
+  p_prefix text character set utf8mb4, p_issuer varchar(512) character set utf8mb4, p_note text character set utf8mb4,
+  p_cursor varchar(512)
+)
+sql security invoker
+begin
+  declare v_wait bigint unsigned default @@session.innodb_lock_wait_timeout;
+  declare v_prefix blob default p_prefix;
+  declare v_name blob default concat('floor of ', v_prefix);
+  declare v_first, v_last, v_domain varbinary(256);
+  declare v_next varchar(512);
+  declare v_changed integer default 0;
+  declare v_token bigint default 0;
+  declare v_issuer varbinary(512);
+  -- A locking scan would also wait for the first fence after the range. Floors come first, as in a raise.
+  declare c_others cursor for
+    select f.domain from fencing_fence f
+    where (f.domain between v_first and v_last and left(f.domain, 9) <> 'floor of '
+        or p_cursor is null and f.domain between v_name and concat(v_name, x'ff'))
+      and f.token > 0 and not f.issuer <=> cast(p_issuer as binary)
+    order by left(f.domain, 9) <> 'floor of ', f.domain;
+  declare exit handler for sqlexception begin rollback; set session innodb_lock_wait_timeout = v_wait; resignal; end;
+  if coalesce(p_issuer, '') = '' then
+    signal sqlstate '22023' set message_text = 'fencing_allow_issuer_under: the issuer must not be empty';
+  end if;
+  call fencing_begin_batch(v_prefix, p_note, p_cursor, v_first, v_last, v_next);
+  if p_cursor is null then
+    call fencing_apply_floors(v_prefix, v_token, v_issuer);
+    if v_token > 0 then
+      call fencing_add_prefix(v_prefix);
+      update fencing_fence f set f.token = v_token, f.issuer = v_issuer where f.domain = v_name and f.token = 0;
+    end if;
+  end if;
+  open c_others;
+  begin
+    declare exit handler for not found begin end;
+    loop
+      fetch c_others into v_domain;
+      select max(f.token), max(f.issuer) into v_token, v_issuer from fencing_fence f where f.domain = v_domain for update;
+      if v_token is not null then
+        update fencing_fence f set f.issuer = p_issuer where f.domain = v_domain;
+        insert into fencing_history (account, domain, token_before, token_after, issuer_before, issuer_after, note)
+          values (session_user(), v_domain, v_token, v_token, v_issuer, p_issuer, p_note);
+        set v_changed = v_changed + 1;
+      end if;
+    end loop;
+  end;
+  close c_others;
+  commit and no chain no release;
+  set session innodb_lock_wait_timeout = v_wait;
+  select v_changed as changed, v_next as next;
+end /*!999999 " */ //
+
 delimiter ;
 
 -- The operator's procedures run with the privileges of their caller, because EXECUTE on the whole database would
@@ -744,7 +982,7 @@ delimiter ;
 alter procedure fencing_reset sql security invoker;
 alter procedure fencing_allow_issuer sql security invoker;
 
-set session sql_mode = @fencing_mode;
+set session sql_mode = @fencing_mode, lock_wait_timeout = @fencing_ddl_wait, innodb_lock_wait_timeout = @fencing_row_wait;
 
 -- `fencepost fence migrate --grant USER` grants an application what it needs: EXECUTE on fencing_enter, fencing_join,
 -- fencing_start, fencing_leave, fencing_advance, fencing_limit_transaction and fencing_show, and SELECT on fencing_fences

@@ -9,12 +9,15 @@
 --
 -- Such a write fails with SQLSTATE FT002. fencing.sql lists the other codes and explains the version comments.
 
-set @fencing_mode = @@session.sql_mode;
+set @fencing_mode = @@session.sql_mode, @fencing_ddl_wait = @@session.lock_wait_timeout,
+  @fencing_row_wait = @@session.innodb_lock_wait_timeout;
 -- A procedure always runs in the SQL mode in which it was created, regardless of its caller. On an unsupported server
 -- the invalid mode stops the script before it creates anything; SIGNAL cannot be conditional outside a procedure.
 set session sql_mode = if(/*!999999 " */ /*M!100600 true or */ /*!80029 true or */ false /*!999999 " */,
   'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO',
   'fencing needs MariaDB 10.6 or MySQL 8.0.29 or later and a client that sends version comments');
+-- Other sessions queue behind a statement that waits for a lock. After error 1205, apply the file again.
+set session lock_wait_timeout = 1, innodb_lock_wait_timeout = 1;
 
 delimiter //
 
@@ -25,8 +28,8 @@ begin
   -- The table does not exist if fencing.sql has not been applied.
   declare continue handler for sqlstate '42S02' set v_version = null;
   set v_version = (select max(s.version) from fencing_settings s);
-  if not v_version <=> 4 then
-    signal sqlstate '45000' set message_text = 'this file needs version 4 of fencing: apply fencing.sql of the same package first';
+  if not v_version <=> 5 then
+    signal sqlstate '45000' set message_text = 'this file needs version 5 of fencing: apply fencing.sql of the same package first';
   end if;
 end //
 call fencing_install() //
@@ -64,7 +67,7 @@ begin
   set @fencing_judged = concat(now(6));
 end /*!999999 " */ //
 
--- Checks an updated row. One call lets the trigger be a single statement, which needs no change of delimiter.
+-- Checks an updated row for the triggers of versions 2 to 4.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_judge_update(
   p_relation varchar(192) character set utf8mb4, p_old varchar(255) character set utf8mb4,
@@ -75,16 +78,182 @@ begin
   call fencing_judge(p_relation, p_new);
 end /*!999999 " */ //
 
+-- Lets the owner write to protected tables without a lease until this transaction ends. For a whole connection, use
+--   set @fencing_maintenance = 'on';
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_maintain()
+begin
+  declare v_ends varbinary(64);
+  declare exit handler for sqlstate 'FT006' resignal set message_text =
+    'call fencing_maintain inside a transaction, or set @fencing_maintenance = ''on'' for the connection';
+  -- Without autocommit, only the use of a table begins the transaction.
+  select max(s.version) into v_ends from fencing_settings s;
+  call fencing_require_transaction();
+  call fencing_count_ends(v_ends);
+  if v_ends = 'unknown' then
+    signal sqlstate '55000' set message_text =
+      'fencing_maintain cannot see transactions: run fencepost fence doctor, or set @fencing_maintenance = ''on''';
+  end if;
+  set @fencing_maintained_in = v_ends;
+end /*!999999 " */ //
+
+-- Checks a row unless the owner has turned on maintenance. That never applies in a guard's transaction, whose lease may
+-- be stale or shared. A trigger cannot see the account or the privileges of the session, only its user name.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_judge_unless_maintained(p_relation varchar(192) character set utf8mb4, p_old blob, p_new blob)
+judge: begin
+  declare v_message text character set utf8mb4;
+  declare exit handler for sqlstate 'FT002' begin
+    if v_message is null then resignal; else resignal set message_text = v_message; end if;
+  end;
+  if @fencing_maintained_in is not null and not cast(@fencing_maintained_at as binary) <=> concat(now(6)) then begin
+    declare v_ends varbinary(64);
+    call fencing_count_ends(v_ends);
+    set @fencing_maintained_at = concat(now(6)), @fencing_maintained_in =
+      if(cast(@fencing_maintained_in as binary) = v_ends /*M! and @@session.in_transaction */, v_ends, null);
+  end; end if;
+  if cast(@fencing_maintenance as binary) = 'on' or @fencing_maintained_in is not null then
+    if cast(@fencing_claimed_in as binary) = 'fencing_enter' then
+      set v_message = left(concat('protected: maintenance does not apply in a guard''s transaction; pass it the lease for ', p_relation), 128);
+    elseif hex(trim(trailing substring_index(user(), '@', -1) from user()))
+      = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) then
+      leave judge;
+    else
+      set v_message = left(concat('protected: only the owner ', current_user(), ' can use maintenance to write to ', p_relation), 128);
+    end if;
+  end if;
+  call fencing_judge(p_relation, p_old);
+  if not p_old <=> p_new then
+    call fencing_judge(p_relation, p_new);
+  end if;
+end /*!999999 " */ //
+
+-- The statement of a trigger, with the domains of the old and the new row. One call needs no change of delimiter. The
+-- usual row passes the checks of fencing_judge in one query, which searches the claims without parsing them.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_check(
+  p_relation varchar(192) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
+  p_exempt boolean
+)
+check_row: begin
+  if p_exempt then
+    leave check_row;
+  elseif cast(@fencing_judged as binary) = concat(now(6)) or cast(@fencing_claimed_in as binary) = 'fencing_enter' then
+    if exists (
+      select 1 from fencing_fence f where f.domain = cast(p_old as binary) and f.domain = cast(p_new as binary)
+        and locate(cast(concat(json_quote(p_old), ': ', json_quote(concat(f.token))) as binary), cast(@fencing_claims as binary))
+      lock in share mode
+    ) then
+      leave check_row;
+    end if;
+  end if;
+  call fencing_judge_unless_maintained(p_relation, p_old, p_new);
+end /*!999999 " */ //
+
+-- Lists, as a JSON array, the statements that give a table these triggers, or none if `p_old` is null. `p_old` and
+-- `p_new` are SQL expressions for the domain of the old and the new row, and `p_exempt` is one for an update that needs
+-- no lease. Every new trigger is created before an old one is dropped, so a failure never weakens the protection.
+--
+-- They are AFTER triggers, so that the check sees changes made by other triggers. An operation that is not covered gets
+-- an empty trigger, which tells it from one whose trigger was lost.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_plan_triggers(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
+  p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
+)
+begin
+  declare v_at, v_copy integer default 0;
+  declare v_operation, v_base, v_name varchar(64) character set utf8mb4;
+  declare v_call text character set utf8mb4 default concat('call fencing_check(', quote(p_table), ', ');
+  declare v_wanted, v_found longtext character set utf8mb4;
+  declare v_drops longtext character set utf8mb4 default '[]';
+  declare c_triggers cursor for
+    select t.trigger_name, t.action_statement from information_schema.triggers t
+    where t.event_object_schema = database() and t.event_object_table = p_table
+      and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table))
+      and left(t.trigger_name, 8) = 'fencing_' and hex(lower(t.event_manipulation)) = hex(v_operation);
+  set o_plan = '[]';
+  while v_at < 3 do
+    set v_at = v_at + 1, v_operation = elt(v_at, 'insert', 'update', 'delete');
+    set v_wanted = if(elt(v_at, p_insert, p_exempt <> 'true', p_delete),
+      concat(v_call, if(v_at = 1, p_new, p_old), ', ', if(v_at = 3, p_old, p_new), ', ', if(v_at = 2, p_exempt, 'false'), ')'),
+      'do 0');
+    open c_triggers;
+    begin
+      declare exit handler for not found begin end;
+      loop
+        fetch c_triggers into v_name, v_found;
+        if hex(v_found) = hex(v_wanted) then
+          set v_wanted = null;
+        else
+          set v_drops = json_array_append(v_drops, '$', concat('drop trigger `', replace(v_name, '`', '``'), '`'));
+        end if;
+      end loop;
+    end;
+    close c_triggers;
+    if v_wanted is not null then
+      -- MySQL has deprecated md5. The old trigger may have this name, and so may one of a renamed table.
+      set v_base = concat('fencing_', /*M! md5(p_table) */ /*!80029 left(sha2(p_table, 256), 32) */, '_', v_operation);
+      set v_name = v_base, v_copy = 1;
+      while exists (select 1 from information_schema.triggers t where t.event_object_schema = database() and t.trigger_name = v_name) do
+        set v_copy = v_copy + 1, v_name = concat(v_base, v_copy);
+      end while;
+      set o_plan = json_array_append(o_plan, '$', concat('create trigger ', v_name, ' after ', v_operation,
+        ' on `', replace(p_table, '`', '``'), '` for each row ', v_wanted));
+    end if;
+  end while;
+  set o_plan = json_merge_preserve(o_plan, v_drops);
+end /*!999999 " */ //
+
+-- Surrounds a plan with its locks. A transaction that has read a table, and writes it while DDL waits for it, fails with
+-- a deadlock. So guarded transactions must first end or queue at fencing_fence. LOCK TABLES takes its locks in the
+-- order of the names, but those of a view's tables last.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_plan_locks(p_table varchar(64) character set utf8mb4, inout io_plan longtext character set utf8mb4)
+begin
+  if json_length(io_plan) > 0 then
+    set io_plan = json_merge_preserve(
+      json_array('set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1',
+        concat('create or replace view fencing_locked as select 1 from `', replace(p_table, '`', '``'), '`'),
+        'lock tables fencing_fence write, fencing_locked write'),
+      io_plan,
+      json_array('unlock tables', 'drop view fencing_locked', 'set session lock_wait_timeout = @fencing_ddl_wait'));
+  end if;
+end /*!999999 " */ //
+
+-- Returns the statements of a plan, one in each row. Run them in order on one connection, and stop at an error.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_plan_sql(p_plan longtext character set utf8mb4)
+begin
+  select concat(s.statement, ';') as statement
+  from json_table(p_plan, '$[*]' columns (step for ordinality, statement mediumtext character set utf8mb4 path '$')) s
+  order by s.step;
+end /*!999999 " */ //
+
+-- Quotes the name of a column, and fails unless the table has it.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_quote_column(
+  p_table varchar(64) character set utf8mb4, p_column text character set utf8mb4, out o_quoted text character set utf8mb4
+)
+begin
+  declare v_message text character set utf8mb4 default
+    left(concat_ws(' ', 'the table', p_table, 'has no column', p_column, 'in this database: pass one of its columns'), 128);
+  if not exists (
+    select 1 from information_schema.columns c where c.table_schema = database() and c.table_name = p_table
+      and hex(lower(c.column_name)) = hex(lower(p_column))
+  ) then
+    signal sqlstate '22023' set message_text = v_message;
+  end if;
+  set o_quoted = concat('`', replace(p_column, '`', '``'), '`');
+end /*!999999 " */ //
+
 -- Removes the protection from a table. The caller needs the TRIGGER privilege on it. Commits implicitly, like all DDL.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_unprotect(p_table varchar(64) character set utf8mb4)
 sql security invoker
 begin
   /*M!
-  declare v_name varchar(64) default concat('fencing_', md5(p_table), '_');
-  execute immediate concat('drop trigger if exists `', v_name, 'insert`');
-  execute immediate concat('drop trigger if exists `', v_name, 'update`');
-  execute immediate concat('drop trigger if exists `', v_name, 'delete`');
+  call fencing_make_triggers(p_table, null, null);
   */
   /*!80029
   signal sqlstate '0A000' set message_text =
@@ -92,8 +261,7 @@ begin
   */
 end /*!999999 " */ //
 
--- Creates AFTER triggers, so that the check sees changes made by other triggers. `p_old` and `p_new` are SQL
--- expressions for the domain of the old and the new row.
+-- Runs the statements of fencing_plan_triggers. A procedure cannot lock tables.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_make_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
@@ -101,16 +269,16 @@ fencing_make_triggers(
 sql security invoker
 begin
   /*M!
-  declare v_name varchar(64) default concat('fencing_', md5(p_table), '_');
-  declare v_rest text character set utf8mb4 default
-    concat(' on `', replace(p_table, '`', '``'), '` for each row begin ');
-  declare v_judge text character set utf8mb4 default concat('call fencing_judge(', quote(p_table), ', ');
-  execute immediate
-    concat('create or replace trigger `', v_name, 'insert` after insert', v_rest, v_judge, p_new, '); end');
-  execute immediate
-    concat('create or replace trigger `', v_name, 'update` after update', v_rest, v_judge, p_old, '); ', v_judge, p_new, '); end');
-  execute immediate
-    concat('create or replace trigger `', v_name, 'delete` after delete', v_rest, v_judge, p_old, '); end');
+  declare v_plan longtext character set utf8mb4;
+  declare v_wait bigint unsigned default @@session.lock_wait_timeout;
+  declare exit handler for sqlexception begin set session lock_wait_timeout = v_wait; resignal; end;
+  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  set session lock_wait_timeout = 1;
+  while json_length(v_plan) > 0 do
+    execute immediate json_value(v_plan, '$[0]');
+    set v_plan = json_remove(v_plan, '$[0]');
+  end while;
+  set session lock_wait_timeout = v_wait;
   */
   /*!80029
   signal sqlstate '0A000' set message_text =
@@ -121,7 +289,7 @@ end /*!999999 " */ //
 -- Protects a table in this database: every insert, update and delete of a row then requires that the same transaction
 -- has advanced the domain. TRUNCATE, foreign key cascades and DDL fire no triggers and are not checked. The caller
 -- needs the TRIGGER privilege on the table. The triggers run as the caller, so that account must keep the privilege to
--- call fencing_judge.
+-- call fencing_check.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_protect(
   p_table varchar(64) character set utf8mb4, p_domain varchar(255) character set utf8mb4
@@ -141,38 +309,27 @@ fencing_protect_by_column(
 )
 sql security invoker
 begin
-  declare v_column text character set utf8mb4 default concat('`', replace(p_column, '`', '``'), '`');
+  declare v_column text character set utf8mb4;
+  call fencing_quote_column(p_table, p_column, v_column);
   call fencing_make_triggers(p_table, concat('old.', v_column), concat('new.', v_column));
 end /*!999999 " */ //
 
--- Returns the statements that replace the triggers of a table, or only drop them if `p_old` is null. Run them in order
--- on one connection. The table stays locked in between, so no write passes unchecked.
+-- Returns the statements that replace the triggers of a table, or only drop them if `p_old` is null. MySQL must not keep
+-- its earlier form. Dropping it is harmless, because no guard calls it and its callers need no grant on it.
+drop procedure if exists fencing_trigger_sql //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_trigger_sql(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
 )
 begin
-  -- MariaDB needs the names that fencing_make_triggers uses. MySQL has deprecated md5.
-  declare v_name varchar(64) character set utf8mb4 default
-    concat('fencing_', /*M! md5(p_table) */ /*!80029 left(sha2(p_table, 256), 32) */, '_');
-  declare v_table text character set utf8mb4 default concat('`', replace(p_table, '`', '``'), '`');
-  declare v_rest text character set utf8mb4 default concat(' on ', v_table, ' for each row call fencing_judge');
-  declare v_first text character set utf8mb4 default concat('(', quote(p_table), ', ');
-  select concat(s.statement, ';') as statement from (
-    select 1 as step, concat('lock tables ', v_table, ' write') as statement
-    union all select 2, concat('drop trigger if exists ', v_name, 'insert')
-    union all select 3, concat('create trigger ', v_name, 'insert after insert', v_rest, v_first, p_new, ')')
-    union all select 4, concat('drop trigger if exists ', v_name, 'update')
-    union all select 5, concat('create trigger ', v_name, 'update after update', v_rest, '_update', v_first, p_old, ', ', p_new, ')')
-    union all select 6, concat('drop trigger if exists ', v_name, 'delete')
-    union all select 7, concat('create trigger ', v_name, 'delete after delete', v_rest, v_first, p_old, ')')
-    union all select 8, 'unlock tables'
-  ) s where s.statement is not null order by s.step;
+  declare v_plan longtext character set utf8mb4;
+  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_locks(p_table, v_plan);
+  call fencing_plan_sql(v_plan);
 end /*!999999 " */ //
 
--- Returns the statements that do what fencing_protect does, one in each row. They need the TRIGGER and LOCK TABLES
--- privileges. The triggers run as the account that creates them, which must keep the privilege to call fencing_judge
--- and fencing_judge_update.
+-- Returns the statements that do what fencing_protect does, one in each row. They need the owner's
+-- privileges. The triggers run as the account that creates them, which must keep the privilege to call fencing_check.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_protect_sql(
   p_table varchar(64) character set utf8mb4, p_domain varchar(255) character set utf8mb4
@@ -184,21 +341,14 @@ begin
   call fencing_trigger_sql(p_table, quote(p_domain), quote(p_domain));
 end /*!999999 " */ //
 
--- Returns the statements that do what fencing_protect_by_column does. A wrong column is rejected here, because the
--- statements would fail only after they have dropped a trigger.
+-- Returns the statements that do what fencing_protect_by_column does.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_protect_by_column_sql(
   p_table varchar(64) character set utf8mb4, p_column varchar(64) character set utf8mb4
 )
 begin
-  declare v_column text character set utf8mb4 default concat('`', replace(p_column, '`', '``'), '`');
-  if not exists (
-    select 1 from information_schema.columns c where c.table_schema = database()
-      and lower(convert(c.table_name using utf8mb4)) collate utf8mb4_bin = lower(p_table)
-      and lower(convert(c.column_name using utf8mb4)) collate utf8mb4_bin = lower(p_column)
-  ) then
-    signal sqlstate '22023' set message_text = 'fencing_protect_by_column_sql: pass a table of this database and one of its columns';
-  end if;
+  declare v_column text character set utf8mb4;
+  call fencing_quote_column(p_table, p_column, v_column);
   call fencing_trigger_sql(p_table, concat('old.', v_column), concat('new.', v_column));
 end /*!999999 " */ //
 
@@ -214,6 +364,70 @@ create or replace view fencing_protected as
   select t.event_object_table as relation, t.event_manipulation as operation, t.action_statement as judged_by
   from information_schema.triggers t where t.trigger_schema = database() and t.trigger_name like 'fencing\_%' //
 
+-- Returns the statements that protect tables, and none for a table that is already protected in that way. `p_tables` is
+-- a JSON array of objects with `table`, and either `domain` or `domain_column`. The optional array `operations` narrows
+-- the protection to some of insert, update and delete. `columns` narrows updates to those that change one of them. A
+-- change of the domain column is always covered.
+--
+-- `migrate` skips the files if all their objects exist, so the last one must be new in this version.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_protect_all_sql(p_tables longtext character set utf8mb4)
+begin
+  declare v_at integer default 0;
+  declare v_table varchar(64) character set utf8mb4;
+  declare v_domain, v_column, v_old, v_new, v_message text character set utf8mb4;
+  declare v_entry, v_columns, v_operations, v_exempt, v_plan longtext character set utf8mb4;
+  declare v_all longtext character set utf8mb4 default '[]';
+  if not json_type(p_tables) <=> 'ARRAY' then
+    signal sqlstate '22023' set message_text = 'fencing_protect_all_sql: pass a JSON array with an object for each table';
+  end if;
+  while v_at < json_length(p_tables) do
+    -- The patch removes the members that are null.
+    set v_entry = json_merge_patch('{}', json_extract(p_tables, concat('$[', v_at, ']'))), v_at = v_at + 1;
+    set v_table = json_unquote(json_extract(v_entry, '$.table')), v_domain = json_unquote(json_extract(v_entry, '$.domain')),
+      v_column = json_unquote(json_extract(v_entry, '$.domain_column')), v_columns = json_extract(v_entry, '$.columns'),
+      v_operations = coalesce(json_extract(v_entry, '$.operations'), json_array('insert', 'update', 'delete'));
+    set v_message = case
+      when not exists (select 1 from information_schema.tables t
+        where t.table_schema = database() and t.table_name = v_table and t.table_type <> 'VIEW')
+        then 'this database has no such table'
+      when (v_domain is null) = (v_column is null) then 'give it either a domain or a domain column'
+      when v_domain not regexp '^[A-Za-z0-9._~:@+=/#-]{1,255}$' then 'pass a valid Fencepost domain'
+      when json_length(v_operations) = 0 or not json_contains(json_array('insert', 'update', 'delete'), v_operations)
+        then 'the operations must be one or more of insert, update and delete'
+      when json_type(v_columns) <> 'ARRAY' or json_length(v_columns) = 0 then 'list one or more columns, or omit the list'
+      when v_columns is not null and not json_contains(v_operations, json_quote('update'))
+        then 'columns need update among the operations'
+    end;
+    if v_message is not null then
+      set v_message = left(concat(coalesce(v_table, 'null'), ' cannot be protected: ', v_message), 128);
+      signal sqlstate '22023' set message_text = v_message;
+    end if;
+
+    set v_old = quote(v_domain), v_new = v_old,
+      v_exempt = if(v_columns is null and json_contains(v_operations, json_quote('update')), 'false', 'true');
+    if v_column is not null then
+      if v_exempt = 'true' then
+        set v_columns = json_array_append(coalesce(v_columns, '[]'), '$', v_column);
+      end if;
+      call fencing_quote_column(v_table, v_column, v_column);
+      set v_old = concat('old.', v_column), v_new = concat('new.', v_column);
+    end if;
+    while json_length(v_columns) > 0 do
+      call fencing_quote_column(v_table, json_unquote(json_extract(v_columns, '$[0]')), v_column);
+      -- A collation can ignore case, and the text of a float is rounded, so neither comparison is enough.
+      set v_exempt = concat_ws(' and ', nullif(v_exempt, 'true'), concat('old.', v_column, ' <=> new.', v_column),
+          concat('cast(old.', v_column, ' as binary) <=> cast(new.', v_column, ' as binary)')),
+        v_columns = json_remove(v_columns, '$[0]');
+    end while;
+    call fencing_plan_triggers(v_table, v_old, v_new, json_contains(v_operations, json_quote('insert')), v_exempt,
+      json_contains(v_operations, json_quote('delete')), v_plan);
+    call fencing_plan_locks(v_table, v_plan);
+    set v_all = json_merge_preserve(v_all, v_plan);
+  end while;
+  call fencing_plan_sql(v_all);
+end /*!999999 " */ //
+
 delimiter ;
 
-set session sql_mode = @fencing_mode;
+set session sql_mode = @fencing_mode, lock_wait_timeout = @fencing_ddl_wait, innodb_lock_wait_timeout = @fencing_row_wait;

@@ -125,12 +125,12 @@ const faultsOf = ({
   ],
   [
     ['update fencing_settings set version = 0'],
-    ['update fencing_settings set version = 4'],
+    ['update fencing_settings set version = 5'],
     ['version-behind fencing_settings'],
   ],
   [
     ['update fencing_settings set version = 99'],
-    ['update fencing_settings set version = 4'],
+    ['update fencing_settings set version = 5'],
     ['version-ahead fencing_settings'],
   ],
   [

@@ -54,7 +54,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect(() => {
         db.server.apply(MIGRATION);
       }).toThrow(/newer version of fencing/);
-      await pool.query('update fencing_settings set version = 4');
+      await pool.query('update fencing_settings set version = 5');
       expect(await db.one('select max_jump from fencing_settings')).toBe(631_152_000_000_000);
     });
 
@@ -69,7 +69,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect(() => {
         db.server.apply(second);
       }).toThrow(refused);
-      await pool.query('update fencing_settings set version = 4');
+      await pool.query('update fencing_settings set version = 5');
       db.server.apply(`use plain\n${first}`);
       const plain = db.server.pool({ database: 'plain' });
       expect((await mysqlFence(plain).open(lease(5))).status).toBe('applied');

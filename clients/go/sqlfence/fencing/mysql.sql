@@ -1,10 +1,13 @@
 -- Generated from src/guard by `npm run generate`. Do not edit.
 delimiter //
-set @fencing_mode = @@session.sql_mode
+set @fencing_mode = @@session.sql_mode, @fencing_ddl_wait = @@session.lock_wait_timeout,
+  @fencing_row_wait = @@session.innodb_lock_wait_timeout
 //
 set session sql_mode = if(/*!999999 " */ /*M!100600 true or */ /*!80029 true or */ false /*!999999 " */,
   'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO',
   'fencing needs MariaDB 10.6 or MySQL 8.0.29 or later and a client that sends version comments')
+//
+set session lock_wait_timeout = 1, innodb_lock_wait_timeout = 1
 //
 create table if not exists fencing_settings (
   only_row tinyint not null default 1 primary key check (only_row = 1),
@@ -21,6 +24,11 @@ create table if not exists fencing_fence (
   -- Incremented so that using the fence is a write. Multi-primary replication orders only conflicting writes.
   writes bigint unsigned not null default 0,
   raised_at timestamp(6) not null default current_timestamp(6)
+) engine = InnoDB
+//
+create table if not exists fencing_prefix (
+  prefix varbinary(246) not null primary key,
+  writes bigint unsigned not null default 0
 ) engine = InnoDB
 //
 create table if not exists fencing_history (
@@ -41,7 +49,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 4) then
+  if exists (select 1 from fencing_settings s where s.version > 5) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -49,7 +57,11 @@ begin
     where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
     alter table fencing_settings add id char(36) character set ascii;
   end if;
-  insert into fencing_settings (version, id) values (4, v_id) on duplicate key update version = 4, id = coalesce(id, v_id);
+  insert ignore into fencing_prefix (prefix) values ('');
+  -- Every raise holds a shared lock on this row.
+  if not exists (select 1 from fencing_settings s where s.version = 5 and s.id is not null) then
+    insert into fencing_settings (version, id) values (5, v_id) on duplicate key update version = 5, id = coalesce(id, v_id);
+  end if;
 end
 //
 call fencing_install()
@@ -638,17 +650,228 @@ begin
   select v_token is not null as done;
 end /*!999999 " */
 //
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_apply_floors(p_domain varbinary(255), inout io_token bigint, inout io_issuer varbinary(512))
+begin
+  declare v_prefix varbinary(246);
+  declare c_prefixes cursor for
+    select p.prefix from fencing_prefix p where p.prefix = left(p_domain, length(p.prefix))
+    order by p.prefix lock in share mode;
+  declare exit handler for not found begin end;
+  if io_token = 0 and left(p_domain, 9) <> 'floor of ' then
+    open c_prefixes;
+    loop
+      fetch c_prefixes into v_prefix;
+      if v_prefix <> '' then
+        select greatest(io_token, coalesce(max(f.token), 0)), coalesce(max(f.issuer), io_issuer) into io_token, io_issuer
+        from fencing_fence f where f.domain = concat('floor of ', v_prefix) lock in share mode;
+      end if;
+    end loop;
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_enable_floors_sql()
+begin
+  declare v_host text character set utf8mb4 default substring_index(current_user(), '@', -1);
+  declare v_user text character set utf8mb4 default left(current_user(), char_length(current_user()) - char_length(v_host) - 1);
+  select s.statement from (
+    select 1 as step, 'set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1;' as statement
+    union all select 2, concat('create definer = ', quote(v_user), '@', quote(v_host),
+      ' trigger if not exists fencepost_floors before insert on fencing_fence for each row',
+      ' call fencing_apply_floors(new.domain, new.token, new.issuer);')
+    union all select 3, 'set session lock_wait_timeout = @fencing_ddl_wait;'
+  ) s where not exists (select 1 from information_schema.triggers t where t.event_object_schema = database()
+    and t.event_object_table = 'fencing_fence' and t.trigger_name = 'fencepost_floors')
+  order by s.step;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_add_prefix(p_prefix varbinary(246))
+sql security invoker
+begin
+  declare v_known boolean;
+  select count(*) into v_known from fencing_prefix p, fencing_fence f
+  where p.prefix = p_prefix and f.domain = concat('floor of ', p_prefix);
+  if not v_known then
+    update fencing_prefix p set p.writes = p.writes + 1 where p.prefix = '';
+    insert ignore into fencing_prefix (prefix) values (p_prefix);
+    insert ignore into fencing_fence (domain, token) values (concat('floor of ', p_prefix), 0);
+  end if;
+  commit and chain no release;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_begin_batch(
+  p_prefix blob, p_note text character set utf8mb4, p_cursor varchar(512),
+  out o_first varbinary(256), out o_last varbinary(256), out o_next varchar(512)
+)
+sql security invoker
+begin
+  if coalesce(length(p_prefix), 0) not between 1 and 246 or coalesce(trim(p_note), '') = '' then
+    signal sqlstate '22023' set message_text = 'the prefix must have 1 to 246 bytes, and the note must not be empty';
+  end if;
+  set session innodb_lock_wait_timeout = 1;
+  commit and no chain no release;
+  -- This level locks no gaps.
+  set transaction isolation level read committed;
+  start transaction;
+  set o_first = greatest(p_prefix, coalesce(unhex(p_cursor), p_prefix));
+  -- UTF-8 never contains the byte ff.
+  select max(b.domain), if(count(*) = 1000, concat(hex(max(b.domain)), '00'), null) into o_last, o_next from (
+    select f.domain from fencing_fence f where f.domain >= o_first and f.domain < concat(p_prefix, x'ff')
+    order by f.domain limit 1000
+  ) b;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_prune(
+  p_prefix text character set utf8mb4, p_older_than_ms bigint, p_note text character set utf8mb4, p_cursor varchar(512)
+)
+sql security invoker
+begin
+  declare v_wait bigint unsigned default @@session.innodb_lock_wait_timeout;
+  declare v_prefix blob default p_prefix;
+  declare v_name blob default concat('floor of ', v_prefix);
+  declare v_cutoff decimal(30, 6) default @@session.timestamp - p_older_than_ms / 1000;
+  declare v_first, v_last, v_domain varbinary(256);
+  declare v_next varchar(512);
+  declare v_count, v_pruned integer default 0;
+  declare v_token, v_floor, v_floor_before bigint;
+  declare v_issuer, v_floor_issuer, v_issuer_before varbinary(512);
+  declare v_same boolean;
+  -- No floor is above the highest possible token.
+  declare c_old cursor for
+    select f.domain, f.token, f.issuer from fencing_fence f
+    where f.domain between v_first and v_last and left(f.domain, 9) <> 'floor of '
+      and unix_timestamp(f.raised_at) <= v_cutoff and f.token < 9223372036854775807
+    for update skip locked;
+  declare exit handler for sqlexception begin rollback; set session innodb_lock_wait_timeout = v_wait; resignal; end;
+  if p_older_than_ms is null or p_older_than_ms < 0 then
+    signal sqlstate '22023' set message_text = 'fencing_prune: the age must be 0 or more milliseconds';
+  end if;
+  call fencing_begin_batch(v_prefix, p_note, p_cursor, v_first, v_last, v_next);
+  if not exists (select 1 from information_schema.triggers t where t.event_object_schema = database()
+    and t.event_object_table = 'fencing_fence' and t.trigger_name = 'fencepost_floors') then
+    signal sqlstate '55000' set message_text =
+      'fencing_prune: no trigger checks floors. As the owner, run the statements that fencing_enable_floors_sql returns';
+  end if;
+  if p_cursor is null then
+    select count(distinct if(locate(':', f.issuer) > 0, f.issuer, concat('fencepost:', f.issuer))) into v_count
+    from fencing_fence f
+    where f.domain between v_prefix and concat(v_prefix, x'ff') and left(f.domain, 9) <> 'floor of '
+      or f.domain between v_name and concat(v_name, x'ff');
+    if v_count > 1 then
+      signal sqlstate 'FT003' set message_text =
+        'the fences under this prefix have several issuers: prune a longer prefix, or run fencepost fence allow-issuer';
+    end if;
+  end if;
+
+  call fencing_add_prefix(v_prefix);
+  select count(*) into v_count from fencing_fence f
+  where f.domain between v_first and v_last and unix_timestamp(f.raised_at) <= v_cutoff;
+  if v_count > 0 then
+    -- A raise also locks the floor before its fence.
+    select f.token, f.issuer, f.token, f.issuer into v_floor, v_floor_issuer, v_floor_before, v_issuer_before
+    from fencing_fence f where f.domain = v_name for update;
+    open c_old;
+    begin
+      declare exit handler for not found begin end;
+      loop
+        fetch c_old into v_domain, v_token, v_issuer;
+        -- Another issuer may have appeared since the first batch.
+        call fencing_same_issuer(v_issuer, v_floor_issuer, v_same);
+        if v_same is not false then
+          delete from fencing_fence where domain = v_domain;
+          if v_token > 0 then
+            set v_pruned = v_pruned + 1, v_floor = greatest(v_floor, v_token + 1),
+              v_floor_issuer = coalesce(v_floor_issuer, v_issuer);
+          end if;
+        end if;
+      end loop;
+    end;
+    close c_old;
+  end if;
+  if v_pruned > 0 then
+    update fencing_fence f set f.token = v_floor, f.issuer = v_floor_issuer, f.raised_at = current_timestamp(6)
+    where f.domain = v_name;
+    insert into fencing_history (account, domain, token_before, token_after, issuer_before, issuer_after, note)
+      values (session_user(), v_name, nullif(v_floor_before, 0), v_floor, v_issuer_before, v_floor_issuer, p_note);
+  end if;
+  select max(f.token) into v_floor from fencing_fence f where f.domain = v_name;
+  commit and no chain no release;
+  set session innodb_lock_wait_timeout = v_wait;
+  select v_pruned as pruned, cast(nullif(v_floor, 0) as char) as floor, v_next as next;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_allow_issuer_under(
+  p_prefix text character set utf8mb4, p_issuer varchar(512) character set utf8mb4, p_note text character set utf8mb4,
+  p_cursor varchar(512)
+)
+sql security invoker
+begin
+  declare v_wait bigint unsigned default @@session.innodb_lock_wait_timeout;
+  declare v_prefix blob default p_prefix;
+  declare v_name blob default concat('floor of ', v_prefix);
+  declare v_first, v_last, v_domain varbinary(256);
+  declare v_next varchar(512);
+  declare v_changed integer default 0;
+  declare v_token bigint default 0;
+  declare v_issuer varbinary(512);
+  -- A locking scan would also wait for the first fence after the range. Floors come first, as in a raise.
+  declare c_others cursor for
+    select f.domain from fencing_fence f
+    where (f.domain between v_first and v_last and left(f.domain, 9) <> 'floor of '
+        or p_cursor is null and f.domain between v_name and concat(v_name, x'ff'))
+      and f.token > 0 and not f.issuer <=> cast(p_issuer as binary)
+    order by left(f.domain, 9) <> 'floor of ', f.domain;
+  declare exit handler for sqlexception begin rollback; set session innodb_lock_wait_timeout = v_wait; resignal; end;
+  if coalesce(p_issuer, '') = '' then
+    signal sqlstate '22023' set message_text = 'fencing_allow_issuer_under: the issuer must not be empty';
+  end if;
+  call fencing_begin_batch(v_prefix, p_note, p_cursor, v_first, v_last, v_next);
+  if p_cursor is null then
+    call fencing_apply_floors(v_prefix, v_token, v_issuer);
+    if v_token > 0 then
+      call fencing_add_prefix(v_prefix);
+      update fencing_fence f set f.token = v_token, f.issuer = v_issuer where f.domain = v_name and f.token = 0;
+    end if;
+  end if;
+  open c_others;
+  begin
+    declare exit handler for not found begin end;
+    loop
+      fetch c_others into v_domain;
+      select max(f.token), max(f.issuer) into v_token, v_issuer from fencing_fence f where f.domain = v_domain for update;
+      if v_token is not null then
+        update fencing_fence f set f.issuer = p_issuer where f.domain = v_domain;
+        insert into fencing_history (account, domain, token_before, token_after, issuer_before, issuer_after, note)
+          values (session_user(), v_domain, v_token, v_token, v_issuer, p_issuer, p_note);
+        set v_changed = v_changed + 1;
+      end if;
+    end loop;
+  end;
+  close c_others;
+  commit and no chain no release;
+  set session innodb_lock_wait_timeout = v_wait;
+  select v_changed as changed, v_next as next;
+end /*!999999 " */
+//
 alter procedure fencing_reset sql security invoker
 //
 alter procedure fencing_allow_issuer sql security invoker
 //
-set session sql_mode = @fencing_mode
+set session sql_mode = @fencing_mode, lock_wait_timeout = @fencing_ddl_wait, innodb_lock_wait_timeout = @fencing_row_wait
 //
-set @fencing_mode = @@session.sql_mode
+set @fencing_mode = @@session.sql_mode, @fencing_ddl_wait = @@session.lock_wait_timeout,
+  @fencing_row_wait = @@session.innodb_lock_wait_timeout
 //
 set session sql_mode = if(/*!999999 " */ /*M!100600 true or */ /*!80029 true or */ false /*!999999 " */,
   'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,ERROR_FOR_DIVISION_BY_ZERO',
   'fencing needs MariaDB 10.6 or MySQL 8.0.29 or later and a client that sends version comments')
+//
+set session lock_wait_timeout = 1, innodb_lock_wait_timeout = 1
 //
 drop procedure if exists fencing_install
 //
@@ -658,8 +881,8 @@ begin
   -- The table does not exist if fencing.sql has not been applied.
   declare continue handler for sqlstate '42S02' set v_version = null;
   set v_version = (select max(s.version) from fencing_settings s);
-  if not v_version <=> 4 then
-    signal sqlstate '45000' set message_text = 'this file needs version 4 of fencing: apply fencing.sql of the same package first';
+  if not v_version <=> 5 then
+    signal sqlstate '45000' set message_text = 'this file needs version 5 of fencing: apply fencing.sql of the same package first';
   end if;
 end
 //
@@ -707,14 +930,163 @@ begin
 end /*!999999 " */
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_maintain()
+begin
+  declare v_ends varbinary(64);
+  declare exit handler for sqlstate 'FT006' resignal set message_text =
+    'call fencing_maintain inside a transaction, or set @fencing_maintenance = ''on'' for the connection';
+  -- Without autocommit, only the use of a table begins the transaction.
+  select max(s.version) into v_ends from fencing_settings s;
+  call fencing_require_transaction();
+  call fencing_count_ends(v_ends);
+  if v_ends = 'unknown' then
+    signal sqlstate '55000' set message_text =
+      'fencing_maintain cannot see transactions: run fencepost fence doctor, or set @fencing_maintenance = ''on''';
+  end if;
+  set @fencing_maintained_in = v_ends;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_judge_unless_maintained(p_relation varchar(192) character set utf8mb4, p_old blob, p_new blob)
+judge: begin
+  declare v_message text character set utf8mb4;
+  declare exit handler for sqlstate 'FT002' begin
+    if v_message is null then resignal; else resignal set message_text = v_message; end if;
+  end;
+  if @fencing_maintained_in is not null and not cast(@fencing_maintained_at as binary) <=> concat(now(6)) then begin
+    declare v_ends varbinary(64);
+    call fencing_count_ends(v_ends);
+    set @fencing_maintained_at = concat(now(6)), @fencing_maintained_in =
+      if(cast(@fencing_maintained_in as binary) = v_ends /*M! and @@session.in_transaction */, v_ends, null);
+  end; end if;
+  if cast(@fencing_maintenance as binary) = 'on' or @fencing_maintained_in is not null then
+    if cast(@fencing_claimed_in as binary) = 'fencing_enter' then
+      set v_message = left(concat('protected: maintenance does not apply in a guard''s transaction; pass it the lease for ', p_relation), 128);
+    elseif hex(trim(trailing substring_index(user(), '@', -1) from user()))
+      = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) then
+      leave judge;
+    else
+      set v_message = left(concat('protected: only the owner ', current_user(), ' can use maintenance to write to ', p_relation), 128);
+    end if;
+  end if;
+  call fencing_judge(p_relation, p_old);
+  if not p_old <=> p_new then
+    call fencing_judge(p_relation, p_new);
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_check(
+  p_relation varchar(192) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
+  p_exempt boolean
+)
+check_row: begin
+  if p_exempt then
+    leave check_row;
+  elseif cast(@fencing_judged as binary) = concat(now(6)) or cast(@fencing_claimed_in as binary) = 'fencing_enter' then
+    if exists (
+      select 1 from fencing_fence f where f.domain = cast(p_old as binary) and f.domain = cast(p_new as binary)
+        and locate(cast(concat(json_quote(p_old), ': ', json_quote(concat(f.token))) as binary), cast(@fencing_claims as binary))
+      lock in share mode
+    ) then
+      leave check_row;
+    end if;
+  end if;
+  call fencing_judge_unless_maintained(p_relation, p_old, p_new);
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_plan_triggers(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
+  p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
+)
+begin
+  declare v_at, v_copy integer default 0;
+  declare v_operation, v_base, v_name varchar(64) character set utf8mb4;
+  declare v_call text character set utf8mb4 default concat('call fencing_check(', quote(p_table), ', ');
+  declare v_wanted, v_found longtext character set utf8mb4;
+  declare v_drops longtext character set utf8mb4 default '[]';
+  declare c_triggers cursor for
+    select t.trigger_name, t.action_statement from information_schema.triggers t
+    where t.event_object_schema = database() and t.event_object_table = p_table
+      and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table))
+      and left(t.trigger_name, 8) = 'fencing_' and hex(lower(t.event_manipulation)) = hex(v_operation);
+  set o_plan = '[]';
+  while v_at < 3 do
+    set v_at = v_at + 1, v_operation = elt(v_at, 'insert', 'update', 'delete');
+    set v_wanted = if(elt(v_at, p_insert, p_exempt <> 'true', p_delete),
+      concat(v_call, if(v_at = 1, p_new, p_old), ', ', if(v_at = 3, p_old, p_new), ', ', if(v_at = 2, p_exempt, 'false'), ')'),
+      'do 0');
+    open c_triggers;
+    begin
+      declare exit handler for not found begin end;
+      loop
+        fetch c_triggers into v_name, v_found;
+        if hex(v_found) = hex(v_wanted) then
+          set v_wanted = null;
+        else
+          set v_drops = json_array_append(v_drops, '$', concat('drop trigger `', replace(v_name, '`', '``'), '`'));
+        end if;
+      end loop;
+    end;
+    close c_triggers;
+    if v_wanted is not null then
+      -- MySQL has deprecated md5. The old trigger may have this name, and so may one of a renamed table.
+      set v_base = concat('fencing_', /*M! md5(p_table) */ /*!80029 left(sha2(p_table, 256), 32) */, '_', v_operation);
+      set v_name = v_base, v_copy = 1;
+      while exists (select 1 from information_schema.triggers t where t.event_object_schema = database() and t.trigger_name = v_name) do
+        set v_copy = v_copy + 1, v_name = concat(v_base, v_copy);
+      end while;
+      set o_plan = json_array_append(o_plan, '$', concat('create trigger ', v_name, ' after ', v_operation,
+        ' on `', replace(p_table, '`', '``'), '` for each row ', v_wanted));
+    end if;
+  end while;
+  set o_plan = json_merge_preserve(o_plan, v_drops);
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_plan_locks(p_table varchar(64) character set utf8mb4, inout io_plan longtext character set utf8mb4)
+begin
+  if json_length(io_plan) > 0 then
+    set io_plan = json_merge_preserve(
+      json_array('set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1',
+        concat('create or replace view fencing_locked as select 1 from `', replace(p_table, '`', '``'), '`'),
+        'lock tables fencing_fence write, fencing_locked write'),
+      io_plan,
+      json_array('unlock tables', 'drop view fencing_locked', 'set session lock_wait_timeout = @fencing_ddl_wait'));
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_plan_sql(p_plan longtext character set utf8mb4)
+begin
+  select concat(s.statement, ';') as statement
+  from json_table(p_plan, '$[*]' columns (step for ordinality, statement mediumtext character set utf8mb4 path '$')) s
+  order by s.step;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_quote_column(
+  p_table varchar(64) character set utf8mb4, p_column text character set utf8mb4, out o_quoted text character set utf8mb4
+)
+begin
+  declare v_message text character set utf8mb4 default
+    left(concat_ws(' ', 'the table', p_table, 'has no column', p_column, 'in this database: pass one of its columns'), 128);
+  if not exists (
+    select 1 from information_schema.columns c where c.table_schema = database() and c.table_name = p_table
+      and hex(lower(c.column_name)) = hex(lower(p_column))
+  ) then
+    signal sqlstate '22023' set message_text = v_message;
+  end if;
+  set o_quoted = concat('`', replace(p_column, '`', '``'), '`');
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_unprotect(p_table varchar(64) character set utf8mb4)
 sql security invoker
 begin
   /*M!
-  declare v_name varchar(64) default concat('fencing_', md5(p_table), '_');
-  execute immediate concat('drop trigger if exists `', v_name, 'insert`');
-  execute immediate concat('drop trigger if exists `', v_name, 'update`');
-  execute immediate concat('drop trigger if exists `', v_name, 'delete`');
+  call fencing_make_triggers(p_table, null, null);
   */
   /*!80029
   signal sqlstate '0A000' set message_text =
@@ -729,16 +1101,16 @@ fencing_make_triggers(
 sql security invoker
 begin
   /*M!
-  declare v_name varchar(64) default concat('fencing_', md5(p_table), '_');
-  declare v_rest text character set utf8mb4 default
-    concat(' on `', replace(p_table, '`', '``'), '` for each row begin ');
-  declare v_judge text character set utf8mb4 default concat('call fencing_judge(', quote(p_table), ', ');
-  execute immediate
-    concat('create or replace trigger `', v_name, 'insert` after insert', v_rest, v_judge, p_new, '); end');
-  execute immediate
-    concat('create or replace trigger `', v_name, 'update` after update', v_rest, v_judge, p_old, '); ', v_judge, p_new, '); end');
-  execute immediate
-    concat('create or replace trigger `', v_name, 'delete` after delete', v_rest, v_judge, p_old, '); end');
+  declare v_plan longtext character set utf8mb4;
+  declare v_wait bigint unsigned default @@session.lock_wait_timeout;
+  declare exit handler for sqlexception begin set session lock_wait_timeout = v_wait; resignal; end;
+  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  set session lock_wait_timeout = 1;
+  while json_length(v_plan) > 0 do
+    execute immediate json_value(v_plan, '$[0]');
+    set v_plan = json_remove(v_plan, '$[0]');
+  end while;
+  set session lock_wait_timeout = v_wait;
   */
   /*!80029
   signal sqlstate '0A000' set message_text =
@@ -764,31 +1136,22 @@ fencing_protect_by_column(
 )
 sql security invoker
 begin
-  declare v_column text character set utf8mb4 default concat('`', replace(p_column, '`', '``'), '`');
+  declare v_column text character set utf8mb4;
+  call fencing_quote_column(p_table, p_column, v_column);
   call fencing_make_triggers(p_table, concat('old.', v_column), concat('new.', v_column));
 end /*!999999 " */
+//
+drop procedure if exists fencing_trigger_sql
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_trigger_sql(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
 )
 begin
-  -- MariaDB needs the names that fencing_make_triggers uses. MySQL has deprecated md5.
-  declare v_name varchar(64) character set utf8mb4 default
-    concat('fencing_', /*M! md5(p_table) */ /*!80029 left(sha2(p_table, 256), 32) */, '_');
-  declare v_table text character set utf8mb4 default concat('`', replace(p_table, '`', '``'), '`');
-  declare v_rest text character set utf8mb4 default concat(' on ', v_table, ' for each row call fencing_judge');
-  declare v_first text character set utf8mb4 default concat('(', quote(p_table), ', ');
-  select concat(s.statement, ';') as statement from (
-    select 1 as step, concat('lock tables ', v_table, ' write') as statement
-    union all select 2, concat('drop trigger if exists ', v_name, 'insert')
-    union all select 3, concat('create trigger ', v_name, 'insert after insert', v_rest, v_first, p_new, ')')
-    union all select 4, concat('drop trigger if exists ', v_name, 'update')
-    union all select 5, concat('create trigger ', v_name, 'update after update', v_rest, '_update', v_first, p_old, ', ', p_new, ')')
-    union all select 6, concat('drop trigger if exists ', v_name, 'delete')
-    union all select 7, concat('create trigger ', v_name, 'delete after delete', v_rest, v_first, p_old, ')')
-    union all select 8, 'unlock tables'
-  ) s where s.statement is not null order by s.step;
+  declare v_plan longtext character set utf8mb4;
+  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_locks(p_table, v_plan);
+  call fencing_plan_sql(v_plan);
 end /*!999999 " */
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
@@ -807,14 +1170,8 @@ fencing_protect_by_column_sql(
   p_table varchar(64) character set utf8mb4, p_column varchar(64) character set utf8mb4
 )
 begin
-  declare v_column text character set utf8mb4 default concat('`', replace(p_column, '`', '``'), '`');
-  if not exists (
-    select 1 from information_schema.columns c where c.table_schema = database()
-      and lower(convert(c.table_name using utf8mb4)) collate utf8mb4_bin = lower(p_table)
-      and lower(convert(c.column_name using utf8mb4)) collate utf8mb4_bin = lower(p_column)
-  ) then
-    signal sqlstate '22023' set message_text = 'fencing_protect_by_column_sql: pass a table of this database and one of its columns';
-  end if;
+  declare v_column text character set utf8mb4;
+  call fencing_quote_column(p_table, p_column, v_column);
   call fencing_trigger_sql(p_table, concat('old.', v_column), concat('new.', v_column));
 end /*!999999 " */
 //
@@ -828,5 +1185,63 @@ create or replace view fencing_protected as
   select t.event_object_table as relation, t.event_manipulation as operation, t.action_statement as judged_by
   from information_schema.triggers t where t.trigger_schema = database() and t.trigger_name like 'fencing\_%'
 //
-set session sql_mode = @fencing_mode
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_protect_all_sql(p_tables longtext character set utf8mb4)
+begin
+  declare v_at integer default 0;
+  declare v_table varchar(64) character set utf8mb4;
+  declare v_domain, v_column, v_old, v_new, v_message text character set utf8mb4;
+  declare v_entry, v_columns, v_operations, v_exempt, v_plan longtext character set utf8mb4;
+  declare v_all longtext character set utf8mb4 default '[]';
+  if not json_type(p_tables) <=> 'ARRAY' then
+    signal sqlstate '22023' set message_text = 'fencing_protect_all_sql: pass a JSON array with an object for each table';
+  end if;
+  while v_at < json_length(p_tables) do
+    -- The patch removes the members that are null.
+    set v_entry = json_merge_patch('{}', json_extract(p_tables, concat('$[', v_at, ']'))), v_at = v_at + 1;
+    set v_table = json_unquote(json_extract(v_entry, '$.table')), v_domain = json_unquote(json_extract(v_entry, '$.domain')),
+      v_column = json_unquote(json_extract(v_entry, '$.domain_column')), v_columns = json_extract(v_entry, '$.columns'),
+      v_operations = coalesce(json_extract(v_entry, '$.operations'), json_array('insert', 'update', 'delete'));
+    set v_message = case
+      when not exists (select 1 from information_schema.tables t
+        where t.table_schema = database() and t.table_name = v_table and t.table_type <> 'VIEW')
+        then 'this database has no such table'
+      when (v_domain is null) = (v_column is null) then 'give it either a domain or a domain column'
+      when v_domain not regexp '^[A-Za-z0-9._~:@+=/#-]{1,255}$' then 'pass a valid Fencepost domain'
+      when json_length(v_operations) = 0 or not json_contains(json_array('insert', 'update', 'delete'), v_operations)
+        then 'the operations must be one or more of insert, update and delete'
+      when json_type(v_columns) <> 'ARRAY' or json_length(v_columns) = 0 then 'list one or more columns, or omit the list'
+      when v_columns is not null and not json_contains(v_operations, json_quote('update'))
+        then 'columns need update among the operations'
+    end;
+    if v_message is not null then
+      set v_message = left(concat(coalesce(v_table, 'null'), ' cannot be protected: ', v_message), 128);
+      signal sqlstate '22023' set message_text = v_message;
+    end if;
+
+    set v_old = quote(v_domain), v_new = v_old,
+      v_exempt = if(v_columns is null and json_contains(v_operations, json_quote('update')), 'false', 'true');
+    if v_column is not null then
+      if v_exempt = 'true' then
+        set v_columns = json_array_append(coalesce(v_columns, '[]'), '$', v_column);
+      end if;
+      call fencing_quote_column(v_table, v_column, v_column);
+      set v_old = concat('old.', v_column), v_new = concat('new.', v_column);
+    end if;
+    while json_length(v_columns) > 0 do
+      call fencing_quote_column(v_table, json_unquote(json_extract(v_columns, '$[0]')), v_column);
+      -- A collation can ignore case, and the text of a float is rounded, so neither comparison is enough.
+      set v_exempt = concat_ws(' and ', nullif(v_exempt, 'true'), concat('old.', v_column, ' <=> new.', v_column),
+          concat('cast(old.', v_column, ' as binary) <=> cast(new.', v_column, ' as binary)')),
+        v_columns = json_remove(v_columns, '$[0]');
+    end while;
+    call fencing_plan_triggers(v_table, v_old, v_new, json_contains(v_operations, json_quote('insert')), v_exempt,
+      json_contains(v_operations, json_quote('delete')), v_plan);
+    call fencing_plan_locks(v_table, v_plan);
+    set v_all = json_merge_preserve(v_all, v_plan);
+  end while;
+  call fencing_plan_sql(v_all);
+end /*!999999 " */
+//
+set session sql_mode = @fencing_mode, lock_wait_timeout = @fencing_ddl_wait, innodb_lock_wait_timeout = @fencing_row_wait
 //

@@ -34,7 +34,7 @@ const accountsSql = ({ product }: Server): string => `
       as triggers,
     max(r.what = 'DROP' and if(r.relation is null, (select count(*) > 0 from protected), r.relation in (select * from protected)))
       as truncates,
-    max(r.what in ('INSERT', 'UPDATE', 'DELETE', 'DROP', 'ALTER') and coalesce(r.relation, 'fencing_fence') = 'fencing_fence')
+    max(r.what in ('INSERT', 'UPDATE', 'DELETE', 'DROP', 'ALTER') and coalesce(r.relation, 'fencing_fence') in ('fencing_fence', 'fencing_prefix'))
       as writes
   from rights r join unlocked o on o.grantee = r.grantee group by 1 order by 1`;
 

@@ -1,10 +1,11 @@
 import { loadDriver, unusableDriverError } from '../../admin/driver.js';
 import { codeOf, ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type { OpenOptions } from '../../admin/store.js';
-import { errnoOf, FLAT_ROWS, type MysqlStatement } from '../transaction.js';
+import { CONTENTION, errnoOf, FLAT_ROWS, type MysqlStatement } from '../transaction.js';
 import { type Server, serverOf } from './server.js';
 
 const DRIVER = 'mysql2';
+const ATTEMPTS = 4;
 
 /** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
@@ -98,6 +99,23 @@ export class MysqlConnection {
     }
   }
 
+  /** Runs a statement that waits only a second for its locks. The pauses let the sessions behind it catch up. */
+  async queryWithRetries(sql: string): Promise<readonly Row[]> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.query(sql);
+      } catch (error) {
+        if (attempt === ATTEMPTS || !CONTENTION.includes(errnoOf((error as Error).cause) ?? 0)) throw error;
+      }
+      await this.query('do sleep(0.5)');
+    }
+  }
+
+  /** Runs the statements that a procedure returns. */
+  async runReturned(call: string): Promise<void> {
+    for (const { statement } of await this.query(call)) await this.queryWithRetries(String(statement));
+  }
+
   async close(): Promise<void> {
     // All queries have completed, so a failure to close cleanly loses nothing.
     await this.#client.end().catch(() => undefined);
@@ -113,11 +131,12 @@ const ADVICE: Readonly<Record<number, string>> = {
   1044: PRIVILEGE_ADVICE,
   1133: ACCOUNT_ADVICE,
   1142: PRIVILEGE_ADVICE,
-  1205: LOCK_ADVICE,
+  1205: '; find the lock holder in information_schema.innodb_trx, and try again when its transaction has ended',
   1227: PRIVILEGE_ADVICE,
   1290: '; this server is a replica or is read-only: connect to the primary',
   1370: PRIVILEGE_ADVICE,
   1410: ACCOUNT_ADVICE,
+  1419: '; with a binary log, creating a trigger needs SUPER or log_bin_trust_function_creators = 1',
   1969: LOCK_ADVICE,
   3024: LOCK_ADVICE,
 };

@@ -6,7 +6,9 @@ import type {
   Diagnosis,
   FenceStore,
   Finding,
+  IssuerRequest,
   Protection,
+  PruneRequest,
   ResetRequest,
   SchemaKind,
   StoredFence,
@@ -14,10 +16,10 @@ import type {
 import { literal } from '../transaction.js';
 import { diagnoseAccounts } from './check-accounts.js';
 import { diagnoseServer } from './check-server.js';
-import { diagnoseClaims, diagnoseTables } from './check-tables.js';
-import { MysqlConnection } from './connection.js';
-import { grantCheckSql, grantSql, quoted } from './grant.js';
-import { statementsOf } from './script.js';
+import { diagnoseClaims, diagnoseFloors, diagnoseTables } from './check-tables.js';
+import { MysqlConnection, type Row } from './connection.js';
+import { grantSql, quoted } from './grant.js';
+import { migrate, objectsOf } from './migrate.js';
 import { type Server, versionProblem } from './server.js';
 
 /** The number of fences read per query. */
@@ -64,7 +66,7 @@ class MysqlStore implements FenceStore {
     const unsupported = versionProblem(this.#server);
     if (unsupported !== undefined)
       throw new ResourceError('REFUSED', `${this.#connection.displayAddress}: ${unsupported}`);
-    const { version, sql } = mysql.migration();
+    const { version } = mysql.migration();
     const before = await this.#version();
     // Check first, so that no part of a newer schema is overwritten.
     if (before !== undefined && before > version)
@@ -73,17 +75,11 @@ class MysqlStore implements FenceStore {
         `${this.#connection.displayAddress}: ${versionFinding('fencing_settings', before, version).message}`,
       );
     // A mistyped name fails here, before anything is changed.
-    for (const { table, by, value } of protections)
-      await this.#connection.query(`select ${by === 'column' ? quoted(value) : '1'} from ${quoted(table)} limit 0`);
-    const scripts = grantee === undefined ? [sql] : [grantCheckSql(grantee), sql, grantSql(grantee)];
-    for (const statement of scripts.flatMap(statementsOf)) await this.#connection.query(statement);
-    for (const { table, by, value } of protections) {
-      const procedure = by === 'domain' ? 'fencing_protect_sql' : 'fencing_protect_by_column_sql';
-      for (const { statement } of await this.#connection.query(
-        `call ${procedure}(${literal(table)}, ${literal(value)})`,
-      ))
-        await this.#connection.query(String(statement));
+    for (const { table, by, value, columns = [] } of protections) {
+      const list = [by === 'column' ? quoted(value) : '1', ...columns.map(quoted)].join(', ');
+      await this.#connection.query(`select ${list} from ${quoted(table)} limit 0`);
     }
+    await migrate(this.#connection, grantee, protections);
     return before;
   }
 
@@ -128,6 +124,19 @@ class MysqlStore implements FenceStore {
     return { ...before, token: BigInt(String(row?.['token_before'])) };
   }
 
+  async prune({ prefix, olderThanMs, note }: PruneRequest) {
+    await this.#requireFloors();
+    await this.#connection.runReturned('call fencing_enable_floors_sql()');
+    const rows = await this.#batches('fencing_prune', [literal(prefix), String(olderThanMs), literal(note)]);
+    const floor = rows.at(-1)?.['floor'];
+    return { pruned: sum(rows, 'pruned'), floor: typeof floor === 'string' ? BigInt(floor) : undefined };
+  }
+
+  async allowIssuer({ prefix, issuer, note }: IssuerRequest) {
+    await this.#requireFloors();
+    return sum(await this.#batches('fencing_allow_issuer_under', [prefix, issuer, note].map(literal)), 'changed');
+  }
+
   async diagnose(): Promise<Diagnosis> {
     const installed = await this.#version();
     const { version: shipped } = mysql.migration();
@@ -136,15 +145,37 @@ class MysqlStore implements FenceStore {
     const missing = await this.#missing();
     findings.push(...missing.map(missingPart));
     findings.push(...(await diagnoseTables(this.#connection)));
+    if (missing.length === 0) findings.push(...(await diagnoseFloors(this.#connection)));
     if (this.#server.product === 'MySQL' && missing.length === 0)
       findings.push(...(await diagnoseClaims(this.#connection)));
     findings.push(...(await diagnoseAccounts(this.#connection, this.#server)));
     findings.push(...(await diagnoseServer(this.#connection, this.#server)));
-    return { findings, readable: !missing.includes('fencing_fences') };
+    return { findings, readable: !missing.some((name) => name.startsWith('fencing_fence')) };
   }
 
   async close() {
     await this.#connection.close();
+  }
+
+  /** Calls a procedure whose last argument is a cursor, and returns the row of each batch. */
+  async #batches(procedure: string, values: readonly string[]): Promise<readonly Row[]> {
+    const rows: Row[] = [];
+    for (let cursor = 'null'; ;) {
+      rows.push(...(await this.#connection.queryWithRetries(`call ${procedure}(${values.join(', ')}, ${cursor})`)));
+      const next = rows.at(-1)?.['next'];
+      if (typeof next !== 'string') return rows;
+      cursor = literal(next);
+    }
+  }
+
+  async #requireFloors(): Promise<void> {
+    await this.#requireSchema();
+    const [name] = await this.#missing();
+    if (name !== undefined)
+      throw new ResourceError(
+        'NOT_MIGRATED',
+        `${this.#connection.displayAddress}: ${name} ${missingPart(name).message}`,
+      );
   }
 
   async #read(domain: string): Promise<StoredFence | undefined> {
@@ -161,17 +192,15 @@ class MysqlStore implements FenceStore {
     return row === undefined ? undefined : Number(row['version']);
   }
 
-  /** Lists missing procedures and views. An optional file such as `protect.sql` counts only if partly installed. */
+  /** Lists missing objects. An optional file such as `protect.sql` counts only if partly installed. */
   async #missing(): Promise<readonly string[]> {
     const rows = await this.#connection.query(
       `select routine_name as name from information_schema.routines where routine_schema = database()
-      union all select table_name from information_schema.views where table_schema = database()`,
+      union all select table_name from information_schema.tables where table_schema = database()`,
     );
     const there = new Set(rows.map(({ name }) => name));
     return sqlFilesOf('mysql').flatMap((sql, at) => {
-      const defined = [...sql.matchAll(/^create (?:or replace view |.* procedure .*\n)(\w+)/gm)].map(([, name]) =>
-        String(name),
-      );
+      const defined = objectsOf(sql);
       const missing = defined.filter((name) => !there.has(name));
       return at > 0 && missing.length === defined.length ? [] : missing;
     });
@@ -191,4 +220,8 @@ const NOT_MIGRATED = fault(
 
 function missingPart(name: string): Finding {
   return fault('procedure-missing', name, 'is missing or not visible to this account: run fencepost fence migrate');
+}
+
+function sum(rows: readonly Row[], column: string): number {
+  return rows.reduce((total, row) => total + Number(row[column]), 0);
 }

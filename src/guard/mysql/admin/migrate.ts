@@ -1,0 +1,66 @@
+/** The steps of `migrate` on MySQL and MariaDB. The Python, Go and Java clients take the same ones. */
+import { ResourceError } from '../../admin/resource-error.js';
+import { migrationOf, sqlFilesOf } from '../../admin/schema.js';
+import type { Protection } from '../../admin/store.js';
+import { literal } from '../transaction.js';
+import type { MysqlConnection } from './connection.js';
+import { grantCheckSql, grantSql } from './grant.js';
+import { statementsOf } from './script.js';
+
+/** Returns the names of the tables, views and procedures that a file installs. */
+export function objectsOf(sql: string): readonly string[] {
+  return sql.match(/(?<=^create (?:table if not exists |or replace view |.* procedure .*\n))\w+/gm) ?? [];
+}
+
+/**
+ * Returns queries that each find a row if this version is fully installed. `migrate` then skips the files, because even
+ * `create procedure if not exists` waits for every transaction whose triggers have called that procedure.
+ */
+export function installedQueries(): readonly string[] {
+  const { version, sql } = migrationOf(sqlFilesOf('mysql'));
+  const names = objectsOf(sql).map((name) => `'${name}'`);
+  return [
+    `select count(*) from (
+  select routine_name as name from information_schema.routines where routine_schema = database()
+  union all select table_name from information_schema.tables where table_schema = database()
+) o where cast(o.name as binary) in (${names.join(', ')}) having count(*) = ${names.length}`,
+    `select version from fencing_settings where version = ${version}`,
+  ];
+}
+
+/** Installs the schema, grants it and protects the tables. Concurrent calls take turns. */
+export async function migrate(
+  connection: MysqlConnection,
+  grantee: string | undefined,
+  protections: readonly Protection[],
+): Promise<void> {
+  const run = async (script: string): Promise<void> => {
+    for (const statement of statementsOf(script)) await connection.queryWithRetries(statement);
+  };
+  const [turn] = await connection.query("select get_lock('fencing_migrate', 600) as locked");
+  if (Number(turn?.['locked']) !== 1)
+    throw new ResourceError(
+      'REFUSED',
+      `${connection.displayAddress}: another migration holds the lock fencing_migrate: try again, or raise --timeout-ms`,
+    );
+  try {
+    if (grantee !== undefined) await run(grantCheckSql(grantee));
+    for (const query of installedQueries()) {
+      if ((await connection.query(query)).length > 0) continue;
+      await run(sqlFilesOf('mysql').join('\n'));
+      break;
+    }
+    if (grantee !== undefined) await run(grantSql(grantee));
+    const tables = protections.map(({ by, value, ...rest }) => ({
+      ...rest,
+      [by === 'domain' ? 'domain' : 'domain_column']: value,
+    }));
+    await connection.runReturned(`call fencing_protect_all_sql(${literal(JSON.stringify(tables))})`);
+  } catch (error) {
+    await run('unlock tables; drop view if exists fencing_locked').catch(() => undefined);
+    throw error;
+  } finally {
+    // A lost connection has released the lock.
+    await run("do release_lock('fencing_migrate')").catch(() => undefined);
+  }
+}
