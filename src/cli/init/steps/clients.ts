@@ -1,9 +1,10 @@
 /** The steps that give the clients, and the host of the backups, their new files. */
 import { isLoopback } from '../../../base/address.js';
+import { BACKUP_DOMAIN } from '../../../server/access/policy.js';
 import { ADMIN, BACKUP, type Schedule } from '../deployment.js';
 import type { Plan } from '../plan.js';
 import { install, ssh } from './systemd.js';
-import { namesOf, type Path, shellWord, step } from './text.js';
+import { namesOf, type Path, shellWord, step, WAIT } from './text.js';
 
 export function clientSteps(plan: Plan, path: Path): string[] {
   const { before, nodes, clients, task } = plan;
@@ -35,7 +36,7 @@ export function clientSteps(plan: Plan, path: Path): string[] {
   ];
 }
 
-function backupSteps({ before, after, task, schedules }: Plan, path: Path, changed: boolean): string[] {
+function backupSteps({ before, after, clients, task, schedules }: Plan, path: Path, changed: boolean): string[] {
   const [old, { backup }] = [before?.backup, after];
   const stop = old === undefined || old.host === backup?.host ? [] : stopBackups(old);
   const program = schedules || task?.type === 'upgrade';
@@ -43,6 +44,7 @@ function backupSteps({ before, after, task, schedules }: Plan, path: Path, chang
   const what = `a backup now and every ${backup.everyMs / 60_000} minutes`;
   return [
     ...stop,
+    ...(before !== undefined && isHere(backup) && clients.tokens.has(BACKUP) ? awaitToken(path) : []),
     ...(isHere(backup)
       ? step(`Save ${what}. Give this command to your scheduler, or run ${path(`${BACKUP}/install.sh`)} as root:`, [
           `(. ${path(`${BACKUP}/env`)} && fencepost snapshot save ${path(`${after.cluster}.backup`)} --keep ${backup.keep})`,
@@ -51,6 +53,15 @@ function backupSteps({ before, after, task, schedules }: Plan, path: Path, chang
           install(path, { name: BACKUP, hosts: [backup.host] }, { program }),
         ])),
   ];
+}
+
+/** Nodes that run from their folders poll the access file. Once one has the token, `health` waits for the others. */
+function awaitToken(path: Path): string[] {
+  const get = `fencepost get ${BACKUP_DOMAIN} >/dev/null 2>&1`;
+  return step("Wait until the nodes have read the backup's token:", [
+    `(. ${path(`${BACKUP}/env`)} && for try in $(seq 60); do ${get} && break; sleep 1; done)`,
+    WAIT,
+  ]);
 }
 
 function stopBackups(old: Schedule): string[] {
