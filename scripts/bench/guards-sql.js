@@ -15,6 +15,14 @@ const SET = 'balance = balance + 1';
 const WRITERS = 16;
 const BASES = { 'cost against plain': 'plain update', 'against begin … commit': 'plain update in begin … commit' };
 
+/** @returns {Promise<{ kind: any, server: any }>} */
+export async function startPostgres() {
+  /** @type {{ module: any }} */
+  const { module } = await runnerImport('./test/servers/postgres.ts');
+  const kind = found(module.POSTGRES, 'bin');
+  return { kind, server: await module.PostgresServer.start(kind, ['autovacuum=off']) };
+}
+
 /**
  * @param {FencedLease} lease
  * @returns {Promise<Opened>}
@@ -29,11 +37,8 @@ export function openDistantPostgres(lease) {
  */
 export async function openPostgres(lease, isDistant = false) {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/postgres.ts');
-  /** @type {{ module: any }} */
   const adapters = await runnerImport('./test/guard/postgres/pg-adapter.ts');
-  const kind = found(module.POSTGRES, 'bin');
-  const server = await module.PostgresServer.start(kind, ['autovacuum=off']);
+  const { kind, server } = await startPostgres();
   const close = () => server[Symbol.asyncDispose]();
   let { port } = server.connection;
   try {

@@ -1,4 +1,5 @@
 /** Measures the cost of a fenced update relative to a plain one, as the median ratio over interleaved rounds. */
+import { benchBulk } from './guards-bulk.js';
 import { openRedis } from './guards-redis.js';
 import { openDistantPostgres, openMariadb, openPostgres, openSqlite } from './guards-sql.js';
 import { openDynamo, openS3 } from './guards-stores.js';
@@ -21,13 +22,14 @@ const LEASE = { domain: 'bench', token: 1_796_000_000_000_041n, cluster: 'bench'
 /** @typedef {{ readonly subjects: readonly Subject[], readonly close: () => Promise<unknown> }} Opened */
 
 const RESOURCES = new Map([
-  ['postgres', openPostgres],
-  ['postgres-distant', openDistantPostgres],
-  ['redis', openRedis],
-  ['mariadb', openMariadb],
-  ['sqlite', openSqlite],
-  ['dynamodb', openDynamo],
-  ['s3', openS3],
+  ['postgres', () => measure(openPostgres)],
+  ['postgres-distant', () => measure(openDistantPostgres)],
+  ['postgres-bulk', benchBulk],
+  ['redis', () => measure(openRedis)],
+  ['mariadb', () => measure(openMariadb)],
+  ['sqlite', () => measure(openSqlite)],
+  ['dynamodb', () => measure(openDynamo)],
+  ['s3', () => measure(openS3)],
 ]);
 
 /**
@@ -37,20 +39,28 @@ const RESOURCES = new Map([
 export async function benchGuards() {
   const known = [...RESOURCES.keys()];
   const chosen = (process.env['BENCH_GUARDS']?.split(',') ?? known).map((name) => {
-    const open = RESOURCES.get(name);
-    if (open === undefined) throw new Error(`BENCH_GUARDS lists "${name}": choose from ${known.join(', ')}`);
-    return open;
+    const run = RESOURCES.get(name);
+    if (run === undefined) throw new Error(`BENCH_GUARDS lists "${name}": choose from ${known.join(', ')}`);
+    return run;
   });
   const table = [];
-  for (const open of chosen) {
-    const { subjects, close } = await open(LEASE);
-    try {
-      for (const subject of subjects) table.push(...(await compared(subject)));
-    } finally {
-      await close();
-    }
-  }
+  for (const run of chosen) table.push(...(await run()));
   return table;
+}
+
+/**
+ * @param {(lease: typeof LEASE) => Promise<Opened>} open
+ * @returns {Promise<object[]>}
+ */
+async function measure(open) {
+  const { subjects, close } = await open(LEASE);
+  try {
+    const table = [];
+    for (const subject of subjects) table.push(...(await compared(subject)));
+    return table;
+  } finally {
+    await close();
+  }
 }
 
 /**
