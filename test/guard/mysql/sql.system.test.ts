@@ -121,6 +121,24 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       }
     });
 
+    it('claims the exclusive leases of a list, and replaces the claim of a raised one', async () => {
+      const domains = ['a', 'b"\\', 'c', 'é鎖😀'];
+      const leases = domains.map((domain) => ({
+        domain,
+        token: '5',
+        issuer: 'prod',
+        incarnation: 'é',
+        shared: domain === 'c',
+      }));
+      const start = () => connection.query('call fencing_start(60000, ?, null, false)', [JSON.stringify(leases)]);
+      await start();
+      await connection.query('call fencing_leave(true)');
+      await start();
+      await advance(6, 'a');
+      const states = domains.map((domain) => stateOf(connection.query("call fencing_judge('stock', ?)", [domain])));
+      expect(await Promise.all(states)).toEqual(['passed', 'passed', 'FT002', 'passed']);
+    });
+
     it('raises no fence without its settings row, because jumps would be uncapped', async () => {
       await advanced(5);
       await pool.query('delete from fencing_settings');

@@ -155,7 +155,10 @@ create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_claim(p_domain varchar(255) character set utf8mb4, p_token bigint)
 begin
   declare v_claims longtext character set utf8mb4 default @fencing_claims;
-  set @fencing_claims = json_set(v_claims, concat('$.', json_quote(p_domain)), cast(p_token as char)),
+  -- A further domain is added as text, because json_set would parse all earlier claims.
+  set @fencing_claims = if(length(v_claims) = 2 or locate(cast(json_quote(p_domain) as binary), cast(v_claims as binary)),
+      concat(json_set(v_claims, concat('$.', json_quote(p_domain)), cast(p_token as char))),
+      insert(v_claims, 2, 0, concat(json_quote(p_domain), ': ', json_quote(concat(p_token)), ', '))),
     @fencing_judged = null;
 end /*!999999 " */
 //
@@ -499,11 +502,25 @@ begin
   declare v_fence_issuer, v_fence_incarnation varbinary(512);
   declare v_same boolean;
   declare v_status varchar(16);
+  declare v_count integer default json_length(p_leases);
+  declare v_shared boolean default json_contains(p_leases, 'true', '$[0].shared');
+  -- fencing_lease_at parses the whole list for each lease. A cursor parses it once, but needs a temporary table.
+  declare c_leases cursor for
+    select l.domain, l.token, l.issuer, l.incarnation, l.shared in ('true', '1') from json_table(p_leases, '$[*]' columns (
+      step for ordinality, domain text character set utf8mb4 path '$.domain', token varchar(30) path '$.token',
+      issuer text character set utf8mb4 path '$.issuer',
+      incarnation text character set utf8mb4 path '$.incarnation', shared varchar(5) path '$.shared'
+    )) l order by l.step;
   declare continue handler for not found set v_fence = 0, v_fence_issuer = null;
   savepoint fencing_guard;
   set o_status = 'ready', o_fences = '[]';
-  while v_at < json_length(p_leases) and o_status in ('ready', 'raised') do
-    call fencing_lease_at(p_leases, v_at, v_domain, v_token, v_issuer, v_incarnation);
+  while v_at < v_count and o_status in ('ready', 'raised') do
+    if v_count = 1 then
+      call fencing_lease_at(p_leases, 0, v_domain, v_token, v_issuer, v_incarnation);
+    else
+      if v_at = 0 then open c_leases; end if;
+      fetch c_leases into v_domain, v_token, v_issuer, v_incarnation, v_shared;
+    end if;
     if p_raise then
       call fencing_try_advance(v_domain, v_token, v_issuer, v_incarnation, v_status, v_fence, v_fence_issuer, v_fence_incarnation);
       if v_status <> 'applied' then
@@ -519,10 +536,11 @@ begin
         when v_same and v_fence = v_token and v_fence_incarnation = v_incarnation then 'ready' else 'raise' end;
     end if;
     -- Without a claim, the protected tables of a shared lease reject writes beside an exclusive lease too.
-    if o_status = 'ready' and not json_contains(p_leases, 'true', concat('$[', v_at, '].shared')) <=> 1 then
+    if o_status = 'ready' and v_shared is not true then
       call fencing_claim(v_domain, v_token);
     end if;
-    set o_fences = json_array_append(o_fences, '$', cast(v_fence as char)), v_at = v_at + 1;
+    set o_fences = insert(o_fences, length(o_fences), 0, concat(if(v_at = 0, '', ','), json_quote(concat(v_fence)))),
+      v_at = v_at + 1;
   end while;
   set o_message = case o_status
     when 'stale' then concat('token ', v_token, ' of ', v_domain, ' is stale: token ', v_fence,
