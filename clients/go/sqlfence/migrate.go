@@ -20,10 +20,14 @@ var (
 	mysqlSchema string
 	//go:embed fencing/mysql-grant.sql
 	mysqlGrants string
+	//go:embed fencing/mysql-installed.sql
+	mysqlInstalled string
 
 	mysqlDelimiter = regexp.MustCompile(`(?m)^(delimiter )?//\r?\n`)
 	accountPart    = regexp.MustCompile(`^[^\p{Cc}\\]{1,255}$`)
 )
+
+const migrationAttempts = 4
 
 // Migration says what [Migrate] does besides the schema. A protected table rejects every write outside a transaction
 // that is fenced for its domain.
@@ -124,19 +128,19 @@ func (m Migration) onPostgres(ctx context.Context, db *sql.DB, tables []protecti
 }
 
 func (m Migration) onMySQL(ctx context.Context, db *sql.DB, tables []protection) error {
-	statements := statementsOf(mysqlSchema)
+	var statements []string
 	if m.Grant != "" {
 		account, err := quotedAccount(m.Grant)
 		if err != nil {
 			return err
 		}
-		statements = append(statements, statementsOf(strings.ReplaceAll(mysqlGrants, "`ACCOUNT`", account))...)
+		statements = statementsOf(strings.ReplaceAll(mysqlGrants, "`ACCOUNT`", account))
 	}
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return err
 	}
-	// The session keeps the named lock, and after a failure also its table locks and its SQL mode.
+	// The session keeps the named lock, and after a failure also its settings.
 	defer discard(conn)
 	var locked sql.NullBool
 	if err := conn.QueryRowContext(ctx, "select get_lock('fencing_migrate', 600)").Scan(&locked); err != nil {
@@ -145,28 +149,30 @@ func (m Migration) onMySQL(ctx context.Context, db *sql.DB, tables []protection)
 	if !locked.Bool {
 		return errors.New("another session has held the lock fencing_migrate for 10 minutes: end it, and try again")
 	}
-	if err := execAll(ctx, conn, statements); err != nil {
-		return err
-	}
-	for _, table := range tables {
-		if err := table.onMySQL(ctx, conn); err != nil {
-			return fmt.Errorf("protecting %q: %w", table.Table, err)
+	for _, query := range statementsOf(mysqlInstalled) {
+		rows, err := queryAll(ctx, conn, query)
+		if err != nil {
+			return err
+		}
+		if rows == nil {
+			statements = append(statementsOf(mysqlSchema), statements...)
+			break
 		}
 	}
-	return nil
-}
-
-func (p protection) onMySQL(ctx context.Context, conn *sql.Conn) error {
-	// A procedure of MySQL cannot create triggers, so these return the statements.
-	query, by := "call fencing_protect_sql(?, ?)", p.Domain
-	if p.DomainColumn != "" {
-		query, by = "call fencing_protect_by_column_sql(?, ?)", p.DomainColumn
+	if err := execAll(ctx, conn, statements); err != nil || tables == nil {
+		return err
 	}
-	triggers, err := queryAll(ctx, conn, query, []any{p.Table, by})
+	// Strings cannot fail to encode.
+	text, _ := json.Marshal(tables)
+	// A procedure of MySQL cannot create triggers, so this one returns the statements.
+	triggers, err := queryAll(ctx, conn, "call fencing_protect_all_sql(?)", string(text))
 	if err != nil {
 		return err
 	}
-	return execAll(ctx, conn, triggers)
+	if err := execAll(ctx, conn, triggers); err != nil {
+		return errors.Join(err, execAll(ctx, conn, []string{"unlock tables", "drop view if exists fencing_locked"}))
+	}
+	return nil
 }
 
 func statementsOf(file string) []string {
@@ -192,14 +198,30 @@ func quotedAccount(account string) (string, error) {
 
 func execAll(ctx context.Context, conn *sql.Conn, statements []string) error {
 	for _, statement := range statements {
-		if _, err := conn.ExecContext(ctx, statement); err != nil {
+		if err := execWithRetries(ctx, conn, statement); err != nil {
 			return fmt.Errorf("%.100q: %w", statement, err)
 		}
 	}
 	return nil
 }
 
-func queryAll(ctx context.Context, conn *sql.Conn, query string, arguments []any) (texts []string, err error) {
+// execWithRetries runs a statement that waits only a second for its locks. The pauses let the sessions behind it catch up.
+func execWithRetries(ctx context.Context, conn *sql.Conn, statement string) error {
+	for attempt := 1; ; attempt++ {
+		_, err := conn.ExecContext(ctx, statement)
+		if err == nil || !(mysql{}).isContention(err) {
+			return err
+		}
+		if attempt == migrationAttempts {
+			return fmt.Errorf("%w: find the open transaction in information_schema.innodb_trx, and try again when it has ended", err)
+		}
+		if _, err := conn.ExecContext(ctx, "do sleep(0.5)"); err != nil {
+			return err
+		}
+	}
+}
+
+func queryAll(ctx context.Context, conn *sql.Conn, query string, arguments ...any) (texts []string, err error) {
 	rows, err := conn.QueryContext(ctx, query, arguments...)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import { MARIADB, MariadbServer } from '../../servers/mariadb.js';
 import type { StoreKind } from './store.js';
 
 const FILE = 'dump.sql';
+const PRUNED = 'pruned/1';
 const [KIND = { name: 'MariaDB', product: 'MariaDB', program: undefined } as const] = MARIADB;
 
 /** One table for each kind of protection, and `account` for the row layout. */
@@ -73,22 +74,33 @@ export const mariadb: StoreKind = {
       async addExtras(lease) {
         await query(`call fencing_protect('ledger', ?)`, lease.domain);
         await fence().reset(lease, 'a note from an operator');
+        if (Number(server.apply('select version from fencing_settings')) < 5) return;
+        server.apply('create table wallet (balance int, note int); insert into wallet values (0, 0)');
+        const partial = [{ table: 'wallet', domain: lease.domain, columns: ['balance'], operations: ['update'] }];
+        for (const call of [`fencing_protect_all_sql('${JSON.stringify(partial)}')`, 'fencing_enable_floors_sql()'])
+          server.apply(server.apply(`call ${call}`));
+        await fence().open({ ...lease, domain: PRUNED });
+        await query("call fencing_prune('pruned/', 0, 'old orders', null)");
       },
       async probe(lease) {
-        const insert = (sql: string) =>
+        const write = (sql: string) =>
           query(sql).then(
             () => 'accepted',
             (error: unknown) => (error as { sqlState: string }).sqlState,
           );
         const unfencedWrites = {
-          stock: await insert(`insert into stock values ('unfenced', '')`),
-          ledger: await insert(`insert into ledger values ('unfenced')`),
+          stock: await write(`insert into stock values ('unfenced', '')`),
+          ledger: await write(`insert into ledger values ('unfenced')`),
+          coveredColumn: await write('update wallet set balance = balance + 1'),
+          otherColumn: await write('update wallet set note = note + 1'),
+          otherOperation: await write('insert into wallet values (0, 0)'),
         };
         const fenced = await fence().run(lease, (tx) => tx.change(`insert into ledger values ('fenced')`));
         const history = await query(
           'select convert(domain using utf8mb4) as domain, token_after, note from fencing_history',
         );
-        return { unfencedWrites, fencedLedgerWrite: fenced.status, history };
+        const pruned = await fence().open({ ...lease, domain: PRUNED });
+        return { unfencedWrites, fencedLedgerWrite: fenced.status, prunedToken: pruned.status, history };
       },
       [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
     };

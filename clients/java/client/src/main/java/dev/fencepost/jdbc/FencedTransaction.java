@@ -14,8 +14,8 @@ import java.util.Map;
 final class FencedTransaction {
   static final CommittedTokens COMMITTED = new CommittedTokens();
   private static final int RECORD_CHANGED = 1020;
-  private static final int LOCK_TIMEOUT = 1205;
-  private static final int DEADLOCK = 1213;
+  static final int LOCK_TIMEOUT = 1205;
+  static final int DEADLOCK = 1213;
   private static final int NO_SAVEPOINT = 1305;
 
   final boolean postgres;

@@ -19,6 +19,8 @@ public final class Migration {
     }
   }
 
+  private static final int MYSQL_ATTEMPTS = 4;
+
   private final List<String> roles;
   private final List<Table> tables;
 
@@ -98,44 +100,66 @@ public final class Migration {
   private void applyToPostgres(Connection connection) throws SQLException {
     Sql.execute(connection, Guards.file("postgres.sql"));
     for (String role : roles) Sql.column(connection, "select fencing.grant_access(?::name)", role);
-    String json = tables.stream().map(Table::json).collect(Collectors.joining(",", "[", "]"));
-    Sql.column(connection, "select fencing.protect_all(?)", json);
+    Sql.column(connection, "select fencing.protect_all(?)", tablesJson());
+  }
+
+  private String tablesJson() {
+    return tables.stream().map(Table::json).collect(Collectors.joining(",", "[", "]"));
   }
 
   private void applyToMysql(Connection connection) throws SQLException {
     var accounts = roles.stream().map(Migration::quoteAccount).toList();
-    String mode = Sql.column(connection, "select @@session.sql_mode").get(0);
+    String restore = Sql.column(connection, "select concat('set session sql_mode = ', quote(@@sql_mode), "
+        + "', lock_wait_timeout = ', @@lock_wait_timeout, ', innodb_lock_wait_timeout = ', @@innodb_lock_wait_timeout)").get(0);
+    if (!"1".equals(Sql.column(connection, "select get_lock('fencing_migrate', 600)").get(0))) {
+      throw new SQLException("Another session has held the lock fencing_migrate for 10 minutes. End it, and try again.");
+    }
+    String release = "do release_lock('fencing_migrate')";
     try {
-      runScript(connection, Guards.file("mysql.sql"));
-      for (String account : accounts) runScript(connection, Guards.file("mysql-grant.sql").replace("`ACCOUNT`", account));
-      for (var table : tables) {
-        String call = table.byColumn() ? "call fencing_protect_by_column_sql(?, ?)" : "call fencing_protect_sql(?, ?)";
-        for (String sql : protect(connection, call, table)) Sql.execute(connection, sql);
+      if (!isInstalled(connection)) runAll(connection, statementsOf(Guards.file("mysql.sql")));
+      for (String account : accounts) {
+        runAll(connection, statementsOf(Guards.file("mysql-grant.sql").replace("`ACCOUNT`", account)));
       }
+      runAll(connection, Sql.column(connection, "call fencing_protect_all_sql(?)", tablesJson()));
     } catch (SQLException error) {
       try {
-        Sql.execute(connection, "unlock tables");
-        Sql.execute(connection, "set session sql_mode = '" + mode + "'");
+        runAll(connection, List.of("unlock tables", "drop view if exists fencing_locked", restore, release));
       } catch (SQLException broken) {
         Sql.abort(connection, error);
       }
       throw error;
     }
+    Sql.execute(connection, release);
   }
 
-  private static List<String> protect(Connection connection, String sql, Table table) throws SQLException {
-    try {
-      return Sql.column(connection, sql, table.name(), table.value());
-    } catch (SQLException error) {
-      String message = "The table " + table.name() + " cannot be protected by " + table.value() + ": " + error.getMessage();
-      throw new SQLException(message, error.getSQLState(), error.getErrorCode(), error);
+  private static boolean isInstalled(Connection connection) throws SQLException {
+    for (String query : statementsOf(Guards.file("mysql-installed.sql"))) {
+      if (Sql.column(connection, query).isEmpty()) return false;
+    }
+    return true;
+  }
+
+  /** Each statement waits only a second for its locks. The pauses let the sessions behind it catch up. */
+  private static void runAll(Connection connection, List<String> statements) throws SQLException {
+    for (String sql : statements) {
+      for (int attempt = 1; ; attempt++) {
+        try {
+          Sql.execute(connection, sql);
+          break;
+        } catch (SQLException error) {
+          if (!Sql.hasCode(error, FencedTransaction.LOCK_TIMEOUT, FencedTransaction.DEADLOCK)) throw error;
+          if (attempt == MYSQL_ATTEMPTS) {
+            throw new SQLException("An open transaction blocks the migration. Find it in information_schema.innodb_trx, "
+                + "and try again when it has ended.", error.getSQLState(), error.getErrorCode(), error);
+          }
+        }
+        Sql.execute(connection, "do sleep(0.5)");
+      }
     }
   }
 
-  private static void runScript(Connection connection, String script) throws SQLException {
-    for (String sql : script.split("(?m)^delimiter //$", 2)[1].split("(?m)^//$", -1)) {
-      if (!sql.isBlank()) Sql.execute(connection, sql);
-    }
+  private static List<String> statementsOf(String script) {
+    return Stream.of(script.split("(?m)^delimiter //$", 2)[1].split("(?m)^//$", -1)).filter(sql -> !sql.isBlank()).toList();
   }
 
   private static String quoteAccount(String account) {
