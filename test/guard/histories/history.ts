@@ -1,0 +1,139 @@
+/** Runs concurrent holders, pauses, failures and prunes. A seed fixes each worker's choices, but not the timing. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createRandom, nextInt, nextUint32, type Random } from '../../../src/base/random.js';
+import { pick } from '../../chaos/fault.js';
+import { type Lease, LEVELS, type Query, type Subject } from './subjects.js';
+
+const WORKERS = 5;
+const CALLS = 30;
+
+/** Writers that must never commit. */
+export const FORBIDDEN = ['unfenced', 'maintenance', 'other domain', 'shared', 'other issuer'] as const;
+const HOLDERS = ['fenced', 'fenced', 'two leases', 'read', 'throw', 'disconnect', 'write', 'run', 'advance'] as const;
+const KINDS = [...HOLDERS, ...HOLDERS, ...FORBIDDEN, 'prune', 'prune'] as const;
+
+/** The times are ticks of one counter, which also gives the tokens. */
+export interface Call {
+  readonly kind: (typeof KINDS)[number];
+  /** The leases whose domains the call writes, and those that it may present. */
+  readonly leases: readonly Lease[];
+  readonly offered: readonly [Lease, Lease];
+  readonly began: number;
+  ended?: number;
+  /** `done`, or the error's message. */
+  outcome?: string;
+  /** The number of rows of earlier holders that the work saw, at each of its reads. */
+  readonly reads: { readonly lease: Lease; readonly earlier: number }[];
+}
+
+export interface Entry {
+  readonly domain: string;
+  readonly token: number;
+  readonly began: number;
+}
+
+export interface History {
+  readonly calls: readonly Call[];
+  /** The committed rows, in the order of their inserts. */
+  readonly ledger: readonly Entry[];
+}
+
+export async function runHistory(subject: Subject, seed: number): Promise<History> {
+  const prefix = `seed/${seed}/`;
+  const calls: Call[] = [];
+  const granted = new Map<string, Lease[]>();
+  let clock = 0;
+
+  function leaseOn(random: Random, domain: string): Lease {
+    const leases = granted.get(domain) ?? [];
+    const held = nextInt(random, 0, 2) === 0 ? undefined : leases.at(pick(random, [-1, -1, -1, -2, -3]));
+    const lease = held ?? { domain, token: BigInt(++clock), cluster: 'prod', incarnation: 'a' };
+    if (held === undefined) granted.set(domain, [...leases, lease]);
+    return lease;
+  }
+
+  async function worker(random: Random): Promise<void> {
+    for (let count = 0; count < CALLS; count++) {
+      const kind = pick(random, KINDS);
+      const [first, second] = pick(random, ['ab', 'ba', 'ac']);
+      const [lease, other] = [leaseOn(random, `${prefix}${first}`), leaseOn(random, `${prefix}${second}`)];
+      const own = createRandom(nextUint32(random));
+      // The first writer of a domain chooses its issuer.
+      const used = calls.some((each) => each.reads[0]?.lease.domain === lease.domain && each.outcome === 'done');
+      if (kind === 'other issuer' && !used) continue;
+      const leases = kind === 'two leases' ? [lease, other] : [lease];
+      const call: Call = { kind, leases, offered: [lease, other], began: ++clock, reads: [] };
+      calls.push(call);
+      call.outcome = await perform(subject, own, call).then(() => 'done', String);
+      call.ended = ++clock;
+    }
+  }
+
+  await Promise.all(Array.from({ length: WORKERS }, (_, at) => worker(createRandom(seed * WORKERS + at))));
+  const ledger = await subject.session((query) =>
+    query(`select domain, token, began from ledger where domain like '${prefix}%' order by id`),
+  );
+  return { calls, ledger: ledger as unknown as Entry[] };
+}
+
+async function perform(subject: Subject, random: Random, call: Call): Promise<unknown> {
+  const [lease, other] = call.offered;
+  const level = pick(random, ['read committed', ...LEVELS] as const);
+  const guard = subject.guard(level);
+  const pause = () => sleep(pick(random, [0, 0, 0, 2, 5, 30]));
+  const values = call.leases.map(({ domain, token }) => `('${domain}', ${token}, ${call.began})`);
+  const insert = `insert into ledger (domain, token, began) values ${values.join(', ')}`;
+  const work = async (query: Query): Promise<void> => {
+    for (const each of call.leases) {
+      const [row] = await query(
+        `select count(*) as n from ledger where domain = '${each.domain}' and token < ${each.token}`,
+      );
+      call.reads.push({ lease: each, earlier: Number(row?.['n']) });
+    }
+    await pause();
+    if (call.kind !== 'read') await query(insert);
+    await pause();
+    if (call.kind === 'throw') throw new Error('the work failed');
+    if (call.kind === 'disconnect') await query(subject.disconnect);
+  };
+  const write = (query: Query) => query(insert);
+  const statements = (...list: string[]) =>
+    subject.session(async (query) => {
+      for (const statement of list) await query(statement).then(pause);
+    });
+
+  await pause();
+  switch (call.kind) {
+    case 'unfenced':
+      return statements(insert);
+    case 'maintenance':
+      return statements(subject.maintenance, insert);
+    case 'other domain':
+      return guard.fenced([other], write);
+    case 'shared':
+      return guard.fenced([{ ...lease, shared: true }, other], write);
+    case 'other issuer':
+      return guard.fenced([{ ...lease, token: BigInt(call.began), cluster: 'staging' }], write);
+    case 'write':
+      return guard.write(lease, insert);
+    case 'run':
+      return guard.run(lease, (query) => pause().then(() => write(query)));
+    case 'advance':
+      // A framework's transaction can take its snapshot long before the fence.
+      return statements(
+        ...subject.begin(level),
+        'select 1 from ledger where id = 0',
+        subject.advance(lease),
+        insert,
+        'commit',
+      );
+    case 'fenced':
+    case 'two leases':
+    case 'read':
+    case 'throw':
+    case 'disconnect':
+      return guard.fenced(call.leases, work);
+    case 'prune':
+      return subject.prune(lease.domain.slice(0, -1));
+  }
+}

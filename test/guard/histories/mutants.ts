@@ -1,0 +1,30 @@
+/** Mutants of the SQL files. Each removes one safety rule: it replaces every `from` by `to`. */
+export type Mutants = Readonly<Record<string, readonly (readonly [from: string, to: string])[]>>;
+
+export const POSTGRES_MUTANTS: Mutants = {
+  'a holder takes no shared lock': [['perform pg_advisory_xact_lock_shared(1718969203, key);', 'null;']],
+  'the short path takes no shared lock': [['pg_try_advisory_xact_lock_shared(1718969203, hashtext(name))', 'true']],
+  'a lower token lowers the fence': [
+    ['elsif old.token > try_advance.token then', 'elsif false then'],
+    ['where f.token <= excluded.token and', 'where'],
+  ],
+  'an old snapshot decides': [['where f.domain = try_advance.domain for share', 'where f.domain = try_advance.domain']],
+  'the raise shares the transaction of the work': [["then status := 'raised'; end if;", 'then null; end if;']],
+  'issuers are not compared': [['fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer)', 'false']],
+  'a shared lease may write': [["jsonb_build_object('status', 'shared',", "jsonb_build_object('status', 'applied',"]],
+  'any claim admits a write': [
+    ["if status = 'applied' then return true;", 'if fencing.claims() is not null then return true;'],
+  ],
+  'any role may use maintenance': [["c.relowner, 'usage')", "c.relowner, 'usage') or true"]],
+  'floors are ignored': [['if absent then old := fencing.floor_of(try_advance.domain); end if;', '']],
+  'the floor is the lowest pruned token': [['greatest(max(d.token) + 1, old.token)', 'least(min(d.token), old.token)']],
+  'the floor forgets its issuer': [['floor.issuer := coalesce(each.issuer, floor.issuer);', '']],
+  'an old snapshot misses a prune': [['perform from fencing.settings for share;', 'null;']],
+};
+
+export function mutated(sql: string, changes: Mutants[string]): string {
+  return changes.reduce((text, [from, to]) => {
+    if (!text.includes(from)) throw new Error(`the SQL no longer has: ${from}`);
+    return text.replaceAll(from, () => to);
+  }, sql);
+}
