@@ -38,6 +38,8 @@ def write(**message):
 def lease_of(command):
     if wanted := command.get("acquire"):
         return client.acquire(wanted["domain"], ttl=wanted["ttlMs"] / 1000, shared=wanted["shared"])
+    if "leases" in command:
+        return [fencepost.from_headers(each) for each in command["leases"]]
     return fencepost.from_headers(command["lease"])
 
 
@@ -87,12 +89,25 @@ async def call(db, command):
         return await work(db, command)
 
 
+async def nested(db, command):
+    await db.begin()
+    await db.sql(command["before"])
+    try:
+        return await call(db, command)
+    finally:
+        await wait(command["id"])
+        await db.rollback()
+
+
 async def on_database(command):
     db = await connect(LIBRARY, command.get("url", URL))
     try:
         if command["op"] == "migrate":
             tables = {"protect": command["protect"], "protect_column": command["protectColumn"]}
-            return await db.migrate(grant=command["grant"], **tables)
+            only = {"only_columns": command.get("onlyColumns"), "only_operations": command.get("onlyOperations")}
+            return await db.migrate(grant=command["grant"], **tables, **only)
+        if command["op"] == "nested":
+            return await nested(db, command)
         if "preload" in command:
             await db.read(command["preload"])
             await wait(command["id"])

@@ -47,6 +47,12 @@ class Plain:
     async def commit(self):
         await settled(self.db.commit())
 
+    async def begin(self):
+        """Most libraries begin with the next statement."""
+
+    async def rollback(self):
+        await settled(self.db.rollback())
+
     async def close(self):
         await settled(self.db.close())
 
@@ -57,6 +63,12 @@ class Asyncpg(Plain):
 
     async def commit(self):
         await self.sql("commit")
+
+    async def begin(self):
+        await self.sql("begin")
+
+    async def rollback(self):
+        await self.sql("rollback")
 
 
 class Core(Plain):
@@ -79,6 +91,16 @@ class Session(Core):
 
 
 class Django(Plain):
+    async def begin(self):
+        from django.db import transaction
+
+        self.block = transaction.atomic(self.db.alias)
+        self.block.__enter__()
+
+    async def rollback(self):
+        self.db.set_rollback(True)
+        self.block.__exit__(None, None, None)
+
     async def read(self, row):
         self.kept = model().objects.using(self.db.alias).get(id=row)
         return self.kept.n
@@ -130,6 +152,13 @@ def set_up_django(**urls):
     model()
 
 
+def sqlalchemy_driver(otherwise="psycopg2"):
+    """SQLAlchemy 1.4 has no dialect for psycopg 3."""
+    import sqlalchemy
+
+    return otherwise if sqlalchemy.__version__.startswith("1.") else "psycopg"
+
+
 @functools.cache
 def engine(url, asynchronous):
     import sqlalchemy.ext.asyncio
@@ -138,10 +167,10 @@ def engine(url, asynchronous):
     if asynchronous:
         driver = "mysql+aiomysql" if scheme == "mysql" else "postgresql+asyncpg"
         # A pooled connection would outlive the event loop of a test. The adapter has only one loop.
-        pool = {"pool_size": 32} if "GUARD_LIBRARY" in os.environ else {"poolclass": sqlalchemy.NullPool}
+        pool = {"pool_size": 32} if "GUARD_LIBRARY" in os.environ else {"poolclass": sqlalchemy.pool.NullPool}
         return sqlalchemy.ext.asyncio.create_async_engine(f"{driver}:{rest}", **pool)
-    driver = "mysql+pymysql" if scheme == "mysql" else "postgresql+psycopg"
-    return sqlalchemy.create_engine(f"{driver}:{rest}", pool_size=32)
+    driver = "mysql+pymysql" if scheme == "mysql" else f"postgresql+{sqlalchemy_driver()}"
+    return sqlalchemy.create_engine(f"{driver}:{rest}", pool_size=32, future=True)
 
 
 async def connect(library, url):

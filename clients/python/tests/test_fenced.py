@@ -12,60 +12,19 @@ import psycopg
 import pytest
 import sqlalchemy
 from databases import MARIADB, POSTGRES
-from guard_libraries import connect, engine, entity, model, settled
+from guard_libraries import engine, entity, model
+from guard_support import PAIRS, ROWS, in_loop, insert, opened, stored
 from sqlalchemy import orm
 from support import force_release
 
 import fencepost
 
-ORMS = ["sqlalchemy", "sqlalchemy-async", "sqlalchemy-core", "django"]
-PAIRS = [
-    *(pytest.param(name, POSTGRES, id=name) for name in ["psycopg", "psycopg-async", "psycopg2", "asyncpg", *ORMS]),
-    *(pytest.param(name, MARIADB, id=f"{name}-mariadb") for name in ["pymysql", *ORMS]),
-]
+pytestmark = pytest.mark.usefixtures("tables")
+
 SETTINGS = {
     POSTGRES: "select concat(current_setting('lock_timeout'), current_setting('transaction_isolation'))",
     MARIADB: "select concat_ws(' ', @@autocommit, @@idle_transaction_timeout, @@tx_isolation, @@net_read_timeout)",
 }
-ROWS = itertools.count(1)
-
-
-def in_loop(test):
-    return functools.wraps(test)(lambda **arguments: asyncio.run(test(**arguments)))
-
-
-@contextlib.asynccontextmanager
-async def opened(library, url):
-    db = await connect(library, url)
-    try:
-        yield db
-    finally:
-        await db.close()
-
-
-@pytest.fixture(scope="module", autouse=True)
-def _tables():
-    for url in POSTGRES, MARIADB:
-        with engine(url, False).connect() as db:
-            db.exec_driver_sql("create table counters (id integer primary key, domain varchar(255), n integer)")
-            db.exec_driver_sql("create table notes (id integer)")
-            db.commit()
-            fencepost.migrate(db, protect_column={"counters": "domain"})
-
-
-@pytest.fixture
-def lease(domain, monkeypatch):
-    monkeypatch.setenv("DJANGO_ALLOW_ASYNC_UNSAFE", "1")
-    return fencepost.Grant(domain, 5, "fencepost:prod", "a")
-
-
-def insert(row, lease):
-    return f"insert into counters values ({row}, '{lease.domain}', 0)"
-
-
-def stored(url, table, row):
-    with engine(url, False).connect() as db:
-        return db.exec_driver_sql(f"select count(*) from {table} where id = {row}").scalar()
 
 
 @pytest.mark.parametrize(("library", "url"), PAIRS)
@@ -99,7 +58,10 @@ async def test_the_connection_is_left_as_it_was(library, url, lease):
 @in_loop
 async def test_a_batch_leaves_the_connection_as_it_was(library, lease, caplog):
     async with opened(library, POSTGRES) as db:
-        await settled(db.db.set_isolation_level(psycopg.IsolationLevel.REPEATABLE_READ))
+        if db.asynchronous:
+            await db.db.set_isolation_level(psycopg.IsolationLevel.REPEATABLE_READ)
+        else:
+            db.db.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
         db.db.prepare_threshold = 0
         before, row = await db.sql(SETTINGS[POSTGRES]), next(ROWS)
         sql = "insert into notes select %(id)s where current_setting('transaction_isolation') = 'repeatable read'"
@@ -126,7 +88,7 @@ async def test_a_cancelled_batch_leaves_no_transaction(lease):
         row, sleep = next(ROWS), "select pg_sleep(601)"
         await db.write(lease, [])
         writing = asyncio.create_task(db.write(lease, [insert(row, lease), sleep], limit=600))
-        while not (writing.done() or await other.sql(f"select 1 from pg_stat_activity where query = '{sleep}'")):
+        while not (writing.done() or await other.sql(f"select 1 from pg_stat_activity where query ^@ '{sleep}'")):
             await asyncio.wait([writing], timeout=0.01)
         writing.cancel()
         with pytest.raises(asyncio.CancelledError):
@@ -252,62 +214,27 @@ def test_unsuitable_sessions(lease):
             pass
 
 
-class Node(orm.declarative_base()):
-    __tablename__ = "nodes"
-    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
-    n = sqlalchemy.Column(sqlalchemy.Integer)
-    parent = sqlalchemy.Column(sqlalchemy.ForeignKey("nodes.id"))
-    children = orm.relationship("Node", lazy="raise")
-
-
-@pytest.mark.parametrize("library", ["sqlalchemy", "sqlalchemy-async"])
-@pytest.mark.parametrize("call", ["fenced", "fence"])
 @in_loop
-async def test_entities_are_reloaded(library, call, lease):
-    Node.metadata.create_all(engine(POSTGRES, False))
-    async with opened(library, POSTGRES) as db, contextlib.AsyncExitStack() as block:
-        root, changed = Node(n=0, children=[gone := Node(n=7)]), Node(n=0)
-        db.db.add_all([root, changed])
-        await db.commit()
-        gone_id = gone.id
-        with psycopg.connect(POSTGRES) as other:
-            other.execute(f"delete from nodes where id = {gone_id}; update nodes set n = 1")
-            other.execute(f"insert into nodes (n, parent) values (2, {root.id})")
-        if call == "fenced":
-            await block.enter_async_context(db.fenced(lease))
-        else:
-            changed.n = 9
-            await settled((fencepost.fence_async if db.asynchronous else fencepost.fence)(db.db, lease))
-            assert (changed.n, gone.n) == (9, 7)
-        assert (root.n, [child.n for child in root.children]) == (1, [2])
-        assert await settled(db.db.get(Node, gone_id)) is None
+async def test_the_limit_ends_a_running_mysql_statement(lease, caplog):
+    async with opened("pymysql", MARIADB) as db:
+        with pytest.raises(fencepost.WorkTimeoutError):
+            await db.write(lease, ["select sleep(600)"], limit=0.2)
+    assert "KILL failed" not in caplog.text
 
 
-def test_fence_survives_a_reload_that_fails(lease, warned):
-    Node.metadata.create_all(engine(POSTGRES, False))
-    with orm.Session(engine(POSTGRES, False), expire_on_commit=False) as session:
-        session.add(node := Node(n=3))
-        session.commit()
-        session.execute(sqlalchemy.text("set local search_path = other_tenant"))
-        fencepost.fence(session, lease)
-        assert (node.n, session.scalar(sqlalchemy.func.fencing.highest(lease.domain))) == (3, lease.token)
-    assert warned("loaded before fence")
-
-
-def test_django_rejects_an_instance_of_an_earlier_lease(lease):
-    db, successor = django.db.connection, replace(lease, token=6)
-    with fencepost.fenced(db, lease):
-        counter = model().objects.create(id=next(ROWS), domain=lease.domain, n=0)
-    with fencepost.fenced(db, lease):
-        counter.save()
-    for old in counter, model().objects.get(id=counter.id):
-        with pytest.raises(fencepost.StaleInstanceError, match="refresh_from_db"), fencepost.fenced(db, successor):
-            old.save()
-        with fencepost.fenced(db, successor):
-            old.refresh_from_db()
-            old.n += 1
-            old.save()
-    assert model().objects.get(id=counter.id).n == 2
+@pytest.mark.parametrize(
+    ("options", "advice"),
+    [
+        ({"only_columns": {"other": ["n"]}}, "Name it in protect"),
+        ({"only_columns": {"notes": "id"}}, "must be a list"),
+        ({"only_operations": {"notes": []}}, "at least one"),
+        ({"only_operations": {"notes": ["truncate"]}}, "may name only"),
+        ({"only_operations": {"notes": ["insert"]}, "only_columns": {"notes": ["id"]}}, "add update"),
+    ],
+)
+def test_unsuitable_partial_protection(options, advice):
+    with pytest.raises(fencepost.InvalidOptionsError, match=advice):
+        fencepost.migrate(django.db.connection, protect={"notes": "a"}, **options)
 
 
 class TestInsideDjangoTestCase(django.test.TestCase):

@@ -23,7 +23,7 @@ async def incrementer(module, kind, port, domain):
     guard = (fencepost.RedisFence if module is redis else fencepost.AsyncRedisFence)(client)
     lease = fencepost.Grant(domain, 5, "fencepost:prod", "a")
     yield lambda: settled(guard.fenced(lease, [["INCR", f"{{{domain}}}:n"]]))
-    await settled(client.close() if module is redis else client.aclose())
+    await settled(getattr(client, "aclose", client.close)())
 
 
 @pytest.mark.parametrize("module", [redis, redis.asyncio])

@@ -13,6 +13,7 @@ import pymysql
 import pytest
 import sqlalchemy
 from databases import POSTGRES as DSN
+from guard_libraries import sqlalchemy_driver
 from sqlalchemy import orm
 from sqlalchemy.ext import asyncio as sqlalchemy_async
 from support import SERVERS, until
@@ -22,14 +23,15 @@ import fencepost
 MY = SERVERS["mariadb"]
 URLS = {
     "asyncpg": DSN.replace(":", "+asyncpg:", 1),
-    "psycopg": DSN.replace(":", "+psycopg:", 1),
+    "psycopg": DSN.replace(":", f"+{sqlalchemy_driver()}:", 1),
+    "async": DSN.replace(":", f"+{sqlalchemy_driver('asyncpg')}:", 1),
     "psycopg2": DSN.replace(":", "+psycopg2:", 1),
     "mariadb": "mysql+pymysql://{user}@{host}:{port}/{database}".format(**MY),
 }
 
 
 def engine_of(url, autocommit, create=sqlalchemy.create_engine):
-    return create(url, poolclass=sqlalchemy.NullPool, **({"isolation_level": "AUTOCOMMIT"} if autocommit else {}))
+    return create(url, poolclass=sqlalchemy.pool.NullPool, **({"isolation_level": "AUTOCOMMIT"} if autocommit else {}))
 
 
 # Each writer runs `statement` in a fenced transaction. The table rejects a write in any other transaction.
@@ -87,7 +89,7 @@ def with_sqlalchemy(driver, open_transaction):
     return write
 
 
-def with_sqlalchemy_async(open_transaction, driver="psycopg"):
+def with_sqlalchemy_async(open_transaction, driver="async"):
     async def write(lease, statement, autocommit):
         async with open_transaction(engine_of(URLS[driver], autocommit, sqlalchemy_async.create_async_engine)) as db:
             await fencepost.fence_async(db, lease)
@@ -115,7 +117,7 @@ WRITERS = {
     "SQLAlchemy Session": with_sqlalchemy("psycopg2", lambda engine: orm.sessionmaker(engine).begin()),
     "SQLAlchemy AsyncConnection": with_sqlalchemy_async(lambda engine: engine.begin()),
     "SQLAlchemy AsyncSession": with_sqlalchemy_async(
-        lambda engine: sqlalchemy_async.async_sessionmaker(engine).begin()
+        lambda engine: orm.sessionmaker(engine, class_=sqlalchemy_async.AsyncSession).begin()
     ),
     "asyncpg": with_asyncpg,
     "asyncpg SQLAlchemy": with_sqlalchemy_async(lambda engine: engine.begin(), "asyncpg"),
@@ -173,7 +175,7 @@ def test_a_fence_takes_one_statement(client, domain, writer, monkeypatch):
 
     monkeypatch.setattr(fencepost._sql, "_postgres_steps", recorded)
     Ledger(writer).write(client.acquire(domain))
-    assert len(sent) == 1
+    assert len(sent) == (2 if "Async" in writer and "asyncpg" in URLS["async"] else 1)
 
 
 def test_a_commit_that_the_driver_missed_is_rejected(client, domain):
@@ -217,12 +219,18 @@ def test_other_rejections(client, domain, writer, change, reason):
     assert (type(caught.value), caught.value.reason) == (fencepost.FenceRejectedError, reason)
 
 
+def django_query(sql):
+    cursor = django.db.connection.cursor()
+    cursor.execute(sql)
+    return cursor
+
+
 @contextlib.contextmanager
 def nestable(library):
     """Yields a connection in a transaction, a way to nest a block, and a way to run a query."""
     if library == "Django":
         with django.db.transaction.atomic():
-            yield django.db.connection, django.db.transaction.atomic, django.db.connection.connection.execute
+            yield django.db.connection, django.db.transaction.atomic, django_query
     elif library == "psycopg":
         with psycopg.connect(DSN) as db, db.transaction():
             yield db, db.transaction, db.execute
@@ -327,6 +335,8 @@ def test_mariadb_keeps_the_transaction_and_warns(client, domain, warned):
         session.commit()
         assert Ledger("MariaDB PyMySQL").tokens(domain) == [entry.token]
         fencepost.fence(session, new, limit=5)
+        assert not warned("loaded before fence")
+        fencepost.fence(session, client.acquire(f"{domain}/other"))
     assert warned("ignores limit")
     assert list(map(warned, ["open for writes", "called in a savepoint", "loaded before fence"])) == [1, 1, 1]
 

@@ -10,6 +10,8 @@ import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './en
 import { serversMissing, startServers } from './servers.js';
 
 const PASSED = /^\d+ passed in /m;
+const GUARD_TESTS = ['sql', 'fenced', 'entities', 'open_transactions', 'redis'];
+const TRACED = ['-p', 'tests.tracing'];
 
 describe.concurrent('the installed wheel', () => {
   const started: AsyncDisposable[] = [];
@@ -37,7 +39,9 @@ describe.concurrent('the installed wheel', () => {
     const typed = await output([installed.python, '-c', marker], PACKAGE);
     expect(typed).toContain('/venv/lib/');
     expect(await readFile(typed, 'utf8')).toBe('');
-    expect(await pytest(installed.python, '--ignore=tests/test_servers.py')).toMatch(PASSED);
+    expect(await pytest(installed.python, '--ignore=tests/test_servers.py', '--ignore=tests/test_recipes.py')).toMatch(
+      PASSED,
+    );
   });
 
   it('runs the examples of each release', { tags: ['full'], concurrent: false }, async (context) => {
@@ -63,10 +67,47 @@ describe.concurrent('the installed wheel', () => {
     const missing = pythonMissing ?? serversMissing;
     if (missing !== undefined) context.skip(missing);
     await using installed = await installedWheel('requirements-oldest.txt');
-    const ignored = ['sql', 'fenced', 'redis', 'readme', 'patches', 'servers'].map(
+    const ignored = [...GUARD_TESTS, 'recipes', 'readme', 'patches', 'servers'].map(
       (name) => `--ignore=tests/test_${name}.py`,
     );
     expect(await pytest(installed.python, ...ignored)).toMatch(PASSED);
+  });
+
+  it.for([
+    {
+      libraries: 'the oldest libraries',
+      requirements: 'requirements-oldest-guards.txt',
+      args: ['tests/test_recipes.py', '-k', 'not create_savepoint'],
+    },
+    {
+      libraries: 'the oldest libraries under OpenTelemetry',
+      requirements: 'requirements-oldest-guards.txt',
+      args: TRACED,
+    },
+    { libraries: 'the newest libraries under OpenTelemetry', requirements: 'requirements.txt', args: TRACED },
+  ])(
+    'guards $libraries',
+    { tags: ['full'], concurrent: false, timeout: 600_000 },
+    async ({ requirements, args }, context) => {
+      const missing = pythonMissing ?? serversMissing;
+      if (missing !== undefined) context.skip(missing);
+      await using installed = await installedWheel(requirements);
+      // The tests create tables with fixed names, so each run needs its own servers.
+      const own: AsyncDisposable[] = [];
+      context.onTestFinished(async () => {
+        for (const each of own.reverse()) await each[Symbol.asyncDispose]();
+      });
+      const files = GUARD_TESTS.map((name) => `tests/test_${name}.py`);
+      const command = [installed.python, '-m', 'pytest', '-q', '-p', 'no:cacheprovider', ...files, ...args];
+      expect(await output(command, PACKAGE, { TEST_SERVERS: await startServers(own) })).toMatch(/^\d+ passed/m);
+    },
+  );
+
+  it('follows the recipes for migrations and tests', { tags: ['full'] }, async (context) => {
+    const missing = pythonMissing ?? serversMissing;
+    if (missing !== undefined) context.skip(missing);
+    await using installed = await installedWheel();
+    expect(await pytest(installed.python, 'tests/test_recipes.py')).toMatch(PASSED);
   });
 
   it('holds leases under Gunicorn, uWSGI and Celery', { tags: ['full'] }, async (context) => {

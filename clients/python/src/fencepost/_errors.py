@@ -186,8 +186,9 @@ class OpenTransactionError(FencepostError):
     def __init__(self) -> None:
         super().__init__(
             "This call needs its own transaction, but the connection is in a transaction block or may have uncommitted "
-            "writes. Commit or roll back first, or remove the outer block. One fenced takes several leases as a list. "
-            "In a transaction that a framework owns, as with Django's ATOMIC_REQUESTS, call fence."
+            "writes or locks. Commit or roll back first, or remove the outer block, and take locks inside fenced. "
+            "One fenced takes several leases as a list. In a transaction that a framework owns, as with Django's "
+            "ATOMIC_REQUESTS, call fence. In a test that rolls back, use fencepost.testing.savepoints."
         )
 
 

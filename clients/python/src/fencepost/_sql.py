@@ -12,6 +12,7 @@ from ._guard.django import from_test_case, is_django
 from ._guard.driver import is_mysql
 from ._guard.grant import Grant, check_lease, reporting
 from ._guard.joined_session import refresh_entities, warn_of_other_binds
+from ._guard.libraries import is_in_test
 from ._guard.sql_errors import typed_errors
 from ._guard.sqlalchemy import unscoped
 from ._guard.support import is_a, warn_once
@@ -61,12 +62,9 @@ def fence(connection: Any, lease: BaseLease | Successor | Grant, *, limit: float
         LeaseLostError: The lease belongs to the parent of this process.
     """
     connection = unscoped(connection)
-    values, nested = _values(lease, limit), _is_nested(connection)
+    values, nested = _values(connection, lease, limit), _is_nested(connection)
     if limit is not None:
         _warn_if_unlimited(connection)
-    # The transaction of Django's TestCase lasts until the end of the test, which a limit must not cut short.
-    if any(map(from_test_case, getattr(connection, "atomic_blocks", ()))):
-        values["limit"] = milliseconds(DAY)
     with reporting(lease), typed_errors():
         if is_a(connection, "sqlalchemy.orm", "Session"):
             _fence_session(connection, values, nested)
@@ -83,7 +81,7 @@ async def fence_async(
 ) -> None:
     """Works like `fence`, for an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an `AsyncSession`."""
     connection = unscoped(connection)
-    values, nested = _values(lease, limit), _is_nested(connection)
+    values, nested = _values(connection, lease, limit), _is_nested(connection)
     if limit is not None:
         _warn_if_unlimited(connection)
     with reporting(lease), typed_errors():
@@ -117,20 +115,27 @@ async def fence_async(
             )
 
 
-def _values(lease: BaseLease | Successor | Grant, limit: float | timedelta | None) -> dict[str, object]:
+def _values(
+    connection: Any, lease: BaseLease | Successor | Grant, limit: float | timedelta | None
+) -> dict[str, object]:
     check_lease(lease)
     ttl = lease.ttl if isinstance(lease, BaseLease) else DEFAULT_TTL
+    duration = ttl if limit is None else seconds("limit", limit, 0.1, DAY)
+    # The transaction of a test lasts until its end, which a limit must not cut short.
+    in_test = is_in_test(connection) or any(map(from_test_case, getattr(connection, "atomic_blocks", ())))
     return {
         "domain": lease.domain,
         "token": lease.token,
         "issuer": lease.issuer,
         "incarnation": lease.incarnation,
-        "limit": milliseconds(ttl if limit is None else seconds("limit", limit, 0.1, DAY)),
+        "limit": milliseconds(DAY if in_test else duration),
     }
 
 
 def _is_nested(connection: Any) -> bool:
     """Whether the transaction outlasts the caller's innermost block. The server cannot tell, so the library does."""
+    if is_in_test(connection):
+        return False
     if hasattr(connection, "in_nested_transaction"):
         return bool(connection.in_nested_transaction())
     if hasattr(connection, "atomic_blocks"):
@@ -167,7 +172,7 @@ def _fence_session(session: Any, values: Mapping[str, object], nested: bool) -> 
     # The session's own `execute` could flush pending writes before the fence.
     _fence_sqlalchemy(session.connection(), values, nested)
     warn_of_other_binds(session)
-    refresh_entities(session, (values["domain"], values["token"]))
+    refresh_entities(session, values["domain"], values["token"])
 
 
 def _fence_sqlalchemy(connection: Any, values: Mapping[str, object], nested: bool) -> None:
@@ -235,10 +240,11 @@ def _warn_of_savepoint(found: object) -> None:
 
 def _needs_probe(connection: Any, lease: BaseLease | Successor | Grant) -> bool:
     """Whether the call may raise the fence inside a savepoint of which the driver keeps no record."""
-    unsure = is_a(connection, "asyncpg", "Connection") or (
-        getattr(connection, "_num_transactions", 0) == 1 and not connection.autocommit
-    )
-    if not unsure or lease in _probed:
+    unsure = is_a(connection, "asyncpg", "Connection")
+    if is_a(connection, "psycopg", "Connection", "AsyncConnection"):
+        blocks = getattr(connection, "_num_transactions", None)
+        unsure = blocks is None or (blocks == 1 and not connection.autocommit)
+    if not unsure or lease in _probed or is_in_test(connection):
         return False
     _probed.add(lease)
     return True

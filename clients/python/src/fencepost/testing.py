@@ -21,6 +21,7 @@ from typing import IO, Any, cast
 import pytest
 
 from ._errors import FencepostError, InvalidOptionsError
+from ._guard.libraries import in_test_mode
 from ._views import Successor
 
 # The limits of a command or the start, and of the stop, in seconds.
@@ -35,6 +36,18 @@ _CREDENTIALS = (
     "BEARER_TOKEN_FILE",
     "BEARER_TOKEN_COMMAND",
 )
+
+
+def savepoints(connection: Any) -> contextlib.AbstractContextManager[None]:
+    """Makes `fenced` and `write` use savepoints in a `with` block, so that a test can roll its transaction back.
+
+    Fences and protected tables still reject. The server enforces no time limit, and `isolation` has no effect.
+
+    Args:
+        connection: A synchronous or asynchronous connection of a driver or of SQLAlchemy, in the test's transaction.
+            The switch also covers the sessions that are bound to it. Django's `TestCase` needs no switch.
+    """
+    return in_test_mode(connection)
 
 
 class ControlError(FencepostError):

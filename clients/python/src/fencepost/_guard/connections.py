@@ -1,17 +1,17 @@
 """The drivers for plain connections."""
 
+import asyncio
 import contextlib
 import copy
+import inspect
 import sys
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import Any
 
 from .._errors import InvalidOptionsError, OpenTransactionError
-from .driver import MYSQL_ROLLBACK, Driver, Values, first_column, killer, start_timer, with_commit
+from .driver import MYSQL_ROLLBACK, Driver, Values, first_column, killer, start_timer
+from .open_transaction import in_transaction, require_only_reads
 from .support import is_a, settled
-
-# libpq's PQTRANS_IDLE and PQTRANS_UNKNOWN. The second means a lost connection, which the driver reports better.
-_NO_TRANSACTION = (0, 4)
 
 
 class Psycopg(Driver):
@@ -24,12 +24,16 @@ class Psycopg(Driver):
         self._transaction: Any = None
 
     async def take(self) -> None:
-        if self.db.info.transaction_status not in _NO_TRANSACTION:
-            if self.db.autocommit or self.db._num_transactions:
+        if in_transaction(self.db):
+            if self.db.autocommit:
                 raise OpenTransactionError
-            await self.reject_writes(self.db)
-            # A rollback would undo the caller's SET statements.
-            await settled(self.db.commit())
+            await require_only_reads(self, self.db)
+            try:
+                # A rollback would undo the caller's SET statements.
+                await settled(self.db.commit())
+            except sys.modules["psycopg"].ProgrammingError as error:
+                # psycopg rejects a commit inside the caller's block.
+                raise OpenTransactionError from error
 
     async def begin(self) -> None:
         self._transaction = await self._enter(self._block, self.db.transaction())
@@ -38,28 +42,16 @@ class Psycopg(Driver):
         return await stack.enter_async_context(block) if self.asynchronous else stack.enter_context(block)
 
     async def query(self, sql: str, *values: object) -> list[Any]:
-        psycopg = sys.modules["psycopg"]
-        # The connection's own factories may use other placeholders and rows.
-        create = psycopg.AsyncClientCursor if self.asynchronous else psycopg.ClientCursor
-        cursor = create(self.db, row_factory=psycopg.rows.tuple_row)
-        await settled(cursor.execute(sql, values or None))
+        cursor = await self.queue(sql, *values)
         # In pipeline mode, a cursor has no description before the fetch.
         return await self.column(cursor) if sql.startswith("select") else []
 
     async def column(self, cursor: Any) -> list[Any]:
         return [row[0] for row in await settled(cursor.fetchall())]
 
-    async def first_query(self, sql: str, *values: object) -> list[Any]:
-        if not self.isolation or not self._can_pipeline():
-            return await super().first_query(sql, *values)
-        async with self._pipeline():
-            await self.queue(f"set transaction isolation level {self.isolation}")
-            cursor = await self.queue(sql, *values)
-        return await self.column(cursor)
-
     async def execute(self, sql: str, values: Values) -> int:
         cursor = await self.send(sql, values)
-        if self.db.pgconn.pipeline_status:
+        if self._in_pipeline():
             # In the caller's pipeline, the count arrives only with a later fetch.
             await self.query("select 1")
         return int(cursor.rowcount)
@@ -69,20 +61,23 @@ class Psycopg(Driver):
         return await settled(self.db.execute(sql, values or None))
 
     async def queue(self, sql: str, *values: object) -> Any:
-        """Adds a statement of the guard to a pipeline, and returns its cursor."""
+        """Sends a statement of the guard, and returns its cursor."""
         psycopg = sys.modules["psycopg"]
+        # The connection's own factories may use other placeholders and rows.
         create = psycopg.AsyncCursor if self.asynchronous else psycopg.Cursor
         cursor = create(self.db, row_factory=psycopg.rows.tuple_row)
         # A pooler may not support prepared statements.
         return await settled(cursor.execute(sql, values or None, prepare=False))
 
-    def _can_pipeline(self) -> bool:
-        return (
-            sys.modules["psycopg"].Pipeline.is_supported() and not self.db.closed and not self.db.pgconn.pipeline_status
-        )
+    def _in_pipeline(self) -> bool:
+        # psycopg 3.0 has no pipelines.
+        return bool(getattr(self.db.pgconn, "pipeline_status", False))
 
     def can_batch(self) -> bool:
-        return self._can_pipeline() and self.db.read_only is None
+        pipeline: Any = getattr(sys.modules["psycopg"], "Pipeline", None)
+        # Without the private method of `_record_errors`, a batch could not report why it failed.
+        supported = hasattr(pipeline, "_process_results") and pipeline.is_supported()
+        return supported and not self.db.closed and not self._in_pipeline() and self.db.read_only is None
 
     @contextlib.asynccontextmanager
     async def _pipeline(self) -> AsyncIterator[None]:
@@ -125,14 +120,6 @@ class Psycopg(Driver):
         else:
             self.db.autocommit = value
 
-    async def finish(self, sql: str, *values: object) -> None:
-        if not self._can_pipeline():
-            await super().finish(sql, *values)
-            return
-        async with self._pipeline():
-            await self.queue(sql, *values)
-            await self.commit()
-
     async def commit(self) -> None:
         await self._block.aclose()
 
@@ -149,8 +136,7 @@ class Psycopg(Driver):
 
 def _record_errors(pipeline: Any, errors: list[BaseException]) -> None:
     """psycopg can replace the server's error with a later one: "pipeline aborted", or the loss of the connection."""
-    if (process := getattr(pipeline, "_process_results", None)) is None:
-        return
+    process = pipeline._process_results
 
     def recording(*arguments: object) -> None:
         try:
@@ -168,10 +154,10 @@ class Psycopg2(Driver):
         self._autocommit = db.autocommit
 
     async def take(self) -> None:
-        if self.db.info.transaction_status not in _NO_TRANSACTION:
+        if in_transaction(self.db):
             if self._autocommit:
                 raise OpenTransactionError
-            await self.reject_writes(self.db)
+            await require_only_reads(self, self.db)
         # psycopg2 does not notice a COMMIT statement, and would then send no BEGIN.
         self.db.commit()
 
@@ -179,7 +165,7 @@ class Psycopg2(Driver):
         self.db.autocommit = False
 
     async def query(self, sql: str, *values: object) -> list[Any]:
-        return first_column(sys.modules["psycopg2.extensions"].cursor(self.db), sql, values)
+        return first_column(self.db.cursor(cursor_factory=sys.modules["psycopg2.extensions"].cursor), sql, values)
 
     async def commit(self) -> None:
         self.db.commit()
@@ -196,6 +182,7 @@ class Psycopg2(Driver):
 class Asyncpg(Driver):
     asynchronous = True
     _transaction: Any = None
+    _starting: "asyncio.Task[None] | None" = None
 
     async def take(self) -> None:
         if self.db.is_in_transaction():
@@ -203,7 +190,9 @@ class Asyncpg(Driver):
 
     async def begin(self) -> None:
         self._transaction = self.db.transaction(isolation=self.isolation and self.isolation.replace(" ", "_"))
-        await self._transaction.start()
+        # After a cancelled BEGIN, asyncpg rejects `rollback()`, and takes each later transaction for a nested one.
+        self._starting = asyncio.create_task(self._transaction.start())
+        await asyncio.shield(self._starting)
 
     async def query(self, sql: str, *values: object) -> list[Any]:
         if values:
@@ -218,18 +207,17 @@ class Asyncpg(Driver):
             raise InvalidOptionsError("asyncpg has no named placeholders. Use $1 and a list of values.")
         return int((await self.db.execute(sql, *values)).rpartition(" ")[2])
 
-    async def finish(self, sql: str, *values: object) -> None:
-        await self.db.execute(with_commit(sql, *values))
-        # asyncpg does not notice a COMMIT statement, and would take each later transaction for a nested one.
-        self._transaction._connection._top_xact = None
-
     async def commit(self) -> None:
+        self._starting = None
         await self._transaction.commit()
 
     async def rollback(self) -> None:
-        # After a cancelled BEGIN, asyncpg rejects `rollback()`, and takes each later transaction for a nested one.
-        self._transaction._connection._top_xact = None
-        await self.db.execute("rollback")
+        starting, self._starting = self._starting, None
+        if starting is None:
+            await self.db.execute("rollback")
+        else:
+            await starting
+            await self._transaction.rollback()
 
     def disconnect(self) -> None:
         self.db.terminate()
@@ -239,7 +227,7 @@ class PyMysql(Driver):
     mysql = True
 
     async def take(self) -> None:
-        await self.reject_writes(self.db)
+        await require_only_reads(self, self.db)
 
     async def begin(self) -> None:
         self.db.begin()
@@ -261,13 +249,17 @@ class PyMysql(Driver):
 
     def disconnect(self) -> None:
         # After `close()`, the caller's own `close()` would raise.
-        self.db._force_close()
+        getattr(self.db, "_force_close", self.db.close)()
 
     def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
         return start_timer(delay, killer(self.db, self._connect_again, kill))
 
     def _connect_again(self) -> Any:
-        other = copy.copy(self.db)
+        # PyMySQL does not keep its arguments, so only a copy has all settings. A tracing proxy cannot be copied.
+        raw = inspect.unwrap(self.db)
+        if not hasattr(raw, "_sock"):
+            raise InvalidOptionsError("This PyMySQL cannot copy a connection. Use a version that the README names.")
+        other = copy.copy(raw)
         other._sock = other._rfile = other._result = None
         other.connect()
         return other

@@ -8,10 +8,10 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any
 
-from .._errors import InvalidOptionsError, OpenTransactionError
+from .._errors import InvalidOptionsError
 from .._threads import log
 from .grant import Grant
-from .support import T, is_a
+from .support import T
 
 Values = Sequence[Any] | Mapping[str, Any]
 
@@ -94,20 +94,13 @@ class Driver(ABC):
             if not isinstance(error, Exception):
                 raise
 
+    async def abandon_attempt(self) -> None:
+        """Like `abandon`, but another attempt to start the work follows."""
+        await self.abandon()
+
     def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
         """Sends `kill` on another MySQL connection after `delay` seconds. Returns a function that cancels this."""
         raise AssertionError("PostgreSQL enforces the limit itself.")
-
-    async def reject_writes(self, raw: Any) -> None:
-        """`raw` is the driver's own connection."""
-        if self.mysql:
-            # Only an administrator may ask the server. PyMySQL and its relatives update their flag "in a transaction"
-            # after each statement that returns no rows, so reads leave it clear.
-            written = getattr(raw, "server_status", 1) & 1
-        else:
-            [written] = await self.query("select pg_current_xact_id_if_assigned() is not null")
-        if written:
-            raise OpenTransactionError
 
 
 def is_mysql(vendor: str) -> bool:
@@ -121,18 +114,6 @@ def first_column(cursor: Any, sql: str, values: Sequence[object] = ()) -> list[A
     with contextlib.closing(cursor):
         cursor.execute(sql, values or None)
         return [row[0] for row in cursor.fetchall()] if cursor.description else []
-
-
-def with_commit(sql: str, *values: object) -> str:
-    """Appends COMMIT to a statement. Such a string takes no parameters, so the values must be decimal integers."""
-    return sql % tuple(f"'{int(str(value))}'" for value in values) + "; commit"
-
-
-def notices_commit(raw: Any) -> bool:
-    """Whether the driver's own connection can run `with_commit`, and then skips the commit of a library above it."""
-    is_psycopg = is_a(raw, "psycopg", "Connection", "AsyncConnection")
-    # Neither a prepared statement nor a pipeline takes several statements in a string.
-    return is_psycopg and raw.prepare_threshold != 0 and not raw.pgconn.pipeline_status
 
 
 def killer(raw: Any, connect: Callable[[], Any], kill: str) -> Callable[[], None]:

@@ -8,45 +8,96 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from .support import warn_once
+
 _BATCH = 500
+_QUERY_EXPRESSION = ("query_expression", True)
 
 
 class Loaded(NamedTuple):
-    """An entity, and its attributes that are loaded and unchanged."""
+    """An entity, and its columns that are loaded and unchanged."""
 
     entity: Any
     state: Any
     values: dict[str, Any]
 
 
-def loaded_entities(session: Any, engine: Any, states: Iterable[Any]) -> list[Loaded]:
+def loaded_entities(session: Any, engine: Any, entities: Iterable[Any]) -> list[Loaded]:
     found = []
-    for state in states:
-        entity, mapper = state.object, state.mapper
-        # Only the caller's own query can compute a `query_expression`.
-        names = [each.key for each in mapper.column_attrs if ("query_expression", True) not in each.strategy_key]
-        # A changed foreign key does not mark its relationship as changed.
-        if not state.modified:
-            names += [each.key for each in mapper.relationships if each.lazy not in ("dynamic", "write_only")]
-        values = {name: state.dict[name] for name in state.unmodified_intersection(names) if name in state.dict}
-        if values and session.get_bind(mapper).engine is engine:
+    for entity in entities:
+        state = sys.modules["sqlalchemy"].inspect(entity)
+        mapper = state.mapper
+        if not state.dict.keys().isdisjoint(mapper.attrs.keys()) and session.get_bind(mapper).engine is engine:
+            names = [each.key for each in mapper.column_attrs if each.key in state.dict and not _needs_query(each)]
+            values = {name: state.dict[name] for name in state.unmodified_intersection(names)}
             found.append(Loaded(entity, state, values))
     return found
 
 
+def _needs_query(attribute: Any) -> bool:
+    """Whether only the caller's query can compute it. SQLAlchemy has no public mark for a `query_expression`."""
+    if isinstance(attribute.columns[0], sys.modules["sqlalchemy"].Column):
+        return False
+    return _QUERY_EXPRESSION in getattr(attribute, "strategy_key", [_QUERY_EXPRESSION])
+
+
 def reload(session: Any, entities: list[Loaded]) -> None:
-    """The attributes of a deleted row stay expired."""
-    sql, orm = sys.modules["sqlalchemy"], sys.modules["sqlalchemy.orm"]
-    groups = defaultdict(list)
-    for entity, state, values in entities:
-        session.expire(entity, list(values))
-        groups[state.mapper, frozenset(values)].append(state.identity)
+    """Reloads columns, follows changed foreign keys, and warns of the rest. A deleted row's columns stay expired."""
+    orm = sys.modules["sqlalchemy.orm"]
+    _load(session, orm.undefer, [(each, list(each.values)) for each in entities])
+    moved = []
+    for each in entities:
+        if each.values.keys() <= each.state.dict.keys():
+            moved.append((each, _moved_references(each)))
+            _warn_of_the_rest(each)
+        else:
+            # The flag makes `get` ask the database.
+            each.state.expired = True
+    _load(session, orm.selectinload, moved)
+
+
+def _load(session: Any, option: Any, attributes: list[tuple[Loaded, list[str]]]) -> None:
+    sql, groups = sys.modules["sqlalchemy"], defaultdict(list)
+    for (entity, state, _), names in attributes:
+        if names:
+            session.expire(entity, names)
+            groups[state.mapper, frozenset(names)].append(state.identity)
     with session.no_autoflush:
-        for (mapper, names), keys in groups.items():
-            options = [
-                (orm.selectinload if name in mapper.relationships else orm.undefer)(mapper.attrs[name].class_attribute)
-                for name in names
-            ]
+        for (mapper, group), keys in groups.items():
+            options = [option(mapper.attrs[name].class_attribute) for name in group]
             for at in range(0, len(keys), _BATCH):
                 wanted = sql.tuple_(*mapper.primary_key).in_(keys[at : at + _BATCH])
                 session.execute(sql.select(mapper).where(wanted).options(*options)).unique().all()
+
+
+def _foreign_key(loaded: Loaded, relationship: Any) -> list[str]:
+    """Returns the attributes that determine a many-to-one reference, if all of them are reloaded."""
+    if relationship.direction is not sys.modules["sqlalchemy.orm.interfaces"].MANYTOONE:
+        return []
+    columns = relationship.local_columns
+    names = [each.key for each in loaded.state.mapper.column_attrs if not columns.isdisjoint(each.columns)]
+    return names if all(name in loaded.values for name in names) else []
+
+
+def _moved_references(loaded: Loaded) -> list[str]:
+    _, state, before = loaded
+    return [
+        each.key
+        for each in state.mapper.relationships
+        if each.key in state.dict
+        and each.key in state.unmodified
+        and any(before[name] != state.dict[name] for name in _foreign_key(loaded, each))
+    ]
+
+
+def _warn_of_the_rest(loaded: Loaded) -> None:
+    """SQLAlchemy does not record the filter with which a collection was loaded, so no query can repeat it."""
+    _, state, values = loaded
+    columns, relationships = state.mapper.column_attrs, state.mapper.relationships
+    kept = [each for each in columns if each.key not in values and state.dict.get(each.key) is not None]
+    kept += [each for each in relationships if each.key in state.dict and not _foreign_key(loaded, each)]
+    for each in kept:
+        warn_once(
+            f"{each} was loaded or changed before the fence, and cannot be reloaded exactly, so it may miss a write of "
+            "the previous holder. Query it after the fence, with populate_existing, or expire it before."
+        )

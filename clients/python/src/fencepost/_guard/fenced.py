@@ -60,7 +60,7 @@ def fenced(
         FenceBusyError: Other transactions blocked the fence during five attempts.
         WorkTimeoutError: The block exceeded `limit`. The connection may be closed.
         SharedLeaseError: The block wrote under a shared lease.
-        OpenTransactionError: `db` is in a transaction block, or has uncommitted writes.
+        OpenTransactionError: `db` is in a transaction block, or its transaction holds writes or locks.
         LeftTransactionError: The block committed, rolled back, or ignored an error that ended the transaction.
         FenceSetupError: `migrate` has not been run for this database and role.
         LeaseLostError: The lease belongs to the parent of this process.
@@ -183,9 +183,10 @@ class Call:
                 if await self._begin() or await self._begin():
                     return
             except BaseException as error:
-                await self.driver.abandon()
                 if not isinstance(error, Exception) or diagnosis(error)[0] not in CONTENTION:
+                    await self.driver.abandon()
                     raise
+                await self.driver.abandon_attempt()
                 cause = error
         raise FenceBusyError(
             f"Other transactions blocked the fence of {', '.join(grant.domain for grant in self._grants)} during "

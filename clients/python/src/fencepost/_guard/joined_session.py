@@ -2,10 +2,11 @@
 
 import sys
 from typing import Any
-from weakref import WeakKeyDictionary, WeakSet
+from weakref import WeakSet
 
 from .driver import is_mysql
-from .entities import loaded_entities, reload
+from .entities import Loaded, loaded_entities, reload
+from .session_tokens import tokens_of
 from .sqlalchemy import connections_of
 from .support import warn_once
 
@@ -16,42 +17,51 @@ _OLD_ENTITIES = (
 )
 
 _fenced_transactions: WeakSet[Any] = WeakSet()
+_watched_sessions: WeakSet[Any] = WeakSet()
 
 
 def warn_of_other_binds(session: Any) -> None:
     _fenced_transactions.add(session.get_transaction())
-    if _check_binds not in session.dispatch.after_begin:
+    if session not in _watched_sessions:
+        _watched_sessions.add(session)
         sys.modules["sqlalchemy.event"].listen(session, "after_begin", _check_binds)
     _check_binds(session)
 
 
 def _check_binds(session: Any, *_: object) -> None:
-    if session.get_transaction() in _fenced_transactions and len(connections_of(session)) > 1:
+    if session.get_transaction() in _fenced_transactions and len(connections_of(session) or ()) > 1:
         warn_once(
             "fence covers only the default bind of a session, but this transaction uses several. "
             "Use a separate session for each engine that the lease guards."
         )
 
 
-def refresh_entities(session: Any, token: tuple[object, object]) -> None:
-    """Reloads what the session has loaded before the fence. `token` includes the domain."""
-    connection = session.connection()
-    # A loop with one transaction for each entity must not reload all of them each time.
-    fresh = session.info.setdefault("fencepost.fresh", WeakKeyDictionary())
-    states = [state for state in session.identity_map.all_states() if fresh.get(state) != token]
+def refresh_entities(session: Any, domain: object, token: object) -> None:
+    """Reloads what the session has loaded before the token."""
+    connection, seen = session.connection(), tokens_of(session)
+    tokens = [(connection.engine, domain, token)]
+    first = not seen.knows(tokens)
+    older = loaded_entities(session, connection.engine, seen.older(session, everything=first))
+    # A savepoint's raise can be rolled back although the transaction commits.
+    seen.remember([] if session.in_nested_transaction() else tokens, committed=False)
     # A reloaded version would hide the conflict that the caller expects it to report.
-    states = [state for state in states if state.mapper.version_id_col is None]
-    entities = loaded_entities(session, connection.engine, states)
+    entities = [each for each in older if each.state.mapper.version_id_col is None]
+    seen.incomplete |= len(entities) < len(older)
     if not entities:
         return
-    if is_mysql(connection.dialect.name):
-        # A read would fix the snapshot, and a later fence of another domain would then miss its holder's last commit.
-        warn_once(_OLD_ENTITIES)
-        return
-    isolation, old_snapshot = connection.exec_driver_sql(_SNAPSHOT).one()
-    # Such a transaction can commit its raise only if it uses no table.
-    if old_snapshot == "on":
-        return
+    # On MySQL, a read would fix the snapshot, and a later fence of another domain would miss its holder's last commit.
+    if not is_mysql(connection.dialect.name):
+        isolation, old_snapshot = connection.exec_driver_sql(_SNAPSHOT).one()
+        if old_snapshot == "on" or (first and isolation != "read committed"):
+            seen.suspects.update(each.state for each in entities)
+        # A transaction with an old snapshot can commit its raise only if it uses no table.
+        if old_snapshot == "on" or _try_reload(session, connection, entities):
+            return
+    seen.incomplete = True
+    warn_once(_OLD_ENTITIES)
+
+
+def _try_reload(session: Any, connection: Any, entities: list[Loaded]) -> bool:
     try:
         with connection.begin_nested():
             reload(session, entities)
@@ -59,11 +69,11 @@ def refresh_entities(session: Any, token: tuple[object, object]) -> None:
         if connection.invalidated:
             raise
         # For example, the caller sets the tenant's schema or role only after the fence.
-        warn_once(_OLD_ENTITIES)
-    for entity, state, values in entities:
-        # The caller may still read the entity of a deleted row. The flag makes `get` ask the database.
-        for name in values.keys() - state.dict.keys():
-            sys.modules["sqlalchemy.orm.attributes"].set_committed_value(entity, name, values[name])
-            state.expired = True
-        if isolation == "read committed":
-            fresh[state] = token
+        return False
+    finally:
+        for entity, state, values in entities:
+            # The caller may still read the entity of a deleted row. The flag makes `get` ask the database.
+            for name in values.keys() - state.dict.keys():
+                sys.modules["sqlalchemy.orm.attributes"].set_committed_value(entity, name, values[name])
+                state.expired = True
+    return True

@@ -1,13 +1,42 @@
 """Chooses the driver for a connection or session."""
 
+import contextlib
+from collections.abc import Iterator
 from typing import Any
 
 from .._errors import InvalidOptionsError
 from .connections import Asyncpg, Psycopg, Psycopg2, PyMysql
 from .django import Django, is_django
 from .driver import Driver
-from .sqlalchemy import SqlAlchemyConnection, SqlAlchemySession, unscoped
+from .joined import Joined
+from .sqlalchemy import SessionInTest, SqlAlchemyConnection, SqlAlchemySession, unscoped
 from .support import is_a
+
+_test_connections: list[object] = []
+
+
+@contextlib.contextmanager
+def in_test_mode(db: Any) -> Iterator[None]:
+    if isinstance(_recognise(unscoped(db)), SqlAlchemySession | Django):
+        raise InvalidOptionsError(
+            "savepoints takes a connection of a driver or of SQLAlchemy. Bind a session to that connection. "
+            "With Django, use TestCase."
+        )
+    connection = _connection_of(db)
+    _test_connections.append(connection)
+    try:
+        yield
+    finally:
+        _test_connections.remove(connection)
+
+
+def is_in_test(db: Any) -> bool:
+    return bool(_test_connections) and _connection_of(db) in _test_connections
+
+
+def _connection_of(db: Any) -> object:
+    bind = getattr(db, "bind", db)
+    return getattr(bind, "sync_connection", bind)
 
 
 def driver_of(db: Any, *, asynchronous: bool, otherwise: str) -> Driver:
@@ -15,6 +44,11 @@ def driver_of(db: Any, *, asynchronous: bool, otherwise: str) -> Driver:
     driver = _recognise(unscoped(db))
     if driver.asynchronous != asynchronous:
         raise InvalidOptionsError(f"{type(db)} is {'not ' if asynchronous else ''}asynchronous. Use {otherwise}.")
+    if is_in_test(driver.db) and not isinstance(driver, SessionInTest):
+        driver.in_test = True
+        if isinstance(driver, SqlAlchemyConnection):
+            driver.join()
+        return Joined(driver)
     return driver
 
 
@@ -27,14 +61,17 @@ def _recognise(db: Any) -> Driver:
         return Asyncpg(db)
     if is_a(db, "pymysql.connections", "Connection"):
         return PyMysql(db)
+    session = SessionInTest if is_in_test(db) else SqlAlchemySession
     if is_a(db, "sqlalchemy.orm", "Session"):
-        return SqlAlchemySession(db)
+        return session(db)
     if is_a(db, "sqlalchemy.engine", "Connection"):
         return SqlAlchemyConnection(db)
     if is_a(db, "sqlalchemy.ext.asyncio", "AsyncSession"):
-        return SqlAlchemySession(db.sync_session, asynchronous=True)
+        return session(db.sync_session, db)
     if is_a(db, "sqlalchemy.ext.asyncio", "AsyncConnection"):
-        return SqlAlchemyConnection(db._proxied, asynchronous=True)
+        if db.sync_connection is None:
+            raise InvalidOptionsError("The AsyncConnection is not started. Await it, or enter it with `async with`.")
+        return SqlAlchemyConnection(db.sync_connection, db)
     if is_django(db):
         return Django(db)
     # With a pool as the argument, the obvious `db.execute` in the block would run outside the fence.

@@ -1,73 +1,167 @@
 """Installs the shipped SQL, grants it to a role, and protects tables."""
 
 import contextlib
+import json
 import re
-from collections.abc import Mapping
-from typing import Any
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from .._errors import FenceSetupError, InvalidOptionsError, OpenTransactionError
 from .._options import valid_domain
 from .driver import Driver
+from .joined import NO_BOUNDARIES, TRANSACTION, Joined
 from .libraries import driver_of
+from .open_transaction import in_transaction
 from .sql_errors import diagnosis
+from .sqlalchemy import SqlAlchemyConnection, autocommits
 from .support import run_now, shipped
 
 Tables = Mapping[str, str]
+Names = Mapping[str, Sequence[str]]
+
+_OPERATIONS = ("insert", "update", "delete")
+
+
+class _Protection(NamedTuple):
+    """An element of the argument of `fencing.protect_all`."""
+
+    table: str
+    domain: str | None
+    domain_column: str | None
+    columns: Sequence[str] | None
+    operations: Sequence[str] | None
 
 
 def migrate(
-    db: Any, *, grant: str | None = None, protect: Tables | None = None, protect_column: Tables | None = None
+    db: Any,
+    *,
+    grant: str | None = None,
+    protect: Tables | None = None,
+    protect_column: Tables | None = None,
+    only_columns: Names | None = None,
+    only_operations: Names | None = None,
 ) -> None:
     """Creates or upgrades the fencing objects, like `fencepost fence migrate`. It is safe to repeat.
 
-    On PostgreSQL, it is one transaction. On MySQL and MariaDB, the steps before an error stay applied.
+    On PostgreSQL, it is one transaction. If `db` is in a transaction block or holds writes or locks, as under Alembic
+    or in a Django migration, it joins that transaction, which the caller then commits.
+    On MySQL and MariaDB, the steps before an error stay applied.
 
     Args:
         db: A synchronous connection or session as for `fenced`, of the tables' owner.
         grant: The application's role, which may then use fences. On MySQL: `USER` or `USER@HOST`.
         protect: The domain of each table. The table then rejects every write that is not fenced for that domain.
         protect_column: For each table, the column that holds the domain of a row.
+        only_columns: For a table of this call, the columns whose change needs a lease. Other updates then need none,
+            unless they change the domain column. Default: all columns.
+        only_operations: For a table of this call, which of `insert`, `update` and `delete` need a lease. Default: all.
 
     Raises:
         FenceSetupError: A table cannot be protected.
-        OpenTransactionError: `db` is in a transaction block, or has uncommitted writes.
+        OpenTransactionError: On MySQL and MariaDB, `db` is in a transaction block, or holds writes or locks.
     """
     driver = driver_of(db, asynchronous=False, otherwise="migrate_async")
-    run_now(_migrate(driver, grant, protect or {}, protect_column or {}))
+    tables = _protections(protect or {}, protect_column or {}, only_columns or {}, only_operations or {})
+    run_now(_migrate(driver, grant, tables))
 
 
 async def migrate_async(
-    db: Any, *, grant: str | None = None, protect: Tables | None = None, protect_column: Tables | None = None
+    db: Any,
+    *,
+    grant: str | None = None,
+    protect: Tables | None = None,
+    protect_column: Tables | None = None,
+    only_columns: Names | None = None,
+    only_operations: Names | None = None,
 ) -> None:
     """Works like `migrate`, for an asynchronous connection or session."""
     driver = driver_of(db, asynchronous=True, otherwise="migrate")
-    await driver.run(_migrate(driver, grant, protect or {}, protect_column or {}))
+    tables = _protections(protect or {}, protect_column or {}, only_columns or {}, only_operations or {})
+    await driver.run(_migrate(driver, grant, tables))
 
 
-async def _migrate(driver: Driver, role: str | None, domains: Tables, columns: Tables) -> None:
+def _protections(domains: Tables, columns: Tables, only_columns: Names, operations: Names) -> list[_Protection]:
     if not isinstance(domains, Mapping) or not isinstance(columns, Mapping):
         raise InvalidOptionsError('protect and protect_column must be mappings, such as {"stock": "orders/eu"}.')
     if both := sorted(domains.keys() & columns.keys()):
         raise InvalidOptionsError(f"Name {', '.join(both)} in either protect or protect_column, not in both.")
     for domain in domains.values():
         valid_domain(domain)
-    await driver.take()
-    # DDL would commit the test's transaction.
-    if driver.mysql and driver.in_test:
-        raise OpenTransactionError
+    tables = [*domains, *columns]
+    _check_names("only_columns", only_columns, tables)
+    _check_names("only_operations", operations, tables)
+    for table, names in operations.items():
+        if not set(names).issubset(_OPERATIONS):
+            raise InvalidOptionsError(f"only_operations of {table} may name only {_OPERATIONS}, not {names!r:.100}.")
+        if table in only_columns and "update" not in names:
+            raise InvalidOptionsError(f"only_columns narrows updates, so add update to only_operations of {table}.")
+    return [
+        _Protection(table, domains.get(table), columns.get(table), only_columns.get(table), operations.get(table))
+        for table in tables
+    ]
+
+
+def _check_names(option: str, given: Names, tables: list[str]) -> None:
+    if not isinstance(given, Mapping):
+        raise InvalidOptionsError(f"{option} must map each table to a list of names, not {given!r:.100}.")
+    for table, names in given.items():
+        if table not in tables:
+            raise InvalidOptionsError(f"{option} names {table}. Name it in protect or protect_column too.")
+        if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
+            raise InvalidOptionsError(f"{option} of {table} must be a list of at least one name, not {names!r:.100}.")
+
+
+async def _migrate(driver: Driver, role: str | None, tables: list[_Protection]) -> None:
+    driver = await _take_or_join(driver)
     try:
         await driver.begin()
         await (_install_mysql if driver.mysql else _install_postgres)(driver, role)
-        protect = _protect_mysql if driver.mysql else _protect_postgres
-        for table in [*domains, *columns]:
-            try:
-                await protect(driver, table, domains.get(table), columns.get(table))
-            except Exception as error:
-                raise FenceSetupError(f"{table} cannot be protected: {diagnosis(error)[1] or error}") from error
+        await (_protect_mysql if driver.mysql else _protect_postgres)(driver, tables)
         await driver.commit()
     except BaseException:
         await driver.abandon()
         raise
+
+
+async def _take_or_join(driver: Driver) -> Driver:
+    if not _belongs_to_alembic(driver.db):
+        try:
+            await driver.take()
+        except OpenTransactionError:
+            if driver.mysql:
+                raise
+        else:
+            # DDL would commit the test's transaction.
+            if driver.mysql and driver.in_test:
+                raise OpenTransactionError
+            return driver
+    if isinstance(driver, SqlAlchemyConnection):
+        connection = driver.join()
+        if driver.mysql:
+            # The DDL commits, like that of Alembic's own operations.
+            return Joined(driver, NO_BOUNDARIES)
+        if autocommits(connection) and not in_transaction(connection.connection.driver_connection):
+            return Joined(driver, TRANSACTION)
+    return Joined(driver)
+
+
+def _belongs_to_alembic(db: object) -> bool:
+    """Until a revision writes, Alembic's transaction looks like an implicit one that has only read."""
+    try:
+        return "alembic.op" in sys.modules and sys.modules["alembic.op"].get_bind() is db
+    except (NameError, AttributeError):
+        # Alembic raises the first before its migrations, and the second after them.
+        return False
+
+
+@contextlib.contextmanager
+def _protecting(*tables: _Protection) -> Iterator[None]:
+    try:
+        yield
+    except Exception as error:
+        names = " or ".join(each.table for each in tables)
+        raise FenceSetupError(f"{names} cannot be protected: {diagnosis(error)[1] or error}") from error
 
 
 async def _install_postgres(driver: Driver, role: str | None) -> None:
@@ -77,9 +171,12 @@ async def _install_postgres(driver: Driver, role: str | None) -> None:
         await driver.query("select fencing.grant_access(cast(%s as name))", role)
 
 
-async def _protect_postgres(driver: Driver, table: str, domain: str | None, column: str | None) -> None:
-    call = "select fencing.protect(cast(cast(%s as text) as regclass), cast(%s as text), cast(%s as name), 'enforce')"
-    await driver.query(call, table, domain, column)
+async def _protect_postgres(driver: Driver, tables: list[_Protection]) -> None:
+    if tables:
+        with _protecting(*tables):
+            await driver.query(
+                "select fencing.protect_all(cast(%s as text))", json.dumps([each._asdict() for each in tables])
+            )
 
 
 async def _install_mysql(driver: Driver, account: str | None) -> None:
@@ -89,9 +186,12 @@ async def _install_mysql(driver: Driver, account: str | None) -> None:
     await _run_all(driver, statements, "set session sql_mode = @fencing_mode")
 
 
-async def _protect_mysql(driver: Driver, table: str, domain: str | None, column: str | None) -> None:
-    procedure = "fencing_protect_sql" if domain else "fencing_protect_by_column_sql"
-    await _run_all(driver, await driver.query(f"call {procedure}(%s, %s)", table, domain or column), "unlock tables")
+async def _protect_mysql(driver: Driver, tables: list[_Protection]) -> None:
+    for each in tables:
+        procedure = "fencing_protect_sql" if each.domain else "fencing_protect_by_column_sql"
+        with _protecting(each):
+            statements = await driver.query(f"call {procedure}(%s, %s)", each.table, each.domain or each.domain_column)
+            await _run_all(driver, statements, "unlock tables")
 
 
 async def _run_all(driver: Driver, statements: list[str], after_error: str) -> None:

@@ -160,7 +160,9 @@ class _Guard:
             await settled(client)
             # With a named node, the client follows redirections but makes no retry.
             return await settled(client.execute_command(*command, target_nodes=client.get_node_from_key(key)))
-        connection = await settled(client.connection_pool.get_connection())
+        # redis-py needs the command's name before 5.3, and deprecates it since then.
+        name = command[:1] if sys.modules["redis"].VERSION[:2] < (5, 3) else ()
+        connection = await settled(client.connection_pool.get_connection(*name))
         try:
             await settled(connection.send_command(*command))
             return await settled(client.parse_response(connection, command[0]))

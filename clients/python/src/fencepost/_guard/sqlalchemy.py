@@ -3,25 +3,28 @@
 import asyncio
 import contextlib
 import sys
-from collections.abc import Callable, Coroutine, Sequence
+import threading
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, cast
+from weakref import WeakKeyDictionary
 
 from .._errors import InvalidOptionsError, LeftTransactionError, OpenTransactionError
 from .._work import start_task
-from .driver import (
-    MYSQL_ROLLBACK,
-    Driver,
-    Values,
-    first_column,
-    is_mysql,
-    killer,
-    notices_commit,
-    start_timer,
-    with_commit,
-)
+from .driver import MYSQL_ROLLBACK, Driver, Values, first_column, is_mysql, killer, start_timer
 from .entities import loaded_entities, reload
 from .grant import Grant
+from .open_transaction import in_transaction, require_only_reads, warn_of_commit
+from .session_tokens import tokens_of
 from .support import T, is_a, run_now
+
+_MAYBE_EXPLICIT = (
+    "SQLAlchemy does not record whether begin() opened it. A test that rolls back needs fencepost.testing.savepoints."
+)
+
+# The listener of each connection for one event.
+_Listeners = dict[Any, Callable[..., None]]
+_relays: WeakKeyDictionary[Any, dict[str, _Listeners]] = WeakKeyDictionary()
+_relay_lock = threading.Lock()
 
 
 def unscoped(db: Any) -> Any:
@@ -32,9 +35,11 @@ def unscoped(db: Any) -> Any:
 class SqlAlchemyConnection(Driver):
     """Ends its transactions in event listeners, because a session then returns the connection to its pool at once."""
 
-    def __init__(self, db: Any, *, asynchronous: bool = False) -> None:
+    def __init__(self, db: Any, twin: Any = None) -> None:
+        """`twin` is the asynchronous object, if the caller has one."""
         super().__init__(db)
-        self.asynchronous = asynchronous
+        self.asynchronous = twin is not None
+        self._twin = twin
         self._block = contextlib.ExitStack()
         self._listeners = contextlib.ExitStack()
         self._connection: Any = None
@@ -43,7 +48,7 @@ class SqlAlchemyConnection(Driver):
         self._left = False
 
     async def run(self, steps: Coroutine[Any, Any, T]) -> T:
-        return cast(T, await sys.modules["sqlalchemy.util"].greenlet_spawn(run_now, steps))
+        return cast(T, await self._twin.run_sync(lambda _: run_now(steps)))
 
     def _bind(self) -> Any:
         return self.db
@@ -51,23 +56,27 @@ class SqlAlchemyConnection(Driver):
     def _connect(self) -> Any:
         return self.db
 
-    def _open_connections(self) -> set[Any]:
-        return {self.db}
+    def join(self) -> Any:
+        """Lets `query` run in the caller's transaction, and returns its connection."""
+        self._connection = self._connect()
+        self.mysql = is_mysql(self._connection.dialect.name)
+        return self._connection
 
     async def take(self) -> None:
-        if self.db._trans_context_manager is not None or self.db.in_nested_transaction():
+        db = self.join()
+        # A legacy connection of SQLAlchemy 1.4 has no `commit`, and records only explicit transactions.
+        begun, legacy = db.in_transaction(), not hasattr(db, "commit")
+        if begun and (legacy or _in_block(db)):
             raise OpenTransactionError
-        if self.db.in_transaction():
-            for connection in self._open_connections():
-                other = SqlAlchemyConnection(connection)
-                other._connection, other.mysql = connection, is_mysql(connection.dialect.name)
-                await other.reject_writes(connection.connection.driver_connection)
-            self.db.commit()
-        bind = self._bind()
-        self.mysql = is_mysql(bind.dialect.name)
-        # A session that joins the transaction of a connection cannot commit it.
-        if bind is not bind.engine and bind.in_transaction():
+        on_server = in_transaction(db.connection.driver_connection)
+        # On PostgreSQL, the statement that begins an implicit transaction also begins the server's.
+        if begun and on_server is False and not self.mysql and not autocommits(db):
             raise OpenTransactionError
+        if begun or on_server or (legacy and self.mysql and on_server is not None):
+            await _require_only_reads(db)
+            if begun:
+                warn_of_commit(_MAYBE_EXPLICIT)
+            (db.connection if legacy else db).commit()
 
     async def begin(self) -> None:
         self._last, self._left = None, False
@@ -76,7 +85,7 @@ class SqlAlchemyConnection(Driver):
         self._connection = self._connect()
         self._listen(self._connection, "commit", self._on_commit)
         self._listen(self._connection, "rollback", self._on_rollback)
-        if not self.mysql and getattr(self._connection.connection.dbapi_connection, "autocommit", False):
+        if not self.mysql and autocommits(self._connection):
             raise InvalidOptionsError(
                 "SQLAlchemy begins no transaction at the isolation level AUTOCOMMIT. "
                 'Connect through engine.execution_options(isolation_level="READ COMMITTED").'
@@ -84,18 +93,20 @@ class SqlAlchemyConnection(Driver):
 
     def _listen(self, target: Any, name: str, listener: Callable[..., None]) -> None:
         event = sys.modules["sqlalchemy.event"]
-        event.listen(target, name, listener)
-        self._listeners.callback(event.remove, target, name, listener)
+        try:
+            event.listen(target, name, listener)
+            self._listeners.callback(event.remove, target, name, listener)
+        except sys.modules["sqlalchemy.exc"].InvalidRequestError:
+            # Older versions take no listener on a connection of `engine.execution_options()`.
+            listeners = _relay(target.engine, name)
+            listeners[target] = listener
+            self._listeners.callback(listeners.pop, target)
 
     def _on_commit(self, connection: Any) -> None:
         try:
             if self._last is None or self._left:
                 raise LeftTransactionError
-            # Another listener may still write, or reject the commit.
-            alone = len(connection.dispatch.commit) == 1
-            if self._last and alone and notices_commit(connection.connection.driver_connection):
-                run_now(self.query(with_commit(*self._last)))
-            elif self._last:
+            if self._last:
                 run_now(self.query(*self._last))
             self.must_leave = False
         except BaseException:
@@ -129,7 +140,8 @@ class SqlAlchemyConnection(Driver):
     async def execute(self, sql: str, values: Values) -> int:
         options = {"no_parameters": not values, "preserve_rowcount": True}
         # In a list, a first value that is itself a list cannot be taken for one of many rows.
-        with self._connection.exec_driver_sql(sql, [values] if values else None, options) as result:
+        result = self._connection.exec_driver_sql(sql, [values] if values else None, execution_options=options)
+        with contextlib.closing(result):
             return int(result.rowcount)
 
     async def after_work(self) -> None:
@@ -151,7 +163,8 @@ class SqlAlchemyConnection(Driver):
     async def rollback(self) -> None:
         self._last = None
         with self._listeners, self._block:
-            self.db.rollback()
+            if transaction := self.db.get_transaction():
+                transaction.rollback()
 
     def disconnect(self) -> None:
         if not self._connection.closed:
@@ -161,8 +174,8 @@ class SqlAlchemyConnection(Driver):
         run = killer(self._connection.connection.driver_connection, self._connect_again, kill)
         if not self._connection.dialect.is_async:
             return start_timer(delay, run)
-        spawn = sys.modules["sqlalchemy.util"].greenlet_spawn
-        return asyncio.get_running_loop().call_later(delay, lambda: start_task(spawn(run))).cancel
+        loop = asyncio.get_running_loop()
+        return loop.call_later(delay, lambda: start_task(self._twin.run_sync(lambda _: run()))).cancel
 
     def _connect_again(self) -> Any:
         # The engine's own pool may be exhausted.
@@ -172,6 +185,8 @@ class SqlAlchemyConnection(Driver):
 
 
 class SqlAlchemySession(SqlAlchemyConnection):
+    _worked = False
+
     def _bind(self) -> Any:
         try:
             return self.db.get_bind()
@@ -181,26 +196,69 @@ class SqlAlchemySession(SqlAlchemyConnection):
     def _connect(self) -> Any:
         return self.db.connection()
 
-    def _open_connections(self) -> set[Any]:
-        return connections_of(self.db)
-
     async def take(self) -> None:
-        session = self.db
+        session, bind = self.db, self._bind()
+        self.mysql = is_mysql(bind.dialect.name)
         if session.twophase:
             raise InvalidOptionsError("fenced commits in one phase. Use a session without twophase, or call fence.")
-        # On MariaDB, a flush may use INSERT … RETURNING, which looks like a read.
-        inserted = session.in_transaction() and session.get_transaction()._new
-        if inserted or session.new or session.deleted or any(map(session.is_modified, session.dirty)):
+        if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
             raise OpenTransactionError
-        # The commits and rollbacks before the work may expire the entities.
-        self._loaded = loaded_entities(session, self._bind().engine, session.identity_map.all_states())
-        await super().take()
+        if session.in_transaction():
+            await self._end_reads(session.get_transaction())
+        if bind is not bind.engine and not self.in_test:
+            # A session that joins the transaction of a connection cannot commit it.
+            if bind.in_transaction():
+                raise OpenTransactionError
+            await SqlAlchemyConnection(bind).take()
+
+    async def _end_reads(self, transaction: Any) -> None:
+        # SQLAlchemy 1.4 has no `origin`.
+        origin, connections = getattr(transaction, "origin", None), connections_of(self.db)
+        explicit = origin.name != "AUTOBEGIN" or self.db.in_nested_transaction() if origin else _in_block(self.db)
+        # On MariaDB, a flush may use INSERT … RETURNING, which looks like a read, and would only cause a warning.
+        if explicit or connections is None or getattr(transaction, "_new", None):
+            raise OpenTransactionError
+        if not self.in_test:
+            for connection in connections:
+                await _require_only_reads(connection)
+            if origin is None:
+                warn_of_commit(_MAYBE_EXPLICIT)
+        with self._keeping_entities():
+            self.db.commit()
+
+    @contextlib.contextmanager
+    def _keeping_entities(self) -> Iterator[None]:
+        """The guard's own commits must expire nothing, because a collection would come back without its filter."""
+        expire, self.db.expire_on_commit = self.db.expire_on_commit, False
+        try:
+            yield
+        finally:
+            self.db.expire_on_commit = expire
+
+    def _commit(self, last: tuple[Any, ...]) -> None:
+        with contextlib.nullcontext() if self._worked else self._keeping_entities():
+            super()._commit(last)
+
+    async def abandon_attempt(self) -> None:
+        # The session's rollback would expire its entities, so it commits after the driver has rolled back.
+        try:
+            if not self.in_test and self._connection is not None and not self._connection.closed:
+                self._on_rollback(self._connection)
+                if not self._connection.invalidated:
+                    self._left = False
+                    await self.commit()
+        finally:
+            await self.abandon()
 
     async def before_work(self, grants: Sequence[Grant]) -> None:
-        self._listen(self.db, "after_begin", self._reject_other_bind)
-        for each in self._loaded:
-            self.db.expire(each.entity)
-        reload(self.db, self._loaded)
+        session, engine, seen = self.db, self._connection.engine, tokens_of(self.db)
+        self._worked = True
+        self._listen(session, "after_begin", self._reject_other_bind)
+        tokens = [(engine, grant.domain, grant.token) for grant in grants]
+        older = seen.older(session, everything=seen.incomplete or not seen.knows(tokens))
+        reload(session, loaded_entities(session, engine, older))
+        seen.remember(tokens, committed=True)
+        seen.incomplete = False
 
     def _reject_other_bind(self, session: Any, transaction: Any, connection: Any) -> None:
         if connection is not self._connection:
@@ -215,6 +273,56 @@ class SqlAlchemySession(SqlAlchemyConnection):
         self.db.flush()
 
 
-def connections_of(session: Any) -> set[Any]:
-    """Returns the connections that the session's open transaction has used."""
-    return {each[0] for each in session.get_transaction()._connections.values()}
+class SessionInTest(SqlAlchemySession):
+    """Encloses the session's transaction in a savepoint, which can still undo a commit of the work."""
+
+    in_test = True
+    _savepoint: Any = None
+
+    async def begin(self) -> None:
+        self._savepoint = self._bind().begin_nested()
+        await super().begin()
+
+    def _commit(self, last: tuple[Any, ...]) -> None:
+        super()._commit(())
+        if last:
+            run_now(self.query(*last))
+        if self._savepoint.is_active:
+            self._savepoint.commit()
+
+    async def rollback(self) -> None:
+        await super().rollback()
+        if self._savepoint is not None and self._savepoint.is_active:
+            self._savepoint.rollback()
+
+
+def _relay(engine: Any, name: str) -> _Listeners:
+    """The engine's own listener stays, because another thread may be running it."""
+    new: _Listeners = {}
+    with _relay_lock:
+        if (listeners := _relays.setdefault(engine, {}).setdefault(name, new)) is new:
+            sys.modules["sqlalchemy.event"].listen(engine, name, lambda db: new[db](db) if db in new else None)
+    return listeners
+
+
+def autocommits(connection: Any) -> bool:
+    """Whether a PostgreSQL connection has the isolation level AUTOCOMMIT."""
+    return bool(getattr(connection.connection.dbapi_connection, "autocommit", False))
+
+
+def _in_block(db: Any) -> bool:
+    """SQLAlchemy has no public sign of `with db.begin()`. Without the private one, every transaction counts."""
+    return getattr(db, "_trans_context_manager", True) is not None or bool(db.in_nested_transaction())
+
+
+async def _require_only_reads(connection: Any) -> None:
+    driver = SqlAlchemyConnection(connection)
+    raw = driver.join().connection.driver_connection
+    if driver.mysql or in_transaction(raw) is not False:
+        await require_only_reads(driver, raw)
+
+
+def connections_of(session: Any) -> set[Any] | None:
+    """Returns the connections that the session's open transaction has used, or None if its private list is gone."""
+    used = getattr(session.get_transaction(), "_connections", None)
+    return None if used is None else {each[0] for each in used.values()}

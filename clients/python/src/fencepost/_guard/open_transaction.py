@@ -1,0 +1,96 @@
+"""Decides whether a guard may commit the implicit transaction that it finds, which must have only read."""
+
+from typing import Any
+
+from .._errors import OpenTransactionError
+from .driver import Driver
+from .support import is_a, warn_once
+
+# libpq's PQTRANS_IDLE and PQTRANS_UNKNOWN. The second means a lost connection, which the driver reports better.
+_NO_TRANSACTION = (0, 4)
+_MYSQL_IN_TRANSACTION, _MYSQL_AUTOCOMMIT = 1, 2
+_TABLE_NOT_LOCKED, _TABLE_DENIED, _NO_TABLE = 1100, 1142, 1146
+
+# A write or a row lock gives the transaction an id, on which it holds a lock too.
+_LOCKS = """select distinct case when locktype = 'advisory' then 'advisory'
+  when mode in ('RowShareLock', 'RowExclusiveLock') then 'weak' else 'strong' end
+from pg_catalog.pg_locks
+where pid = pg_backend_pid() and locktype <> 'virtualxid' and mode not in ('AccessShareLock', 'SIReadLock')"""
+
+# pg_locks does not show whether an advisory lock belongs to the session, but only such a lock can be unlocked. A second
+# lock on the same key keeps other sessions out until the first is taken again.
+_OUTLASTS_COMMIT = (
+    "select case "
+    + " ".join(
+        f"""when objsubid = {form} and mode = '{mode}' then case
+          when not pg_try_advisory_xact_lock{suffix}({key}) then false
+          when pg_advisory_unlock{suffix}({key}) then pg_try_advisory_lock{suffix}({key}) end"""
+        for form, key in [(1, "(classid::bigint << 32) | objid::bigint"), (2, "classid::integer, objid::integer")]
+        for mode, suffix in [("ExclusiveLock", ""), ("ShareLock", "_shared")]
+    )
+    + " end from pg_catalog.pg_locks where pid = pg_backend_pid() and locktype = 'advisory'"
+)
+
+
+def in_transaction(raw: Any) -> bool | None:
+    """Returns the status that the driver's own connection has recorded, or None if it keeps none.
+
+    PyMySQL and its relatives record it only after a statement that returns no rows, so reads leave it false.
+    """
+    if is_a(raw, "asyncpg", "Connection"):
+        return bool(raw.is_in_transaction())
+    if hasattr(raw, "server_status"):
+        return bool(raw.server_status & _MYSQL_IN_TRANSACTION)
+    status = getattr(getattr(raw, "info", None), "transaction_status", None)
+    return None if status is None else status not in _NO_TRANSACTION
+
+
+def warn_of_commit(doubt: str) -> None:
+    warn_once(
+        f"Fencepost commits the connection's open transaction, which seems to have only read. {doubt} "
+        "Commit or roll back before the call, and take locks inside fenced."
+    )
+
+
+async def require_only_reads(driver: Driver, raw: Any) -> None:
+    """Raises `OpenTransactionError` for writes and locks, and warns where the server cannot tell."""
+    await (_check_mysql(driver, raw) if driver.mysql else _check_postgres(driver))
+
+
+async def _check_postgres(driver: Driver) -> None:
+    locks = await driver.query(_LOCKS)
+    if "strong" in locks:
+        raise OpenTransactionError
+    if "advisory" in locks:
+        await driver.query("savepoint fencepost_locks")
+        lasting = await driver.query(_OUTLASTS_COMMIT)
+        await driver.query("rollback to savepoint fencepost_locks")
+        await driver.query("release savepoint fencepost_locks")
+        if not all(lasting):
+            raise OpenTransactionError
+    if "weak" in locks:
+        warn_of_commit("It has a ROW SHARE or ROW EXCLUSIVE table lock, as after a write that matched no row.")
+
+
+async def _check_mysql(driver: Driver, raw: Any) -> None:
+    if in_transaction(raw) is not False:
+        raise OpenTransactionError
+    if raw.server_status & _MYSQL_AUTOCOMMIT:
+        await reject_locked_tables(driver)
+        return
+    await driver.query("do 0")
+    if in_transaction(raw):
+        warn_of_commit("MySQL and MariaDB cannot tell a read from SELECT ... FOR UPDATE or INSERT ... RETURNING.")
+
+
+async def reject_locked_tables(driver: Driver) -> None:
+    """In autocommit mode, MySQL's LOCK TABLES opens no transaction, but the next BEGIN would still unlock them."""
+    try:
+        await driver.query("select 1 from fencing_settings limit 0")
+    except Exception as error:
+        number = next(iter(getattr(error, "orig", error).args), None)
+        if number == _TABLE_NOT_LOCKED:
+            raise OpenTransactionError from None
+        # A later step reports or repairs a missing setup.
+        if number not in (_TABLE_DENIED, _NO_TABLE):
+            raise

@@ -1,0 +1,195 @@
+"""What `fenced` and `fence` do to the objects that an ORM has loaded."""
+
+import contextlib
+from dataclasses import replace
+
+import django.db
+import psycopg
+import pytest
+import sqlalchemy
+from databases import POSTGRES
+from guard_libraries import engine, model, settled
+from guard_support import ROWS, in_loop, opened
+from model_utils import FieldTracker
+from sqlalchemy import orm
+
+import fencepost
+
+pytestmark = pytest.mark.usefixtures("tables")
+
+
+class Node(orm.declarative_base()):
+    __tablename__ = "nodes"
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+    n = sqlalchemy.Column(sqlalchemy.Integer)
+    parent = sqlalchemy.Column(sqlalchemy.ForeignKey("nodes.id"))
+    children = orm.relationship("Node", lazy="raise")
+    above = orm.relationship("Node", remote_side=id, viewonly=True, lazy="raise")
+    computed = orm.query_expression()
+
+
+# The tracker captures Django's own `refresh_from_db`, because no test has run yet.
+class Tracked(model()):
+    tracker = FieldTracker(["n"])
+
+    class Meta:
+        app_label, proxy = "tests", True
+
+
+@pytest.fixture
+def session():
+    with orm.Session(engine(POSTGRES, False), expire_on_commit=False) as session:
+        yield session
+
+
+@pytest.fixture(autouse=True)
+def _nodes():
+    Node.metadata.create_all(engine(POSTGRES, False))
+    elsewhere("delete from nodes; insert into nodes values (1, 0, null), (2, 0, 1), (3, 7, 1)")
+
+
+def elsewhere(sql):
+    with psycopg.connect(POSTGRES) as other:
+        other.execute(sql)
+
+
+@contextlib.contextmanager
+def fence(session, lease):
+    fencepost.fence(session, lease)
+    yield
+    session.commit()
+
+
+both_calls = pytest.mark.parametrize("block", [fencepost.fenced, fence])
+
+
+def filtered_root(session):
+    child = orm.aliased(Node)
+    children = Node.children.of_type(child)
+    options = orm.contains_eager(children), orm.with_expression(Node.computed, Node.id + 4)
+    return session.query(Node).join(children).filter(child.n == 0).options(*options).one()
+
+
+@pytest.mark.parametrize("library", ["sqlalchemy", "sqlalchemy-async"])
+@pytest.mark.parametrize("call", ["fenced", "fence"])
+@in_loop
+async def test_older_columns_and_references_are_reloaded(library, call, lease, warned):
+    async with opened(library, POSTGRES) as db, contextlib.AsyncExitStack() as block:
+        query = sqlalchemy.select(Node).options(orm.joinedload(Node.above)).order_by(Node.id)
+        root, moved, gone = await settled(db.db.scalars(query))
+        elsewhere("delete from nodes where id = 3; update nodes set n = 1; update nodes set parent = 2 where id = 2")
+        if call == "fenced":
+            await block.enter_async_context(db.fenced(lease))
+        else:
+            root.n = 9
+            await settled((fencepost.fence_async if db.asynchronous else fencepost.fence)(db.db, lease))
+            assert (root.n, gone.n) == (9, 7)
+        assert (moved.n, moved.above) == (1, moved)
+        assert await settled(db.db.get(Node, 3)) is None
+        assert warned("reloaded exactly") == (call == "fence")
+
+
+@both_calls
+def test_what_was_loaded_under_the_token_is_not_even_visited(block, session, lease, warned, monkeypatch):
+    with block(session, lease):
+        root = filtered_root(session)
+    elsewhere("update nodes set n = 1")
+    with monkeypatch.context() as patch:
+        for listing in "values", "all_states":
+            patch.setattr(session.identity_map, listing, None)
+        with block(session, lease):
+            assert (root.n, len(root.children), warned("reloaded exactly")) == (0, 1, 0)
+    with block(session, replace(lease, token=6)):
+        assert root.n == 1
+
+
+@both_calls
+@pytest.mark.parametrize("expire", [False, True])
+def test_an_older_collection_keeps_its_filter(block, expire, session, lease, warned):
+    session.expire_on_commit = expire
+    root = filtered_root(session)
+    elsewhere("update nodes set n = 1")
+    with block(session, lease):
+        assert ([(child.id, child.n) for child in root.children], root.computed) == ([(2, 1)], 5)
+    assert (warned("Node.children was"), warned("Node.computed was"), session.expire_on_commit) == (1, 1, expire)
+
+
+def test_a_repeated_attempt_expires_nothing(session, lease):
+    root, failures = filtered_root(session), ["do $$ begin raise lock_not_available; end $$"]
+
+    @sqlalchemy.event.listens_for(session, "after_begin")
+    def fail_once(session, transaction, connection):
+        @sqlalchemy.event.listens_for(connection, "before_cursor_execute", retval=True)
+        def rewrite(connection, cursor, statement, values, context, many):
+            return (failures.pop(), {}) if failures else (statement, values)
+
+    with fencepost.fenced(session, lease):
+        assert (len(root.children), failures) == (1, [])
+
+
+@both_calls
+def test_an_entity_of_another_session_is_reloaded(block, session, lease):
+    with orm.Session(session.bind) as earlier:
+        added, cached = earlier.get(Node, 1), earlier.get(Node, 2)
+    elsewhere("update nodes set n = 1")
+    with block(session, lease):
+        pass
+    session.add(added)
+    merged = session.merge(cached, load=False)
+    with block(session, lease):
+        assert (added.n, merged.n) == (1, 1)
+
+
+def test_a_raise_that_was_rolled_back_does_not_count(session, lease):
+    fencepost.fence(session, lease)
+    session.begin_nested().commit()
+    session.rollback()
+    root = session.get(Node, 1)
+    elsewhere("update nodes set n = 1")
+    fencepost.fence(session, lease)
+    assert root.n == 1
+
+
+def test_fence_survives_a_reload_that_fails(session, lease, warned):
+    node = session.get(Node, 3)
+    elsewhere("update nodes set n = 1")
+    session.execute(sqlalchemy.text("set local search_path = other_tenant"))
+    with fence(session, lease):
+        assert (node.n, session.scalar(sqlalchemy.func.fencing.highest(lease.domain))) == (7, lease.token)
+    assert warned("loaded before fence")
+    with fencepost.fenced(session, lease):
+        assert node.n == 1
+
+
+@pytest.mark.parametrize("kind", [model(), Tracked])
+def test_django_rejects_an_instance_of_an_earlier_lease(kind, lease):
+    db, successor = django.db.connection, replace(lease, token=6)
+    with fencepost.fenced(db, lease):
+        counter = kind.objects.create(id=next(ROWS), domain=lease.domain, n=0)
+    with fencepost.fenced(db, lease):
+        counter.save()
+    for old in counter, kind.objects.get(id=counter.id):
+        with fencepost.fenced(db, successor):
+            old.refresh_from_db(fields=["n"])
+        with pytest.raises(fencepost.StaleInstanceError, match="refresh_from_db"), fencepost.fenced(db, successor):
+            old.save()
+        with fencepost.fenced(db, successor):
+            old.refresh_from_db()
+            old.n += 1
+            old.save()
+    assert kind.objects.get(id=counter.id).n == 2
+
+
+def test_django_dates_an_instance_by_its_query(lease, warned):
+    db = django.db.connection
+    with fencepost.fenced(db, lease):
+        model().objects.bulk_create(model()(id=next(ROWS), domain=lease.domain, n=0) for _ in range(3))
+        rows = model().objects.filter(domain=lease.domain).iterator()
+        next(rows).save()
+    between = next(rows)
+    with fencepost.fenced(db, lease):
+        between.save()
+    assert not warned("iterator()")
+    with fencepost.fenced(db, replace(lease, token=6)):
+        next(rows).save()
+    assert warned("iterator()")

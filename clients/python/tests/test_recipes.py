@@ -1,0 +1,130 @@
+"""Runs the Python recipes of docs/guides/migrations.md. The first line of each block names its file."""
+
+import os
+import re
+import subprocess
+import sys
+import uuid
+from pathlib import Path
+
+import pytest
+import sqlalchemy
+from databases import MARIADB, POSTGRES
+from guard_libraries import engine
+from support import LIMIT
+
+import fencepost
+
+PAGE = (Path(__file__).parents[3] / "docs/guides/migrations.md").read_text()
+FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", PAGE, re.M | re.S))
+[MIGRATE] = re.findall(r"^.* python manage.py migrate$", PAGE, re.M)
+
+MODELS = """from django.db import models
+class Account(models.Model):
+    balance = models.IntegerField({})
+"""
+ALEMBIC_ENV = """import os, sqlalchemy as sa
+from alembic import context
+target_metadata = sa.MetaData()
+sa.Table("account", target_metadata, sa.Column("balance", sa.Integer))
+connection = sa.create_engine(os.environ["DATABASE_URL"]).connect()
+"""
+
+
+class Project:
+    """A folder with the files of the page, and a new database with one account."""
+
+    def __init__(self, folder, server):
+        self._folder, name = folder, f"recipe_{uuid.uuid4().hex}"
+        with engine(server, False).execution_options(isolation_level="AUTOCOMMIT").connect() as db:
+            db.exec_driver_sql(f"create database {name}")
+            if server == MARIADB:
+                db.exec_driver_sql("create user if not exists app")
+        self.url = engine(server, False).url.set(database=name)
+        self.engine = sqlalchemy.create_engine(self.url, poolclass=sqlalchemy.pool.NullPool)
+        self.sql("create table account (balance integer)")
+        self.sql("insert into account values (0)")
+
+    def sql(self, text):
+        with self.engine.begin() as db:
+            result = db.exec_driver_sql(text)
+            return result.scalar() if result.returns_rows else None
+
+    def write(self, name, text=None):
+        (self._folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self._folder / name).write_text(FILES[name] if text is None else text)
+
+    def run(self, command):
+        url, path = self.url, f"{Path(sys.executable).parent}:{os.environ['PATH']}"
+        database = {"PGHOST": url.host, "PGPORT": str(url.port), "PGUSER": url.username, "PGDATABASE": url.database}
+        env = {**os.environ, **database, "PATH": path, "DATABASE_URL": str(url), "DJANGO_SETTINGS_MODULE": "settings"}
+        done = subprocess.run(
+            command, shell=True, cwd=self._folder, env=env, capture_output=True, text=True, timeout=LIMIT
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout + done.stderr
+
+    def assert_protected(self, table):
+        with pytest.raises(sqlalchemy.exc.DBAPIError, match="protected"):
+            self.sql(f"insert into {table} (balance) values (1)")
+
+
+def test_django(tmp_path):
+    project = Project(tmp_path, POSTGRES)
+    database = {"ENGINE": "django.db.backends.postgresql", "NAME": project.url.database}
+    project.write("settings.py", f"INSTALLED_APPS = ['shop']\nDATABASES = {{'default': {database}}}")
+    project.write("manage.py", "from django.core import management\nmanagement.execute_from_command_line()")
+    project.write("shop/__init__.py", "")
+    project.write("shop/models.py", MODELS.format("null=True"))
+    project.run("python manage.py makemigrations shop && python manage.py migrate")
+    project.sql("insert into shop_account (balance) values (null)")
+    for name in "shop/migrations/0002_protect.py", "shop/tests.py", "settings_test.py":
+        project.write(name)
+    project.write("shop/models.py", MODELS.format("default=100"))
+    project.run(f"python manage.py makemigrations shop && {MIGRATE}")
+    assert project.sql("select balance from shop_account") == 100
+    project.assert_protected("shop_account")
+    assert "Ran 2 tests" in project.run("python manage.py test --settings settings_test")
+
+
+def alembic_project(folder, server):
+    project = Project(folder, server)
+    project.write("alembic.ini", "[alembic]\nscript_location = .")
+    project.write("env.py", ALEMBIC_ENV + FILES["env.py"])
+    # With its version table in place, Alembic has only read when the revision starts.
+    project.sql("create table alembic_version (version_num varchar(32) primary key)")
+    project.write("versions/protect.py")
+    return project
+
+
+@pytest.mark.parametrize("server", [POSTGRES, MARIADB], ids=["postgres", "mariadb"])
+def test_alembic(server, tmp_path):
+    project = alembic_project(tmp_path, server)
+    if server == POSTGRES:
+        project.write("versions/backfill.py")
+    assert "No new upgrade operations" in project.run("python -m alembic upgrade head && python -m alembic check")
+    assert project.sql("select balance from account") == (100 if server == POSTGRES else 0)
+    project.assert_protected("account")
+
+
+@pytest.mark.parametrize("autocommit", [False, True])
+def test_alembic_decides_what_a_failure_undoes(autocommit, tmp_path):
+    project, revision = alembic_project(tmp_path, POSTGRES), FILES["versions/protect.py"]
+    if autocommit:
+        revision = revision.replace("fencepost.migrate", "with op.get_context().autocommit_block(): fencepost.migrate")
+    project.write("versions/protect.py", f"{revision}    1 / 0")
+    assert "ZeroDivisionError" in project.run("! python -m alembic upgrade head")
+    assert project.sql("select to_regnamespace('fencing') is not null") == autocommit
+
+
+@pytest.mark.parametrize("file", ["test_session.py", "test_connection.py"], ids=["create_savepoint", "plain"])
+def test_rollback_fixture(file, tmp_path):
+    project = Project(tmp_path, POSTGRES)
+    with project.engine.connect() as db:
+        fencepost.migrate(db, protect={"account": "accounts"})
+    project.write(file)
+    assert "1 passed" in project.run("python -m pytest -q")
+    assert (project.sql("select sum(balance) from account"), project.sql("select count(*) from fencing.fence")) == (
+        0,
+        0,
+    )
