@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"fencepost.invalid/fencepost"
 	"fencepost.invalid/fencepost/internal/fences"
 )
 
@@ -51,8 +50,8 @@ func (e *CommandError) Error() string {
 }
 
 // explained names the rule behind a write that the server has forbidden.
-func explained(lease fencepost.LeaseInfo, err error) error {
-	if err != nil && lease.Shared && strings.Contains(err.Error(), "not allowed from read-only scripts") {
+func explained(err error) error {
+	if err != nil && strings.Contains(err.Error(), "not allowed from read-only scripts") {
 		return fmt.Errorf("redisfence: %s: %w", fences.SharedLease, err)
 	}
 	return err

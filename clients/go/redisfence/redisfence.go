@@ -21,6 +21,10 @@ import (
 // Lease is a *[fencepost.Lease], or a [fencepost.LeaseInfo] that another process has sent.
 type Lease interface{ Info() fencepost.LeaseInfo }
 
+// All combines leases, one for each domain. All their fences pass, or none. The work may write if one lease is exclusive.
+// A cluster takes only one lease, because each fence has its own hash slot. The result has no Info of its own.
+func All[L Lease](leases ...L) Lease { return fences.All(leases) }
+
 // Send sends one command, whose parts are strings. It must never send it again after a lost response. It returns an
 // array as []any, a string as string or []byte, and an error reply as an error with the server's text.
 type Send func(ctx context.Context, command ...any) (any, error)
@@ -57,7 +61,7 @@ func (g *Guard) Fenced(ctx context.Context, lease Lease, commands ...Command) ([
 	}
 	replies, _ := item(value, 0).([]any)
 	if failure := item(value, 1); failure != nil {
-		return nil, explained(lease.Info(), &CommandError{Replies: replies, Message: text(failure)})
+		return nil, explained(&CommandError{Replies: replies, Message: text(failure)})
 	}
 	return replies, nil
 }
@@ -73,43 +77,58 @@ func (g *Guard) FencedScript(ctx context.Context, lease Lease, lua string, keys 
 }
 
 func (g *Guard) fenced(ctx context.Context, lease Lease, w work) (any, error) {
-	value, err := g.apply(ctx, lease.Info(), w)
+	leases, err := fences.Sorted(lease)
+	if err != nil {
+		return nil, fmt.Errorf("redisfence: %w", err)
+	}
+	value, err := g.apply(ctx, leases, w)
 	if rejected, ok := err.(*RejectedError); ok {
-		fences.ReportRejection(ctx, lease, rejected.Reason)
+		fences.ReportRejection(ctx, lease, rejected.Domain, rejected.Reason)
 	}
 	return value, err
 }
 
-func (g *Guard) apply(ctx context.Context, lease fencepost.LeaseInfo, w work) (any, error) {
-	if lease.Domain == "" || lease.Token < 1 || !strings.Contains(lease.Issuer, ":") {
-		return nil, errors.New("redisfence: the lease needs a Domain, a positive Token and an Issuer such as fencepost:prod")
+func (g *Guard) apply(ctx context.Context, leases fences.Leases, w work) (any, error) {
+	for _, lease := range leases {
+		if lease.Domain == "" || lease.Token < 1 || !strings.Contains(lease.Issuer, ":") {
+			return nil, errors.New("redisfence: the lease needs a Domain, a positive Token and an Issuer such as fencepost:prod")
+		}
 	}
-	if lease.Shared {
-		// A script that cannot write cannot raise the fence either.
-		if g.committed.Reached(nil, lease) == 0 {
-			if _, err := g.run(ctx, lease, work{source: commandScript, isEmpty: true}); err != nil {
+	if g.isCluster && len(leases) > 1 {
+		return nil, errors.New("redisfence: a cluster takes one lease, because each fence has its own hash slot: keep " +
+			"the keys of an operation under one domain")
+	}
+	if leases.AllShared() {
+		// A script that cannot write cannot raise a fence either.
+		if slices.ContainsFunc(leases, func(lease fencepost.LeaseInfo) bool { return g.committed.Reached(nil, lease) == 0 }) {
+			if _, err := g.run(ctx, leases, work{source: commandScript, isEmpty: true}); err != nil {
 				return nil, err
 			}
 		}
 		w.source = readOnly(w.source)
 	}
-	value, err := g.run(ctx, lease, w)
-	return value, explained(lease, err)
+	value, err := g.run(ctx, leases, w)
+	return value, explained(err)
 }
 
 // run follows the protocol in docs/internals/fenced.md.
-func (g *Guard) run(ctx context.Context, lease fencepost.LeaseInfo, w work) (any, error) {
-	fence := "fencepost:fence:{" + lease.Domain + "}"
-	keys := append([]string{fence}, w.keys...)
+func (g *Guard) run(ctx context.Context, leases fences.Leases, w work) (any, error) {
+	var keys, presented []string
+	reached := make([]int64, len(leases))
+	for at, lease := range leases {
+		token := strconv.FormatInt(lease.Token, 10)
+		if reached[at] = g.committed.Reached(nil, lease); reached[at] > 0 {
+			token += "/" + strconv.FormatInt(reached[at], 10)
+		}
+		keys = append(keys, "fencepost:fence:{"+lease.Domain+"}")
+		presented = append(presented, token, lease.Issuer, lease.Incarnation)
+	}
+	keys = append(keys, w.keys...)
 	if g.isCluster && !w.isEmpty {
 		// This key never exists, so no node starts the script while the slot moves. The script could fail halfway then.
-		keys = append(keys, fence+":{absent}")
+		keys = append(keys, keys[0]+":{absent}")
 	}
-	token, reached := strconv.FormatInt(lease.Token, 10), g.committed.Reached(nil, lease)
-	if reached > 0 {
-		token += "/" + strconv.FormatInt(reached, 10)
-	}
-	arguments := slices.Concat([]string{"1", fence, token, lease.Issuer, lease.Incarnation}, w.arguments)
+	arguments := slices.Concat([]string{strconv.Itoa(len(leases)), keys[0]}, presented, w.arguments)
 	reply, err := g.evaluate(ctx, w.source, keys, arguments)
 	if err != nil {
 		return nil, err
@@ -120,9 +139,13 @@ func (g *Guard) run(ctx context.Context, lease fencepost.LeaseInfo, w work) (any
 		token, _ := strconv.ParseInt(field(2), 10, 64)
 		return token
 	}
+	at := failedLease(reply)
+	lease, fence := leases[at], keys[at]
 	switch field(0) {
 	case "applied":
-		g.committed.Remember(nil, lease)
+		for _, each := range leases {
+			g.committed.Remember(nil, each)
+		}
 		// An earlier check could be lost to a server that is not up yet.
 		if !g.checked.Swap(true) {
 			warnOfSettings(ctx, g.send)
@@ -131,7 +154,7 @@ func (g *Guard) run(ctx context.Context, lease fencepost.LeaseInfo, w work) (any
 	case "refused":
 		return nil, &RejectedError{Domain: lease.Domain, Token: lease.Token, Fence: found(), Reason: field(5)}
 	case "moved":
-		return nil, fences.MovedBack(ErrMovedBack, lease.Domain, reached, found())
+		return nil, fences.MovedBack(ErrMovedBack, lease.Domain, reached[at], found())
 	case "damaged":
 		return nil, fmt.Errorf("redisfence: the fence in %s is damaged (%s), so nothing was changed: find out which "+
 			"client wrote to that key, then run `fencepost fence reset`", fence, field(2))
@@ -140,6 +163,12 @@ func (g *Guard) run(ctx context.Context, lease fencepost.LeaseInfo, w work) (any
 			"without a prefix", field(1), fence)
 	}
 	return nil, fmt.Errorf("redisfence: the result is unknown, because Send returned the unexpected %T %[1]v", reply)
+}
+
+// failedLease returns the index of the lease that a reply names, or 0. Drivers differ in their type of integer.
+func failedLease(reply any) int {
+	number, _ := strconv.Atoi(fmt.Sprint(item(reply, 1)))
+	return max(number-1, 0)
 }
 
 // item returns an element of an array reply, or nil. Redis ends an array at Lua's first nil.

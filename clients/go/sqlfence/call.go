@@ -38,7 +38,7 @@ type call[Tx any] struct {
 }
 
 func (g *GuardOf[Tx]) newCall(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) (call[Tx], error) {
-	request, err := g.request(kind, lease.Info())
+	request, err := g.request(kind, lease)
 	if err != nil {
 		return call[Tx]{}, err
 	}
@@ -58,7 +58,7 @@ func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work
 		worked, err := c.attempt(ctx)
 		// A rejection that the work returns belongs to another call, which has reported it.
 		if rejected, ok := err.(*RejectedError); ok && worked == nil {
-			fences.ReportRejection(ctx, lease, rejected.Reason)
+			fences.ReportRejection(ctx, lease, rejected.Domain, rejected.Reason)
 		}
 		if err == nil || !c.mayRepeat(ctx, err, worked) {
 			return withCause(ctx, err)
@@ -66,7 +66,7 @@ func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work
 		if attempt == maxAttempts {
 			if kind == fencedCall && worked == nil {
 				err = fmt.Errorf("sqlfence: other transactions blocked the fence of %s in %d attempts of up to %v: "+
-					"try again, or raise the guard's Limit: %w", c.lease.Domain, attempt, c.limit, err)
+					"try again, or raise the guard's Limit: %w", c.domains(), attempt, c.limit, err)
 			}
 			return withCause(ctx, err)
 		}
@@ -103,7 +103,7 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 		return nil, err
 	}
 	defer open.release()
-	if err := c.checkFence(open); err != nil {
+	if err := c.checkFences(open); err != nil {
 		return nil, err
 	}
 	if !open.onlyRaises {
@@ -132,27 +132,31 @@ func (c call[Tx]) store(open *transaction) any {
 }
 
 func (c call[Tx]) remember(open *transaction) {
-	switch c.kind {
-	case fencedCall:
-		committed.Remember(c.store(open), c.lease)
-		committedAnywhere.Remember(nil, c.lease)
-	case openCall:
-		opened.Remember(c.dialect.pool(), c.lease)
+	for _, lease := range c.leases {
+		switch c.kind {
+		case fencedCall:
+			committed.Remember(c.store(open), lease)
+			committedAnywhere.Remember(nil, lease)
+		case openCall:
+			opened.Remember(c.dialect.pool(), lease)
+		}
 	}
 }
 
-// checkFence fails if the fence has moved back. The fence is locked, so no concurrent call can have raised it since.
-func (c call[Tx]) checkFence(open *transaction) error {
-	var reached int64
-	// Only the opened lease counts, because Run must accept lower tokens after an operator's reset.
-	if c.kind != openCall && opened.Reached(c.dialect.pool(), c.lease) == c.lease.Token {
-		reached = c.lease.Token
-	}
-	if c.kind == fencedCall {
-		reached = max(reached, committed.Reached(c.store(open), c.lease))
-	}
-	if open.found < reached {
-		return fences.MovedBack(ErrMovedBack, c.lease.Domain, reached, open.found)
+// checkFences fails if a fence has moved back. The fences are locked, so no concurrent call can have raised one since.
+func (c call[Tx]) checkFences(open *transaction) error {
+	for at, lease := range c.leases {
+		var reached int64
+		// Only the opened lease counts, because Run must accept lower tokens after an operator's reset.
+		if c.kind != openCall && opened.Reached(c.dialect.pool(), lease) == lease.Token {
+			reached = lease.Token
+		}
+		if c.kind == fencedCall {
+			reached = max(reached, committed.Reached(c.store(open), lease))
+		}
+		if open.found[at] < reached {
+			return fences.MovedBack(ErrMovedBack, lease.Domain, reached, open.found[at])
+		}
 	}
 	return nil
 }

@@ -26,8 +26,8 @@ type dialect[Tx any] interface {
 
 // transaction is a transaction whose token was accepted.
 type transaction struct {
-	// found is the token of the fence before the transaction, or 0.
-	found int64
+	// found has the token of each fence before the transaction, or 0.
+	found []int64
 	// database is equal for a database and its replicas. Only Fenced has it.
 	database string
 	// onlyRaises says that the work must wait for the next transaction, whose snapshot follows the raise.
@@ -47,7 +47,7 @@ type row interface{ Scan(into ...any) error }
 // startReport is the result of fencing.start and fencing_start.
 type startReport struct {
 	Status, Database, Transaction, Cancel string
-	Fences                                [1]string
+	Fences                                []string
 	Waited                                int64
 }
 
@@ -61,10 +61,13 @@ func (t *transaction) start(r request, send func() row) (report startReport, err
 	if err = json.Unmarshal(text, &report); err != nil {
 		return report, err
 	}
-	if t.found, err = strconv.ParseInt(report.Fences[0], 10, 64); err != nil {
-		return report, err
+	t.found = make([]int64, len(report.Fences))
+	for at, fence := range report.Fences {
+		if t.found[at], err = strconv.ParseInt(fence, 10, 64); err != nil {
+			return report, err
+		}
 	}
 	t.database, t.onlyRaises = report.Database, report.Status == "raised"
 	t.started, t.workLimit = sent.Add(time.Duration(report.Waited)*time.Millisecond), r.limit.Truncate(time.Millisecond)
-	return report, r.rejection(report.Status, t.found)
+	return report, r.rejection(report.Status, t.found...)
 }

@@ -2,6 +2,8 @@ package sqlfence
 
 import (
 	"errors"
+	"log/slog"
+	"sync"
 
 	"fencepost.invalid/fencepost/internal/fences"
 )
@@ -20,6 +22,12 @@ var (
 
 	errNested = errors.New("sqlfence: the caller is already in a transaction: use its tx, or call Fenced after it has ended")
 )
+
+// warnOfOpenTransaction serves where a rejection could hit a transaction that has only read, or a wrapper's own.
+var warnOfOpenTransaction = sync.OnceFunc(func() {
+	slog.Warn("sqlfence: a wrapper gave the guard a transaction that was already in use. The guard ends it, with any " +
+		"locks and writes of the caller: call the guard outside other transactions")
+})
 
 // RejectedError reports that the database did not accept a token. Nothing was written. Never repeat the transaction
 // under the same lease.
@@ -45,10 +53,11 @@ func (e *RejectedError) Error() string {
 // Is reports whether target is [ErrStale] and the token is stale.
 func (e *RejectedError) Is(target error) bool { return target == ErrStale && e.Reason == "stale" }
 
-// rejection returns nil for the status of an accepted token.
-func (r request) rejection(status string, fence int64) error {
+// rejection returns nil for the status of accepted tokens. The server reports the fences up to the one that rejects.
+func (r request) rejection(status string, found ...int64) error {
 	if status == "applied" || status == "ready" || status == "raised" {
 		return nil
 	}
-	return &RejectedError{Domain: r.lease.Domain, Token: r.lease.Token, Fence: fence, Reason: status}
+	last := len(found) - 1
+	return &RejectedError{Domain: r.leases[last].Domain, Token: r.leases[last].Token, Fence: found[last], Reason: status}
 }

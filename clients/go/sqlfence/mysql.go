@@ -23,9 +23,10 @@ const (
 	lockWaitTimeout  = 1205
 	deadlock         = 1213
 	// doesNotExist stands for both a missing procedure and a missing savepoint.
-	doesNotExist        = 1305
-	executeDenied       = 1370
-	readOnlyTransaction = 1792
+	doesNotExist          = 1305
+	executeDenied         = 1370
+	transactionInProgress = 1568
+	readOnlyTransaction   = 1792
 )
 
 // killTimeout is short, because a server that restarts gives the same id to another connection.
@@ -49,6 +50,12 @@ func (m mysql) begin(ctx context.Context, r request) (*sql.Tx, *transaction, err
 	conn, err := connect(ctx, r, m.db.Conn)
 	if err != nil {
 		return nil, nil, err
+	}
+	// A driver such as go-txdb shares one transaction among its connections. This statement fails in a transaction.
+	if fmt.Sprintf("%T", m.db.Driver()) != "*mysql.MySQLDriver" {
+		if _, err := conn.ExecContext(ctx, "set transaction read write"); errorNumber(err) == transactionInProgress {
+			warnOfOpenTransaction()
+		}
 	}
 	// The procedures begin and end the real transaction. This one only provides the handle for the work.
 	tx, err := conn.BeginTx(ctx, nil)
@@ -92,7 +99,7 @@ func (s *mysqlSession) start(r request, open *transaction) error {
 	if r.isolation != sql.LevelDefault {
 		isolation = "'" + isolationNames[r.isolation] + "'"
 	}
-	statement := fmt.Sprintf("call fencing_start(%d, %s, %s, false)", r.limit.Milliseconds(), mysqlLiteral(r.leases()), isolation)
+	statement := fmt.Sprintf("call fencing_start(%d, %s, %s, false)", r.limit.Milliseconds(), mysqlLiteral(r.leasesJSON()), isolation)
 	report, err := open.start(r, func() row { return s.tx.QueryRowContext(s.ctx, statement) })
 	if err != nil {
 		return err
@@ -111,14 +118,14 @@ func (s *mysqlSession) start(r request, open *transaction) error {
 
 func (s *mysqlSession) enter(r request, open *transaction) error {
 	statement := fmt.Sprintf("call fencing_enter(%d, '%s', %s)",
-		r.limit.Milliseconds(), isolationNames[cmp.Or(r.isolation, sql.LevelRepeatableRead)], mysqlLiteral(r.leases()))
+		r.limit.Milliseconds(), isolationNames[cmp.Or(r.isolation, sql.LevelRepeatableRead)], mysqlLiteral(r.leasesJSON()))
 	var status string
 	var fence, workMs sql.NullInt64
 	var unused any
 	if err := s.tx.QueryRowContext(s.ctx, statement).Scan(&status, &unused, &fence, &unused, &unused, &unused, &workMs); err != nil {
 		return err
 	}
-	open.found, open.started, open.workLimit = fence.Int64, time.Now(), time.Duration(workMs.Int64)*time.Millisecond
+	open.found, open.started, open.workLimit = []int64{fence.Int64}, time.Now(), time.Duration(workMs.Int64)*time.Millisecond
 	return r.rejection(status, fence.Int64)
 }
 

@@ -40,6 +40,9 @@ var errInTransaction = errors.New("sqlfence: the connection is already in a tran
 //
 // If the context ends or the work exceeds its time, the guard closes the connection. A pool replaces it. A guard for a
 // *pgx.Conn then stays unusable, and is not safe for concurrent use. It fails while that connection is in a transaction.
+//
+// A wrapper should embed the pool or the connection. Otherwise the guard tests for an open transaction before each of its
+// own, with a further call of BeginTx and three round trips.
 func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
 	borrow := borrower[Conn](pool)
 	begin := func(ctx context.Context, r request) (_ *postgresSession[Tx], err error) {
@@ -61,6 +64,9 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 			commitChecks = func() bool { return canCommit(from.conn.(Conn).PgConn()) }
 		}
 		tx, err := connect(ctx, r, func(ctx context.Context) (Tx, error) {
+			if hidesConnection[Conn](pool) {
+				return beginBehindWrapper(ctx, pool, options)
+			}
 			return from.conn.(pgxPool[Tx, Options]).BeginTx(ctx, options)
 		})
 		if err != nil {

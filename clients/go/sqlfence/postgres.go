@@ -153,7 +153,7 @@ func (p postgres[Tx]) mayHaveCommitted(ctx context.Context, r request, id string
 
 // start locks the fence for Fenced, and returns the id of the transaction.
 func (s *postgresSession[Tx]) start(r request, open *transaction) (id string, err error) {
-	report, err := open.start(r, func() row { return s.query("select fencing.start($1, $2)", r.limit.Milliseconds(), r.leases()) })
+	report, err := open.start(r, func() row { return s.query("select fencing.start($1, $2)", r.limit.Milliseconds(), r.leasesJSON()) })
 	return report.Transaction, err
 }
 
@@ -183,18 +183,19 @@ func (s *postgresSession[Tx]) enter(r request, open *transaction) (id string, er
 		Found  int64  `json:"found,string"`
 		WorkMs int64  `json:"work_ms"`
 	}
+	lease := r.leases[0]
 	// The schemas of releases up to 0.3.0 omit this field.
-	entered.Found = r.lease.Token
+	entered.Found = lease.Token
 	var report []byte
 	err = s.query("select fencing.enter($1, $2, $3, $4, $5)::text, pg_catalog.pg_current_xact_id()::text",
-		r.limit.Milliseconds(), r.lease.Domain, r.lease.Token, r.lease.Issuer, r.lease.Incarnation).Scan(&report, &id)
+		r.limit.Milliseconds(), lease.Domain, lease.Token, lease.Issuer, lease.Incarnation).Scan(&report, &id)
 	if err == nil {
 		err = json.Unmarshal(report, &entered)
 	}
 	if err != nil {
 		return "", err
 	}
-	open.found, open.started, open.workLimit = entered.Found, time.Now(), time.Duration(entered.WorkMs)*time.Millisecond
+	open.found, open.started, open.workLimit = []int64{entered.Found}, time.Now(), time.Duration(entered.WorkMs)*time.Millisecond
 	return id, r.rejection(entered.Status, entered.Fence)
 }
 

@@ -7,10 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 const (
@@ -32,20 +35,26 @@ const (
 // request holds the arguments of one transaction.
 type request struct {
 	kind      callKind
-	lease     fencepost.LeaseInfo
+	leases    fences.Leases
 	limit     time.Duration
 	isolation sql.IsolationLevel
 	// afterRaise says that the previous transaction of this attempt has raised the fence.
 	afterRaise bool
 }
 
-func (g *GuardOf[Tx]) request(kind callKind, lease fencepost.LeaseInfo) (request, error) {
+func (g *GuardOf[Tx]) request(kind callKind, lease Lease) (request, error) {
+	leases, err := fences.Sorted(lease)
+	if err != nil {
+		return request{}, fmt.Errorf("sqlfence: %w", err)
+	}
+	incomplete := func(lease fencepost.LeaseInfo) bool {
+		return lease.Domain == "" || lease.Token < 1 || lease.Issuer == "" || lease.Incarnation == "" && kind != fencedCall
+	}
 	least, most := minLimit, maxLimit
 	if kind != fencedCall {
 		least, most = g.dialect.minRunLimit(), maxRunLimit
 	}
-	limit := cmp.Or(g.Limit, min(max(cmp.Or(lease.TTL, defaultLimit), least), most))
-	var err error
+	limit := cmp.Or(g.Limit, min(max(cmp.Or(shortestTTL(leases), defaultLimit), least), most))
 	switch {
 	case 0 < limit && limit < time.Millisecond:
 		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v (a number without a unit counts "+
@@ -54,10 +63,22 @@ func (g *GuardOf[Tx]) request(kind callKind, lease fencepost.LeaseInfo) (request
 		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v", limit, least, most)
 	case g.Isolation != sql.LevelDefault && isolationNames[g.Isolation] == "":
 		err = fmt.Errorf("sqlfence: Isolation is %v, but must be read committed, repeatable read or serializable", g.Isolation)
-	case lease.Domain == "" || lease.Token < 1 || lease.Issuer == "" || lease.Incarnation == "" && kind != fencedCall:
+	case len(leases) > 1 && kind != fencedCall:
+		err = errors.New("sqlfence: Run and Open take one lease: call Fenced for several")
+	case slices.ContainsFunc(leases, incomplete):
 		err = errors.New("sqlfence: the lease needs a Domain, a positive Token, an Issuer and an Incarnation")
 	}
-	return request{kind: kind, lease: lease, limit: limit, isolation: g.Isolation}, err
+	return request{kind: kind, leases: leases, limit: limit, isolation: g.Isolation}, err
+}
+
+// shortestTTL returns 0 if no lease has a TTL.
+func shortestTTL(leases fences.Leases) (shortest time.Duration) {
+	for _, lease := range leases {
+		if lease.TTL != 0 && (shortest == 0 || lease.TTL < shortest) {
+			shortest = lease.TTL
+		}
+	}
+	return shortest
 }
 
 var isolationNames = map[sql.IsolationLevel]string{
@@ -66,18 +87,30 @@ var isolationNames = map[sql.IsolationLevel]string{
 	sql.LevelSerializable:   "serializable",
 }
 
-func (r request) readOnly() bool { return r.kind == fencedCall && r.lease.Shared }
+func (r request) readOnly() bool { return r.kind == fencedCall && r.leases.AllShared() }
 
-// leases returns the JSON that the server's routines take.
-func (r request) leases() string {
+func (r request) domains() string {
+	names := make([]string, len(r.leases))
+	for at, lease := range r.leases {
+		names[at] = lease.Domain
+	}
+	return strings.Join(names, " or ")
+}
+
+// leasesJSON returns the JSON that the server's routines take.
+func (r request) leasesJSON() string {
+	items := make([]map[string]any, len(r.leases))
+	for at, lease := range r.leases {
+		items[at] = map[string]any{
+			"domain":      lease.Domain,
+			"token":       strconv.FormatInt(lease.Token, 10),
+			"issuer":      lease.Issuer,
+			"incarnation": lease.Incarnation,
+			"shared":      lease.Shared && r.kind == fencedCall,
+		}
+	}
 	// Strings and booleans cannot fail to encode.
-	text, _ := json.Marshal([]map[string]any{{
-		"domain":      r.lease.Domain,
-		"token":       strconv.FormatInt(r.lease.Token, 10),
-		"issuer":      r.lease.Issuer,
-		"incarnation": r.lease.Incarnation,
-		"shared":      r.readOnly(),
-	}})
+	text, _ := json.Marshal(items)
 	return string(text)
 }
 

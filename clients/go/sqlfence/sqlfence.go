@@ -8,11 +8,16 @@ import (
 	"time"
 
 	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 // Lease is a *[fencepost.Lease], or a [fencepost.LeaseInfo] that another process has sent. The guard needs its Domain,
 // Token, Issuer and Incarnation.
 type Lease interface{ Info() fencepost.LeaseInfo }
+
+// All combines leases, one for each domain, for Fenced, [FencedValue] and Write. All their fences pass, or none. The work
+// may write if one lease is exclusive, and the default limit is the shortest TTL. The result has no Info of its own.
+func All[L Lease](leases ...L) Lease { return fences.All(leases) }
 
 // Work is the body of a guarded transaction. It must write only through tx, and must not commit or roll back. It may run
 // up to five times, so it must have no effects outside the transaction.

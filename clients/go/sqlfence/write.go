@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"fencepost.invalid/fencepost"
 )
 
 // Statement is one INSERT, UPDATE, DELETE, MERGE, SELECT or WITH for [Guard.Write].
@@ -24,6 +26,8 @@ type Statement struct {
 //
 // A guard from [Pgx] takes one round trip, once this process has used the token and pgx has prepared the statements.
 // The other guards send the statements in turn.
+//
+// On MySQL and MariaDB, an update counts a row that it leaves unchanged only if the DSN has clientFoundRows=true.
 func (g *Guard) Write(ctx context.Context, lease Lease, statements ...Statement) ([]int64, error) {
 	return (*GuardOf[*sql.Tx])(g).Write(ctx, lease, statements...)
 }
@@ -83,7 +87,8 @@ var errLeftToFenced = errors.New("sqlfence: the batch has written nothing, and F
 
 func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int64, error) {
 	p, _ := c.dialect.(postgres[Tx])
-	if p.borrow == nil || c.readOnly() || committedAnywhere.Reached(nil, c.lease) != c.lease.Token {
+	unused := func(lease fencepost.LeaseInfo) bool { return committedAnywhere.Reached(nil, lease) != lease.Token }
+	if p.borrow == nil || c.readOnly() || slices.ContainsFunc(c.leases, unused) {
 		return nil, errLeftToFenced
 	}
 	conn, err := p.borrow(ctx, c.request)
@@ -99,7 +104,7 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 	if level := isolationNames[c.isolation]; level != "" {
 		begin += " isolation level " + level
 	}
-	before := []Statement{{SQL: begin}, {startBatch, []any{c.limit.Milliseconds(), c.leases()}}, {SQL: requireReady}}
+	before := []Statement{{SQL: begin}, {startBatch, []any{c.limit.Milliseconds(), c.leasesJSON()}}, {SQL: requireReady}}
 	var done transaction
 	sent := time.Now()
 	counts, err := conn.sendBatch(ctx, slices.Concat(before, statements, []Statement{{SQL: requireInTime}, {SQL: "commit"}}), &done.database)

@@ -21,6 +21,13 @@ import (
 
 type operation func(context.Context, command, sqlfence.Lease) (any, error)
 
+// The test of the newest versions adds a file that replaces these with OpenTelemetry's instrumentation.
+var (
+	openSQL    = sql.Open
+	pgxTracer  pgx.QueryTracer
+	traceRedis = func(redis.UniversalClient) error { return nil }
+)
+
 func connect(address string) operation {
 	switch library {
 	case "pgx":
@@ -43,12 +50,12 @@ func connect(address string) operation {
 
 func openDB(address string) *sql.DB {
 	if at := must(url.Parse(address)); at.Scheme == "mysql" {
-		return must(sql.Open("mysql", fmt.Sprintf("%s@tcp(%s)%s", at.User, at.Host, at.Path)))
+		return must(openSQL("mysql", fmt.Sprintf("%s@tcp(%s)%s", at.User, at.Host, at.Path)))
 	}
 	if library == "lib/pq" {
-		return must(sql.Open("postgres", address+"?sslmode=disable"))
+		return must(openSQL("postgres", address+"?sslmode=disable"))
 	}
-	return must(sql.Open("pgx", address+"?sslmode=disable"))
+	return must(openSQL("pgx", address+"?sslmode=disable"))
 }
 
 func errorOf[T any](_ T, err error) error { return err }
@@ -56,6 +63,11 @@ func errorOf[T any](_ T, err error) error { return err }
 func withSQL(db *sql.DB, newGuard func(*sql.DB) *sqlfence.Guard) operation {
 	return runSteps(
 		func() *sqlfence.GuardOf[*sql.Tx] { return (*sqlfence.GuardOf[*sql.Tx])(newGuard(db)) },
+		func(_ context.Context, statement string) (*sqlfence.GuardOf[*sql.Tx], func()) {
+			tx := must(db.Begin())
+			must(tx.Exec(statement))
+			return (*sqlfence.GuardOf[*sql.Tx])(newGuard(db)), func() { _ = tx.Rollback() }
+		},
 		func(row *counter) error { return db.QueryRow(row.query()).Scan(&row.N) },
 		// These statements ignore the context, so the guard must end them in another way.
 		func(_ context.Context, tx *sql.Tx) handle {
@@ -68,10 +80,24 @@ func withSQL(db *sql.DB, newGuard func(*sql.DB) *sqlfence.Guard) operation {
 		})
 }
 
+// wrapper hides a connection from the guard.
+type wrapper func(context.Context, pgx.TxOptions) (pgx.Tx, error)
+
+func (w wrapper) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+	return w(ctx, options)
+}
+
 func withPgx(address, mode string) operation {
-	pool := must(pgxpool.New(context.Background(), address+"?sslmode=disable&pool_max_conns=32&default_query_exec_mode="+mode))
+	config := must(pgxpool.ParseConfig(address + "?sslmode=disable&pool_max_conns=32&default_query_exec_mode=" + mode))
+	config.ConnConfig.Tracer = pgxTracer
+	pool := must(pgxpool.NewWithConfig(context.Background(), config))
 	return runSteps(
 		func() *sqlfence.GuardOf[pgx.Tx] { return sqlfence.Pgx(pool) },
+		func(ctx context.Context, statement string) (*sqlfence.GuardOf[pgx.Tx], func()) {
+			tx := must(pool.Begin(ctx))
+			must(tx.Exec(ctx, statement))
+			return sqlfence.Pgx(wrapper(tx.Conn().BeginTx)), func() { _ = tx.Rollback(ctx) }
+		},
 		func(row *counter) error { return pool.QueryRow(context.Background(), row.query()).Scan(&row.N) },
 		func(ctx context.Context, tx pgx.Tx) handle {
 			return handle{
@@ -92,6 +118,11 @@ func withGorm(address string) operation {
 	db := must(gorm.Open(dialector, &gorm.Config{Logger: logger.Discard}))
 	return runSteps(
 		func() *sqlfence.GuardOf[*gorm.DB] { return must(sqlfence.Gorm(db)) },
+		func(_ context.Context, statement string) (*sqlfence.GuardOf[*gorm.DB], func()) {
+			tx := db.Begin()
+			must(0, tx.Exec(statement).Error)
+			return must(sqlfence.Gorm(tx)), func() { tx.Rollback() }
+		},
 		func(row *counter) error { return db.Take(row).Error },
 		func(_ context.Context, tx *gorm.DB) handle {
 			return handle{
@@ -104,6 +135,7 @@ func withGorm(address string) operation {
 }
 
 func withRedis(client redis.UniversalClient) operation {
+	must(0, traceRedis(client))
 	guard := must(redisfence.GoRedis(client))
 	return func(ctx context.Context, c command, lease sqlfence.Lease) (any, error) {
 		if c.Script != "" {

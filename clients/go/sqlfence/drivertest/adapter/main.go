@@ -21,8 +21,9 @@ import (
 
 type command struct {
 	ID, Target, LimitMs, Preload, Repeat int64
-	Op, Isolation, URL, Script           string
+	Op, Isolation, URL, Script, Before   string
 	Lease                                map[string]string
+	Leases                               []map[string]string
 	Acquire                              struct {
 		Domain string
 		TTLMs  int64
@@ -44,7 +45,7 @@ type message map[string]any
 var (
 	client  = must(fencepost.NewClient(fencepost.Config{}))
 	library = os.Getenv("GUARD_LIBRARY")
-	fenced  = connect(os.Getenv("GUARD_URL"))
+	fenced  operation
 	output  = log.New(os.Stdout, "", 0)
 	// resumes has a channel for each command that has waited.
 	resumes sync.Map
@@ -60,6 +61,7 @@ func must[T any](value T, err error) T {
 func write(m message) { output.Printf("%s", must(json.Marshal(m))) }
 
 func main() {
+	fenced = connect(os.Getenv("GUARD_URL"))
 	write(message{"event": "ready"})
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		var c command
@@ -90,7 +92,7 @@ func (c command) perform(ctx context.Context, response message) error {
 		return err
 	}
 	switch c.Op {
-	case "fenced", "write", "redis":
+	case "fenced", "nested", "write", "redis":
 		for left := max(c.Repeat, 1); left > 0 && err == nil; left-- {
 			response["value"], err = fenced(ctx, c, lease)
 		}
@@ -108,6 +110,16 @@ func (c command) perform(ctx context.Context, response message) error {
 }
 
 func (c command) lease(ctx context.Context) (sqlfence.Lease, error) {
+	if c.Leases != nil {
+		var leases []sqlfence.Lease
+		for _, headers := range c.Leases {
+			leases = append(leases, must(command{Lease: headers}.lease(ctx)))
+		}
+		if c.Op == "redis" {
+			return redisfence.All(leases...), nil
+		}
+		return sqlfence.All(leases...), nil
+	}
 	if c.Lease == nil {
 		options := fencepost.Options{TTL: time.Duration(c.Acquire.TTLMs) * time.Millisecond, Shared: c.Acquire.Shared}
 		return client.Acquire(ctx, c.Acquire.Domain, options)

@@ -42,14 +42,26 @@ var levels = map[string]sql.IsolationLevel{
 	"serializable":    sql.LevelSerializable,
 }
 
+// nest runs a statement in a transaction of the caller. It returns a guard that is as close to that transaction as the
+// library allows.
+type nest[Tx any] func(ctx context.Context, statement string) (guard *sqlfence.GuardOf[Tx], rollBack func())
+
 // runSteps creates a guard for each call, as the manual does.
-func runSteps[Tx any](newGuard func() *sqlfence.GuardOf[Tx], preload func(*counter) error, wrap func(context.Context, Tx) handle) operation {
+func runSteps[Tx any](
+	newGuard func() *sqlfence.GuardOf[Tx], nested nest[Tx], preload func(*counter) error, wrap func(context.Context, Tx) handle,
+) operation {
 	return func(ctx context.Context, c command, lease sqlfence.Lease) (any, error) {
 		if c.Preload != 0 {
 			must(0, preload(&counter{ID: c.Preload}))
 			c.wait()
 		}
 		guard := newGuard()
+		if c.Op == "nested" {
+			var rollBack func()
+			guard, rollBack = nested(ctx, c.Before)
+			defer rollBack()
+			defer c.wait()
+		}
 		guard.Limit, guard.Isolation = time.Duration(c.LimitMs)*time.Millisecond, levels[c.Isolation]
 		if c.Op == "write" {
 			return guard.Write(ctx, lease, c.statements()...)
