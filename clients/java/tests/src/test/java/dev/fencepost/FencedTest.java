@@ -106,6 +106,24 @@ final class FencedTest {
   }
 
   @Test
+  void aTransactionThatSpringDoesNotAnnounceSurvives() throws SQLException {
+    var silent = new JdbcTransactionManager(sql.getDataSource());
+    silent.setTransactionSynchronization(JdbcTransactionManager.SYNCHRONIZATION_NEVER);
+    var status = silent.getTransaction(null);
+    write(connection);
+    assertFails(IllegalStateException.class, "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
+    silent.rollback(status);
+    connection.setAutoCommit(false);
+    if (url.contains("postgresql")) {
+      write(connection);
+      assertFails(IllegalStateException.class, "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
+      connection.rollback();
+    }
+    assertEquals(0, writes());
+    assertEquals(0, SpringFence.fenced(manager, lease, LONG, this::writes));
+  }
+
+  @Test
   void writeLeavesTheConnectionAsItWas() throws SQLException {
     var options = LONG.withIsolation(Connection.TRANSACTION_SERIALIZABLE);
     var leases = List.of(lease, lease(domain + "/second", 2));

@@ -3,14 +3,20 @@ package dev.fencepost.internal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import dev.fencepost.FencedLease;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 
 /** The rules and files that the SQL and Redis guards share. */
 public final class Guards {
   private static final int ATTEMPTS = 5;
+  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
 
   private Guards() {}
 
@@ -25,6 +31,14 @@ public final class Guards {
     }
   }
 
+  /** Returns the leases of a call in the order of their domains. All clients lock in that order, which avoids deadlocks. */
+  public static List<? extends FencedLease> sorted(List<? extends FencedLease> leases) {
+    if (leases.isEmpty() || leases.stream().map(lease -> lease.grant().domain()).distinct().count() < leases.size()) {
+      throw new IllegalArgumentException("Pass at least one lease, and only one for each domain, not " + leases + ".");
+    }
+    return leases.stream().sorted(Comparator.comparing(lease -> lease.grant().domain())).toList();
+  }
+
   /** Pauses before another attempt. Returns false after the last attempt, or on an interrupted thread. */
   public static boolean backOff(int failures) {
     if (failures >= ATTEMPTS) return false;
@@ -35,6 +49,10 @@ public final class Guards {
   public static IllegalStateException sharedLease(Throwable cause) {
     return new IllegalStateException(
         "The lease is shared, so its work may only read. Acquire an exclusive lease to write.", cause);
+  }
+
+  public static void warnOnce(String message) {
+    if (WARNED.add(message)) warn(message, null);
   }
 
   /** The error may be null. */

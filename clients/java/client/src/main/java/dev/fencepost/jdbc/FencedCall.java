@@ -15,7 +15,6 @@ final class FencedCall implements AutoCloseable {
   private static final Duration WITHOUT_TTL = Duration.ofSeconds(3);
   private static final ThreadLocal<FencedCall> CURRENT = new ThreadLocal<>();
 
-  /** All clients lock in the order of the domains, which avoids deadlocks. */
   final List<Grant> grants;
   final String json;
   final boolean readOnly;
@@ -24,11 +23,8 @@ final class FencedCall implements AutoCloseable {
 
   /** A null limit stands for the shortest TTL. */
   FencedCall(List<? extends FencedLease> given, Duration limit) {
-    var leases = given.stream().sorted(Comparator.comparing(lease -> lease.grant().domain())).toList();
+    var leases = Guards.sorted(given);
     grants = leases.stream().map(FencedLease::grant).toList();
-    if (grants.isEmpty() || grants.stream().map(Grant::domain).distinct().count() < grants.size()) {
-      throw new IllegalArgumentException("Pass at least one lease, and only one for each domain, not " + given + ".");
-    }
     json = leases.stream().map(FencedCall::jsonOf).collect(joining(",", "[", "]"));
     readOnly = leases.stream().allMatch(FencedLease::isShared);
     limitMs = (int) Math.min((limit == null ? shortestTtl(leases) : limit).toMillis(), FenceOptions.MAX_LIMIT.toMillis());

@@ -88,9 +88,9 @@ final class JoinedFence implements TransactionSynchronization {
     if (SpringFence.HAS_HIBERNATE
         && TransactionSynchronizationManager.getSynchronizations().stream().noneMatch(this::hasSameFence)) {
       try {
-        LoadedEntities.repair(source, connection);
+        LoadedEntities.repair(source, connection, grant);
       } catch (LinkageError unsupported) {
-        SpringFence.warnOnce("SpringFence cannot refresh the entities of this Hibernate version, so load them after "
+        Guards.warnOnce("SpringFence cannot refresh the entities of this Hibernate version, so load them after "
             + "the fence: " + unsupported);
       }
     }
@@ -162,7 +162,7 @@ final class JoinedFence implements TransactionSynchronization {
       if (isOverdue()) Guards.warn("The fence of " + grant.domain() + hint() + ".", null);
     } else if (!managed) {
       // JTA or the application may commit that connection, so a rejection could break a correct program.
-      SpringFence.warnOnce("SpringFence.advance got a data source that is not the transaction manager's. Unless JTA "
+      Guards.warnOnce("SpringFence.advance got a data source that is not the transaction manager's. Unless JTA "
           + "enlists it, the transaction was not fenced. Pass the manager's data source, or use SpringFence.fenced.");
     } else if (lease != null) {
       COMMITTED.computeIfAbsent(lease, key -> ConcurrentHashMap.newKeySet()).add(url);

@@ -1,7 +1,11 @@
 package dev.fencepost.jdbc;
 
+import dev.fencepost.Grant;
 import jakarta.persistence.CacheRetrieveMode;
 import jakarta.persistence.EntityManager;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
 import org.hibernate.CacheMode;
 import org.hibernate.ConnectionReleaseMode;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -13,14 +17,17 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** The steps that {@code fenced} adds for Hibernate. This class is loaded only if the application has it. */
 final class JpaCall extends SpringCall {
-  private static final String RETRIEVE_MODE = "jakarta.persistence.cache.retrieveMode";
+  static final String RETRIEVE_MODE = "jakarta.persistence.cache.retrieveMode";
 
   private final JpaTransactionManager jpa;
+  /** It is null unless a session outlasts the transaction. */
+  private final SessionImplementor view;
   private Runnable restoreCacheMode = () -> {};
 
   private JpaCall(JpaTransactionManager jpa) {
     super(jpa, jpa.getDataSource());
     this.jpa = jpa;
+    view = session();
   }
 
   static boolean supports(PlatformTransactionManager manager) {
@@ -29,12 +36,24 @@ final class JpaCall extends SpringCall {
 
   static SpringCall create(PlatformTransactionManager manager) {
     var call = new JpaCall((JpaTransactionManager) manager);
-    var view = call.session();
-    // A refresh would discard such changes, and a flush would store values that were computed outside the fence.
-    if (view != null && new LoadedEntities(view).hasChanges()) {
-      throw new IllegalStateException("The open EntityManager has unsaved changes. Change entities inside fenced.");
-    }
+    call.withEntities(() -> {
+      // A refresh would discard such changes, and a flush would store values that were computed outside the fence.
+      if (new LoadedEntities(call.view).hasChanges()) {
+        throw new IllegalStateException("The open EntityManager has unsaved changes. Change entities inside fenced.");
+      }
+    });
     return call;
+  }
+
+  /** Runs a step that needs Hibernate's SPI, unless there are no entities. */
+  private void withEntities(Runnable step) {
+    if (view == null || view.getStatistics().getEntityCount() == 0) return;
+    try {
+      step.run();
+    } catch (LinkageError unsupported) {
+      throw new IllegalStateException("SpringFence cannot refresh the entities of this Hibernate version. Clear the "
+          + "EntityManager before fenced, and load them inside the work.", unsupported);
+    }
   }
 
   /** Outside a transaction, only an open view has a session. */
@@ -45,12 +64,27 @@ final class JpaCall extends SpringCall {
 
   @Override
   boolean keepsConnection() {
-    var handling = session().getJdbcCoordinator().getLogicalConnection().getConnectionHandlingMode();
-    return handling.getReleaseMode() == ConnectionReleaseMode.ON_CLOSE;
+    try {
+      var handling = session().getJdbcCoordinator().getLogicalConnection().getConnectionHandlingMode();
+      return handling.getReleaseMode() == ConnectionReleaseMode.ON_CLOSE;
+    } catch (LinkageError unsupported) {
+      // The guard then commits by itself, which is safe in either mode.
+      return false;
+    }
   }
 
   @Override
-  void beforeWork() {
+  Connection sharedConnection() throws SQLException {
+    if (view != null && keepsConnection()) {
+      // Taking a connection before the transaction would bypass a data source's routing.
+      var logical = view.getJdbcCoordinator().getLogicalConnection();
+      if (logical.isPhysicallyConnected()) return logical.getPhysicalConnection();
+    }
+    return super.sharedConnection();
+  }
+
+  @Override
+  void beforeWork(List<Grant> grants) {
     var session = session();
     EntityManager entities = session;
     var retrieveMode = entities.getProperties().getOrDefault(RETRIEVE_MODE, CacheRetrieveMode.USE);
@@ -62,7 +96,11 @@ final class JpaCall extends SpringCall {
     // The second-level cache misses the writes of other processes. `find` obeys the property, and queries the mode.
     entities.setProperty(RETRIEVE_MODE, CacheRetrieveMode.BYPASS);
     session.setCacheMode(CacheMode.IGNORE);
-    translated(new LoadedEntities(session)::refreshAll);
+    if (view == null) return;
+    var refreshed = SessionTokens.of(view).refreshed;
+    if (refreshed.containsAll(grants)) return;
+    withEntities(() -> translated(new LoadedEntities(view)::refreshAll));
+    refreshed.addAll(grants);
   }
 
   @Override

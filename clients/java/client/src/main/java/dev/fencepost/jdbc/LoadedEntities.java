@@ -2,6 +2,9 @@ package dev.fencepost.jdbc;
 
 import static org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer.UNFETCHED_PROPERTY;
 
+import dev.fencepost.Grant;
+import dev.fencepost.internal.Guards;
+import jakarta.persistence.CacheRetrieveMode;
 import jakarta.persistence.LockModeType;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -15,25 +18,35 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
+import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
+import org.hibernate.Session;
+import org.hibernate.UnresolvableObjectException;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.ComponentType;
+import org.hibernate.type.Type;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
  * Refreshes the entities that a session loaded before the fence. Clearing the session would not do: the caller may
  * still change such an entity, and that change would be lost. JPA cannot list entities, so this uses Hibernate's SPI.
+ *
+ * <p>A loaded collection is never reloaded. A filter or a join fetch may have chosen its members, and Hibernate does not
+ * record that query.
  */
 final class LoadedEntities {
   private final SessionImplementor session;
   private final List<Loaded> entities = new ArrayList<>();
   private final Set<Object> ownersOfChangedCollections = Collections.newSetFromMap(new IdentityHashMap<>());
+  private final Set<Object> ownersOfLoadedCollections = Collections.newSetFromMap(new IdentityHashMap<>());
 
   LoadedEntities(SessionImplementor session) {
     this.session = session;
@@ -41,6 +54,7 @@ final class LoadedEntities {
     for (var each : context.reentrantSafeEntityEntries()) entities.add(new Loaded(each.getKey(), each.getValue()));
     context.forEachCollectionEntry((collection, entry) -> {
       if (collection.isDirty()) ownersOfChangedCollections.add(collection.getOwner());
+      if (collection.wasInitialized()) ownersOfLoadedCollections.add(collection.getOwner());
     }, false);
   }
 
@@ -62,12 +76,14 @@ final class LoadedEntities {
       deleted.forEach(session::detach);
     }
     for (var each : entities) {
-      if (session.contains(each.entity)) session.refresh(each.entity);
+      if (!session.contains(each.entity)) continue;
+      each.warnOfCollections();
+      each.refresh(LockModeType.NONE);
     }
   }
 
   /** Serves {@code advance}, for this thread's sessions on a data source. It keeps their unsaved changes. */
-  static void repair(DataSource source, Connection connection) throws SQLException {
+  static void repair(DataSource source, Connection connection, Grant grant) throws SQLException {
     for (var resource : List.copyOf(TransactionSynchronizationManager.getResourceMap().entrySet())) {
       if (resource.getKey() instanceof EntityManagerFactoryInfo factory && factory.getDataSource() != null
           && !SpringFence.targetOf(factory.getDataSource()).equals(source)) {
@@ -76,7 +92,17 @@ final class LoadedEntities {
       if (resource.getValue() instanceof EntityManagerHolder holder
           && holder.getEntityManager().getDelegate() instanceof SessionImplementor session
           && session.isTransactionInProgress()) {
+        var tokens = SessionTokens.of(session);
+        if (tokens.refreshed.contains(grant) || tokens.repaired.contains(grant)) continue;
         new LoadedEntities(session).repairAll(connection);
+        tokens.repaired.add(grant);
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+          @Override
+          public void afterCompletion(int status) {
+            // A rollback undoes the raise.
+            if (status != STATUS_COMMITTED) tokens.repaired.remove(grant);
+          }
+        });
       }
     }
   }
@@ -90,8 +116,9 @@ final class LoadedEntities {
     for (var each : entities) {
       // An old version already fails the flush. Programs rely on that for values that they read before the fence.
       if (!each.stored || each.persister.isVersioned() || !session.contains(each.entity)) continue;
+      each.warnOfCollections();
       if (!each.repair(connection, oldSnapshot, mayCascade)) {
-        SpringFence.warnOnce("A " + each.persister.getEntityName() + " from before SpringFence.advance may keep old "
+        Guards.warnOnce("A " + each.persister.getEntityName() + " from before SpringFence.advance may keep old "
             + "values, and so undo the previous holder's write. Use SpringFence.fenced, or load it after the fence.");
       }
     }
@@ -99,6 +126,7 @@ final class LoadedEntities {
 
   private final class Loaded {
     final Object entity;
+    final EntityEntry entry;
     final Object id;
     final EntityPersister persister;
     /** It is false while an insert or a delete is pending. */
@@ -110,6 +138,7 @@ final class LoadedEntities {
 
     Loaded(Object entity, EntityEntry entry) {
       this.entity = entity;
+      this.entry = entry;
       id = entry.getId();
       persister = entry.getPersister();
       stored = entry.isExistsInDatabase() && (entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY);
@@ -140,18 +169,88 @@ final class LoadedEntities {
       }
     }
 
-    /** Keeps a cascade from reaching deleted entities. The refresh then sets these properties again. */
+    /** Drops the references to deleted entities, which no query would return. A cascade would fail on them. */
     void unlink(Set<Object> gone) {
-      if (gone.contains(entity) || !persister.hasCascades()) return;
+      if (gone.contains(entity)) return;
       for (int at = 0; at < values.length; at++) {
         if (values[at] == null || !Hibernate.isInitialized(values[at])) continue;
-        if (values[at] instanceof PersistentCollection<?>) {
-          var members = values[at] instanceof Map<?, ?> map ? map.values() : (Collection<?>) values[at];
-          members.removeIf(member -> gone.contains(Hibernate.unproxy(member)));
+        if (values[at] instanceof PersistentCollection<?> collection) {
+          remove(collection, gone);
+          // The flush must not take the removal for a change of the caller.
+          remove(collection.getStoredSnapshot(), gone);
+          collection.clearDirty();
         } else if (gone.contains(Hibernate.unproxy(values[at]))) {
           persister.setValue(entity, at, null);
         }
       }
+    }
+
+    private static void remove(Object from, Set<Object> gone) {
+      if ((from instanceof Map<?, ?> map ? map.values() : from) instanceof Collection<?> members) {
+        members.removeIf(member -> Hibernate.isInitialized(member) && gone.contains(Hibernate.unproxy(member)));
+      }
+    }
+
+    void warnOfCollections() {
+      if (!ownersOfLoadedCollections.contains(entity)) return;
+      Guards.warnOnce("A collection of " + persister.getEntityName() + " was loaded before the fence, and may miss the "
+          + "previous holder's changes. Its query is unknown, so it was not reloaded. Load it after the fence, or call "
+          + "EntityManager.refresh on its owner there.");
+    }
+
+    /** Hibernate's own refresh reloads the collections of the entity, and of those that a cascade reaches. */
+    void refresh(LockModeType lock) {
+      if (ownersOfLoadedCollections.contains(entity) || (persister.hasCascades() && !ownersOfLoadedCollections.isEmpty())) {
+        refreshColumns(lock);
+      } else if (lock == LockModeType.NONE) {
+        session.refresh(entity);
+      } else {
+        session.refresh(entity, lock);
+      }
+    }
+
+    /** Copies the columns from a second session in the same transaction. */
+    private void refreshColumns(LockModeType lock) {
+      Session parent = session;
+      try (Session other = parent.sessionWithOptions().connection().openSession()) {
+        other.setHibernateFlushMode(FlushMode.MANUAL);
+        other.setProperty(JpaCall.RETRIEVE_MODE, CacheRetrieveMode.BYPASS);
+        Object copy = other.find(persister.getMappedClass(), id, lock);
+        if (copy == null) throw new UnresolvableObjectException(id, persister.getEntityName());
+        var fresh = persister.getValues(Hibernate.unproxy(copy));
+        var state = original.clone();
+        for (int at = 0; at < fresh.length; at++) {
+          var type = persister.getPropertyTypes()[at];
+          if (type.isCollectionType() || values[at] == UNFETCHED_PROPERTY) continue;
+          if (fresh[at] == UNFETCHED_PROPERTY) {
+            Guards.warnOnce("The lazy column " + persister.getEntityName() + "." + persister.getPropertyNames()[at]
+                + " was loaded before the fence, and may be old. Load it after the fence.");
+            continue;
+          }
+          Object value = adopted(type, fresh[at], values[at]);
+          persister.setValue(entity, at, value);
+          state[at] = type.deepCopy(value, session.getFactory());
+        }
+        // A read-only entity has no state for the flush.
+        if (entry.getLoadedState() == null) return;
+        var held = entry.getLockMode();
+        entry.postUpdate(entity, state, persister.isVersioned() ? persister.getVersion(entity) : null);
+        entry.setLockMode(held);
+      }
+    }
+
+    /** Returns a value of the second session with the references of this one. An embeddable keeps its collections. */
+    private Object adopted(Type type, Object fresh, Object old) {
+      if (type.isCollectionType()) return old;
+      if (!(type instanceof ComponentType embeddable) || fresh == null || old == null) {
+        return type.replace(fresh, null, session, entity, new IdentityHashMap<>());
+      }
+      var parts = embeddable.getPropertyValues(fresh);
+      var oldParts = embeddable.getPropertyValues(old);
+      for (int at = 0; at < embeddable.getSubtypes().length; at++) {
+        parts[at] = adopted(embeddable.getSubtypes()[at], parts[at], oldParts[at]);
+      }
+      return embeddable.replacePropertyValues(fresh, parts, session);
     }
 
     /** Returns whether the entity is now known to have the values of its row, apart from its own changes. */
@@ -167,8 +266,7 @@ final class LoadedEntities {
       if (persister.hasCascades() && !mayCascade.getAsBoolean()) return false;
       if (oldSnapshot && !stillExists(connection)) return false;
       // On MySQL, only a locking read sees past the transaction's snapshot.
-      if (oldSnapshot) session.refresh(entity, LockModeType.PESSIMISTIC_READ);
-      else session.refresh(entity);
+      refresh(oldSnapshot ? LockModeType.PESSIMISTIC_READ : LockModeType.NONE);
       var overwritten = differences(persister.getValues(entity));
       for (int at : edited) persister.setValue(entity, at, values[at]);
       return Collections.disjoint(edited, overwritten);

@@ -1,6 +1,7 @@
 package dev.fencepost.jdbc;
 
 import dev.fencepost.FencedLease;
+import dev.fencepost.Grant;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -8,6 +9,8 @@ import java.util.List;
 import javax.sql.DataSource;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
@@ -43,7 +46,14 @@ class SpringCall {
     return true;
   }
 
-  void beforeWork() {}
+  /** Returns the connection that the manager will share with the caller, or null if it takes one from a pool. */
+  Connection sharedConnection() throws SQLException {
+    var target = source;
+    while (target instanceof DelegatingDataSource wrapper) target = wrapper.getTargetDataSource();
+    return target instanceof SingleConnectionDataSource ? target.getConnection() : null;
+  }
+
+  void beforeWork(List<Grant> grants) {}
 
   void flush() {}
 
@@ -54,16 +64,22 @@ class SpringCall {
     int declared = manager.getDefaultTimeout();
     var limit = options.limit == null && declared > 0 ? Duration.ofSeconds(declared) : options.limit;
     try (var call = new FencedCall(leases, limit)) {
+      checkSharedConnection();
       var definition = new DefaultTransactionDefinition();
       if (options.isolation != null) definition.setIsolationLevel(options.isolation);
       // Spring's own timeout includes the wait for the fences. It must not end the work before the limit does.
       if (declared > 0) definition.setTimeout((call.limitMs / 1_000 + 2) * (leases.size() + 1));
       while (true) {
         var status = manager.getTransaction(definition);
+        // A manager without synchronization does not announce its transaction to the thread.
+        if (!status.isNewTransaction()) {
+          manager.commit(status);
+          throw OpenTransaction.rejection();
+        }
         FencedTransaction transaction = null;
         try {
           transaction = start(call);
-          T value = transaction == null ? null : runWork(transaction, work);
+          T value = transaction == null ? null : runWork(call, transaction, work);
           // An attempt without work commits too, because a rollback would detach the entities of an open view.
           manager.commit(status);
           if (transaction != null) return value;
@@ -74,6 +90,15 @@ class SpringCall {
           throw error;
         }
       }
+    }
+  }
+
+  private void checkSharedConnection() {
+    try {
+      var connection = sharedConnection();
+      if (connection != null) OpenTransaction.requireOnlyReads(connection);
+    } catch (SQLException error) {
+      throw SpringFence.translate("The start of fenced", error);
     }
   }
 
@@ -96,10 +121,11 @@ class SpringCall {
     }
   }
 
-  private <T, E extends Exception> T runWork(FencedTransaction transaction, SpringFence.Work<T, E> work) throws E {
+  private <T, E extends Exception> T runWork(
+      FencedCall call, FencedTransaction transaction, SpringFence.Work<T, E> work) throws E {
     var restore = new Restore(transaction);
     TransactionSynchronizationManager.registerSynchronization(restore);
-    beforeWork();
+    beforeWork(call.grants);
     T value = work.run();
     // This callback is the last one, so the checks cover the application's own.
     TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {

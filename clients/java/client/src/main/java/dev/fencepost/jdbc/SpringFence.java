@@ -3,12 +3,9 @@ package dev.fencepost.jdbc;
 import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.Lease;
-import dev.fencepost.internal.Guards;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.dao.ConcurrencyFailureException;
@@ -24,7 +21,6 @@ import org.springframework.util.ClassUtils;
 public final class SpringFence {
   static final boolean HAS_HIBERNATE = Stream.of("org.hibernate.Session", "org.springframework.orm.jpa.JpaDialect")
       .allMatch(name -> ClassUtils.isPresent(name, SpringFence.class.getClassLoader()));
-  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
 
   /** The reads and writes of one transaction. Templates, repositories and {@code @Transactional} methods join it. */
   @FunctionalInterface
@@ -63,7 +59,8 @@ public final class SpringFence {
    * Runs the work in a new transaction of the manager, with the promises and errors of {@link Fence#fenced(DataSource,
    * List, FenceOptions, Fence.Work)}. Any exception rolls it back, also a checked one. The work runs at most once.
    *
-   * <p>The entities of an open view are refreshed first, and the work bypasses the second-level cache.
+   * <p>The first call under a token refreshes the entities of an open view. A loaded collection only loses its deleted
+   * members, and causes a warning. The work bypasses the second-level cache.
    *
    * @throws IllegalStateException inside another transaction, or if an open view has unsaved changes
    * @throws IllegalArgumentException unless the manager is for JDBC, or for JPA on Hibernate
@@ -106,9 +103,5 @@ public final class SpringFence {
   static RuntimeException translate(String task, SQLException error) {
     var translated = new SQLExceptionSubclassTranslator().translate(task, null, error);
     return translated instanceof ConcurrencyFailureException ? translated : new UncategorizedSQLException(task, null, error);
-  }
-
-  static void warnOnce(String message) {
-    if (WARNED.add(message)) Guards.warn(message, null);
   }
 }

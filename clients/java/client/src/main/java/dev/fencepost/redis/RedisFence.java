@@ -57,6 +57,14 @@ public final class RedisFence {
    * @throws IllegalArgumentException if a command is empty, has over 7 000 parts, or would delete the fences
    */
   public List<Object> fenced(FencedLease lease, List<List<String>> commands) {
+    return fenced(List.of(lease), commands);
+  }
+
+  /**
+   * Works like {@link #fenced(FencedLease, List)}, with one lease for each domain. All fences pass, or none. A cluster
+   * takes only one lease, because each fence has its own hash slot.
+   */
+  public List<Object> fenced(List<? extends FencedLease> leases, List<List<String>> commands) {
     var args = new ArrayList<String>();
     for (var command : commands) {
       if (command.isEmpty() || command.size() > MAX_PARTS) {
@@ -68,7 +76,7 @@ public final class RedisFence {
       args.add(Integer.toString(command.size()));
       args.addAll(command);
     }
-    var result = (List<?>) run(lease, COMMANDS, List.of(), args);
+    var result = (List<?>) run(leases, COMMANDS, List.of(), args);
     var replies = (List<?>) result.get(0);
     if (result.size() == 1) return Collections.unmodifiableList(replies);
     int failed = replies.size();
@@ -80,36 +88,59 @@ public final class RedisFence {
    * A script that fails throws the driver's error and keeps its earlier writes, so do all checks first.
    */
   public Object fenced(FencedLease lease, String lua, List<String> keys, List<String> args) {
-    String head = COMMANDS.substring(0, COMMANDS.indexOf(MARK) + MARK.length());
-    return run(lease, head + " " + lua + "\n" + COMMANDS.substring(COMMANDS.lastIndexOf(MARK)), keys, args);
+    return fenced(List.of(lease), lua, keys, args);
   }
 
-  private Object run(FencedLease lease, String script, List<String> keys, List<String> args) {
-    var grant = lease.grant();
-    if (!used.getAndSet(true)) warnOfSettings(keyOf(grant));
+  /** Works like {@link #fenced(FencedLease, String, List, List)}, with the leases of {@link #fenced(List, List)}. */
+  public Object fenced(List<? extends FencedLease> leases, String lua, List<String> keys, List<String> args) {
+    String head = COMMANDS.substring(0, COMMANDS.indexOf(MARK) + MARK.length());
+    return run(leases, head + " " + lua + "\n" + COMMANDS.substring(COMMANDS.lastIndexOf(MARK)), keys, args);
+  }
+
+  private Object run(List<? extends FencedLease> leases, String script, List<String> keys, List<String> args) {
+    var grants = Guards.sorted(leases).stream().map(FencedLease::grant).toList();
+    if (cluster && grants.size() > 1) {
+      throw new IllegalArgumentException("A cluster takes one lease, because each fence has its own hash slot. Keep the "
+          + "keys of an operation under one domain.");
+    }
+    String first = keyOf(grants.get(0));
+    if (!used.getAndSet(true)) warnOfSettings(first);
     var declared = new ArrayList<>(keys);
     // A node rejects a request with a missing key while its slot moves, so the script cannot fail halfway.
-    if (cluster) declared.add(keyOf(grant) + ":{absent}");
-    if (!lease.isShared()) return send(grant, script, declared, args);
-    // A read-only script cannot raise the fence.
-    if (committed.reached(grant).applyAsLong(STORE) == 0) send(grant, COMMANDS, List.of(), List.of());
-    return send(grant, script.replaceFirst("#!lua", "#!lua flags=no-writes"), declared, args);
+    if (cluster) declared.add(first + ":{absent}");
+    if (!leases.stream().allMatch(FencedLease::isShared)) return send(grants, script, declared, args);
+    // A read-only script cannot raise a fence.
+    if (reached(grants).contains(0L)) send(grants, COMMANDS, List.of(), List.of());
+    return send(grants, script.replaceFirst("#!lua", "#!lua flags=no-writes"), declared, args);
   }
 
-  private Object send(Grant grant, String script, List<String> keys, List<String> args) {
-    String key = keyOf(grant);
-    long reached = committed.reached(grant).applyAsLong(STORE);
-    var words = new ArrayList<>(List.of(Integer.toString(keys.size() + 1), key));
+  private List<Long> reached(List<Grant> grants) {
+    return grants.stream().map(grant -> committed.reached(grant).applyAsLong(STORE)).toList();
+  }
+
+  private Object send(List<Grant> grants, String script, List<String> keys, List<String> args) {
+    String key = keyOf(grants.get(0));
+    var reached = reached(grants);
+    var words = new ArrayList<>(List.of(Integer.toString(grants.size() + keys.size())));
+    for (var grant : grants) words.add(keyOf(grant));
     words.addAll(keys);
-    words.addAll(List.of("1", key, grant.token() + (reached == 0 ? "" : "/" + reached), grant.issuer(), grant.incarnation()));
+    words.addAll(List.of(Integer.toString(grants.size()), key));
+    for (int at = 0; at < grants.size(); at++) {
+      var grant = grants.get(at);
+      String token = grant.token() + (reached.get(at) == 0 ? "" : "/" + reached.get(at));
+      words.addAll(List.of(token, grant.issuer(), grant.incarnation()));
+    }
     words.addAll(args);
     if (words.contains(null)) throw new IllegalArgumentException("A key or an argument is null. Pass a string.");
     var reply = (List<?>) evaluate(key, script, words);
+    int failed = reply.get(1) instanceof Long number ? number.intValue() - 1 : 0;
+    var grant = grants.get(failed);
     switch ((String) reply.get(0)) {
-      case "applied" -> committed.remember(STORE, grant);
+      case "applied" -> grants.forEach(each -> committed.remember(STORE, each));
       case "refused" -> throw rejection(grant, reply);
-      case "moved" -> throw new FenceMovedBackException(grant.domain(), reached, Long.parseLong((String) reply.get(2)));
-      case "damaged" -> throw new IllegalStateException("The fence in " + key + " is damaged: " + reply.get(2)
+      case "moved" ->
+          throw new FenceMovedBackException(grant.domain(), reached.get(failed), Long.parseLong((String) reply.get(2)));
+      case "damaged" -> throw new IllegalStateException("The fence in " + keyOf(grant) + " is damaged: " + reply.get(2)
           + ". Nothing was changed. Find out which client wrote to that key, then run `fencepost fence reset`.");
       default -> throw new IllegalStateException("The server got " + reply.get(1) + " for " + key + ". Remove the prefix.");
     }

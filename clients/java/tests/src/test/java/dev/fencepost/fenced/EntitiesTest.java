@@ -2,6 +2,7 @@ package dev.fencepost.fenced;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.fencepost.FencedLease;
@@ -10,9 +11,11 @@ import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.SpringFence;
 import jakarta.persistence.Cacheable;
 import jakarta.persistence.CascadeType;
+import jakarta.persistence.Embeddable;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.JoinColumn;
+import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
 import jakarta.persistence.Version;
 import java.time.Duration;
@@ -20,8 +23,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.logging.Logger;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
+import org.hibernate.SessionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -36,6 +41,8 @@ import org.springframework.transaction.support.TransactionTemplate;
 @MethodSource("urls")
 final class EntitiesTest {
   private static final Duration LIMIT = Duration.ofMinutes(1);
+  /** A warning comes once in a process, so all servers share the list. */
+  private static final List<String> WARNINGS = new ArrayList<>();
 
   @Entity(name = "item")
   @Cacheable
@@ -66,6 +73,27 @@ final class EntitiesTest {
     int n;
   }
 
+  @Embeddable
+  record Address(String city) {}
+
+  @Entity(name = "customer")
+  static class Customer {
+    @Id String id = UUID.randomUUID().toString();
+    @Version int version;
+    int n;
+    Address address = new Address("old");
+    @ManyToOne Item favourite;
+    @OneToMany(mappedBy = "customer", cascade = CascadeType.ALL)
+    List<Invoice> invoices = new ArrayList<>();
+  }
+
+  @Entity(name = "invoice")
+  static class Invoice {
+    @Id String id = UUID.randomUUID().toString();
+    @ManyToOne Customer customer;
+    int charges;
+  }
+
   private final Grant grant = new Grant(UUID.randomUUID().toString(), 1, "fencepost:test", "first");
   private final DataSource source;
   private final Jpa jpa;
@@ -78,7 +106,7 @@ final class EntitiesTest {
     source = new DriverManagerDataSource(url);
     other = new JdbcTemplate(new DriverManagerDataSource(url));
     var properties = Map.of("hibernate.hbm2ddl.auto", "create", "hibernate.javax.cache.missing_cache_strategy", "create");
-    jpa = Jpa.start(source, properties, Item.class, Part.class, Kit.class, Versioned.class);
+    jpa = Jpa.start(source, properties, Item.class, Part.class, Kit.class, Versioned.class, Customer.class, Invoice.class);
     inTransaction(() -> List.of(item, kit).forEach(jpa.entities()::persist));
   }
 
@@ -125,6 +153,59 @@ final class EntitiesTest {
       return assertThrows(IllegalStateException.class, () -> fenced(() -> 0));
     });
     assertEquals(12, stored("select n from part"));
+  }
+
+  private Customer withUnpaidInvoices() {
+    other.update("insert into customer (id, version, n, city) values ('c', 0, 0, 'old')");
+    other.update("insert into invoice (id, customer_id, charges) values ('paid', 'c', 1), ('unpaid', 'c', 0)");
+    String query = "select c from customer c join fetch c.invoices i where i.charges = 0";
+    return jpa.entities().createQuery(query, Customer.class).getSingleResult();
+  }
+
+  @Test
+  void laterCallsUnderOneTokenLoadNothing() throws Exception {
+    var statistics = jpa.factory().unwrap(SessionFactory.class).getStatistics();
+    jpa.inView(() -> {
+      fenced(() -> withUnpaidInvoices().n);
+      statistics.setStatisticsEnabled(true);
+      inTransaction(() -> SpringFence.advance(source, grant, LIMIT));
+      assertEquals(1, fenced(() -> jpa.entities().find(Customer.class, "c").invoices.size()));
+      return null;
+    });
+    assertEquals(0, statistics.getPrepareStatementCount());
+  }
+
+  @Test
+  void fencedRefreshesOnlyTheColumnsBesideAnOlderCollection() throws Exception {
+    var log = Logger.getLogger("dev.fencepost");
+    log.setFilter(line -> WARNINGS.add(line.getMessage()));
+    try {
+      jpa.inView(() -> {
+        var held = withUnpaidInvoices();
+        other.update("update customer set n = 10, version = 1, city = 'new', favourite_id = ?", item.id);
+        return fenced(() -> {
+          assertSame(findItem(), held.favourite);
+          for (var invoice : held.invoices) invoice.charges++;
+          return held.n++;
+        });
+      });
+    } finally {
+      log.setFilter(null);
+    }
+    assertEquals(11, stored("select n from customer where city = 'new' and version = 2"));
+    assertEquals(2, stored("select count(*) from invoice where charges = 1"));
+    assertEquals(1, WARNINGS.stream().filter(line -> line.contains("Customer was loaded before the fence")).count());
+  }
+
+  @Test
+  void fencedRefreshesWhatTheCacheSuppliedBetweenCalls() throws Exception {
+    findItem();
+    other.update("update item set n = 10");
+    assertEquals(10, jpa.inView(() -> {
+      fenced(() -> 0);
+      var held = findItem();
+      return fenced(() -> held.n);
+    }));
   }
 
   @Test

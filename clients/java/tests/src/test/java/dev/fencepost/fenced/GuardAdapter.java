@@ -57,7 +57,7 @@ final class GuardAdapter {
       Long limitMs, String isolation, Integer preload, String url, String grant, Map<String, String> protect,
       Map<String, String> protectColumn, List<List<String>> commands, String script, List<String> keys,
       List<String> args, List<Statement> statements, int repeat, Map<String, String[]> onlyColumns,
-      Map<String, String[]> onlyOperations) {}
+      Map<String, String[]> onlyOperations, List<Map<String, String>> leases, String before) {}
 
   private static final class WorkException extends Exception {
     private static final long serialVersionUID = 1;
@@ -140,12 +140,20 @@ final class GuardAdapter {
     Object value = null;
     switch (command.op()) {
       case "fenced" -> value = fenced(command);
-      case "write" -> value = Fence.write(source, List.of(leaseOf(command)), optionsOf(command),
+      case "nested" -> value = library.inTransaction(() -> {
+        library.execute(command.before());
+        try {
+          return fenced(command);
+        } finally {
+          awaitResume(command);
+        }
+      });
+      case "write" -> value = Fence.write(source, leasesOf(command), optionsOf(command),
           command.statements().stream().map(Statement::forJdbc).toList());
       case "resume" -> waits.get(command.target()).complete(null);
       case "migrate" -> migrate(command);
-      case "redis" -> value = command.script() == null ? redis.fenced(leaseOf(command), command.commands())
-          : redis.fenced(leaseOf(command), command.script(), command.keys(), command.args());
+      case "redis" -> value = command.script() == null ? redis.fenced(leasesOf(command), command.commands())
+          : redis.fenced(leasesOf(command), command.script(), command.keys(), command.args());
       case "headers" -> {
         var headers = new HashMap<String, String>();
         leaseOf(command).toHeaders().forEach((name, text) -> headers.put(name.toLowerCase(Locale.ROOT), text));
@@ -154,6 +162,11 @@ final class GuardAdapter {
       default -> throw new IllegalArgumentException(command.op());
     }
     return Collections.singletonMap("value", value);
+  }
+
+  private List<FencedLease> leasesOf(Command command) throws InterruptedException {
+    if (command.leases() == null) return List.of(leaseOf(command));
+    return command.leases().stream().<FencedLease>map(headers -> FencedLease.fromHeaders(headers::get)).toList();
   }
 
   private FencedLease leaseOf(Command command) throws InterruptedException {
@@ -170,7 +183,7 @@ final class GuardAdapter {
   }
 
   private Integer fenced(Command command) throws Exception {
-    Callable<Integer> call = () -> library.fenced(leaseOf(command), optionsOf(command), () -> work(command));
+    Callable<Integer> call = () -> library.fenced(leasesOf(command), optionsOf(command), () -> work(command));
     if (command.preload() == null) return call.call();
     return library.inSession(() -> {
       library.read(command.preload());

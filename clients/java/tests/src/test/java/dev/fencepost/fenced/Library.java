@@ -4,8 +4,10 @@ import dev.fencepost.FencedLease;
 import dev.fencepost.jdbc.Fence;
 import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.SpringFence;
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import javax.sql.DataSource;
@@ -18,7 +20,10 @@ import org.springframework.transaction.PlatformTransactionManager;
 
 /** The steps of the suite in one library. Each command has a thread, so a library keeps its state there. */
 interface Library {
-  <T> T fenced(FencedLease lease, FenceOptions options, Callable<T> work) throws Exception;
+  <T> T fenced(List<FencedLease> leases, FenceOptions options, Callable<T> work) throws Exception;
+
+  /** Runs the body in a transaction of the caller, and rolls back. */
+  <T> T inTransaction(Callable<T> body) throws Exception;
 
   void execute(String sql) throws SQLException;
 
@@ -44,17 +49,36 @@ interface Library {
     }
 
     @Override
-    public <T> T fenced(FencedLease lease, FenceOptions options, Callable<T> work) throws Exception {
+    public <T> T fenced(List<FencedLease> leases, FenceOptions options, Callable<T> work) throws Exception {
       Fence.Work<T, Exception> bound = connection -> {
         CURRENT.set(connection);
         return work.call();
       };
       var session = CURRENT.get();
       try {
-        return session == null ? Fence.fenced(source, lease, options, bound) : Fence.fenced(session, lease, options, bound);
+        return session == null ? Fence.fenced(source, leases, options, bound) : Fence.fenced(session, leases, options, bound);
       } finally {
         CURRENT.set(session);
       }
+    }
+
+    @Override
+    public <T> T inTransaction(Callable<T> body) throws Exception {
+      // The pool rolls back when the connection returns.
+      try (var connection = source.getConnection()) {
+        connection.setAutoCommit(false);
+        CURRENT.set(wrapped(connection));
+        return body.call();
+      }
+    }
+
+    /** Acts like Spring's transaction-aware proxy over a pool that skips a setting without a change. */
+    private static Connection wrapped(Connection connection) {
+      Class<?>[] types = {Connection.class};
+      return (Connection) Proxy.newProxyInstance(Jdbc.class.getClassLoader(), types, (proxy, method, args) -> {
+        if (method.getName().equals("unwrap") && args[0].equals(Connection.class)) return proxy;
+        return method.getName().equals("setReadOnly") ? null : method.invoke(connection, args);
+      });
     }
 
     @Override
@@ -93,8 +117,18 @@ interface Library {
     }
 
     @Override
-    public <T> T fenced(FencedLease lease, FenceOptions options, Callable<T> work) throws Exception {
-      return SpringFence.fenced(manager, lease, options, work::call);
+    public <T> T fenced(List<FencedLease> leases, FenceOptions options, Callable<T> work) throws Exception {
+      return SpringFence.fenced(manager, leases, options, work::call);
+    }
+
+    @Override
+    public <T> T inTransaction(Callable<T> body) throws Exception {
+      var status = manager.getTransaction(null);
+      try {
+        return body.call();
+      } finally {
+        manager.rollback(status);
+      }
     }
 
     @Override
