@@ -31,6 +31,7 @@ import {
   RETRYABLE,
 } from './enter.js';
 import { adapterDriver } from './fenced.js';
+import { warnIfNested } from './open-transaction.js';
 import { decodeHex, DOES_NOT_EXIST, TIMEOUTS } from './transaction.js';
 
 /** Options for {@link mysqlTransactions}. */
@@ -165,6 +166,7 @@ async function guarded<Tx, T>(
   if (progress.committed !== undefined) return;
   delete progress.joined;
   delete progress.failure;
+  await warnIfNested(adapter, tx);
   const leave = async (commit: boolean): Promise<unknown> => adapter.execute(tx, `call fencing_leave(${commit})`);
   try {
     const joined = await join(adapter, tx, request);

@@ -2,6 +2,7 @@
 import type { TransactionAdapter } from '../core/adapter.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { commitError, hasCode, joinThrough, RETRYABLE } from './enter.js';
+import { borrow, warnIfNested } from './open-transaction.js';
 import { type FencedTransaction, literal, type MysqlPool, rowsOf, TIMEOUTS, TransactionHandle } from './transaction.js';
 
 const ignore = (): undefined => undefined;
@@ -20,7 +21,7 @@ export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTra
     source: pool,
     mayRepeat,
     async transaction(body) {
-      const connection = await pool.getConnection();
+      const connection = await borrow(pool);
       const handle = new TransactionHandle(connection);
       const state = { reusable: true };
       try {
@@ -68,8 +69,9 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
     source: adapter,
     mayRepeat,
     transaction: (body) =>
-      adapter.transaction((tx) =>
-        body({
+      adapter.transaction(async (tx) => {
+        await warnIfNested(adapter, tx);
+        await body({
           tx,
           start: (limitMs, leases) =>
             joinThrough(
@@ -89,7 +91,7 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
           // If this fails, the connection is lost or the library's rollback closes it.
           await execute(tx, 'call fencing_leave(false)').catch(ignore);
           throw error;
-        }),
-      ),
+        });
+      }),
   };
 }

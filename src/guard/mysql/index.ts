@@ -29,6 +29,7 @@ import { openTenure, RUN } from '../core/tenure.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { checkFound, type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
 import { poolDriver } from './fenced.js';
+import { borrow } from './open-transaction.js';
 import { checkPool } from './pool.js';
 import {
   DOES_NOT_EXIST,
@@ -208,7 +209,7 @@ async function runAttempt<T>(
   limitMs: number,
   reached: Reached,
 ): Promise<Attempt<T>> {
-  const connection = await pool.getConnection();
+  const connection = await borrow(pool);
   const handle = new TransactionHandle(connection);
   const leave = (commit: boolean) => rowsOf(connection, `call fencing_leave(${commit})`);
   // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.

@@ -4,6 +4,7 @@ import type { Attempt } from '../core/retry.js';
 import { NoRowMatchedError, runWork, workTimeout } from '../core/sql.js';
 import { WorkTimeoutError } from '../core/timeout.js';
 import type { FencedLease } from '../core/types.js';
+import { borrow } from './borrow.js';
 import { checkFound, earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
 import {
   codeOf,
@@ -43,7 +44,7 @@ function beginQueries({ leases, limitMs, isolation }: Request): readonly string[
 export async function runAttempt<T>(pool: PostgresPool, request: Request, work: PostgresWork<T>): Promise<Attempt<T>> {
   const { leases, limitMs, reached } = request;
   const begin = beginQueries(request);
-  const connection = await pool.connect();
+  const connection = await borrow(pool);
   const handle = new TransactionHandle(connection);
   let loss: Error | undefined;
   const lost = (error: Error): void => {

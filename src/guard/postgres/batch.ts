@@ -16,7 +16,11 @@ interface Query {
 }
 
 type QueryClass = new (
-  config: PostgresStatement & { readonly binary?: boolean | undefined },
+  config: PostgresStatement & {
+    readonly binary?: boolean | undefined;
+    readonly name?: string;
+    readonly types?: object;
+  },
   callback?: (error: Error | null, results: PostgresResult[]) => void,
 ) => Query;
 
@@ -29,30 +33,43 @@ export function sendBatch(
   if (Query === undefined) return undefined;
   return new Promise((resolve, reject) => {
     const unencodable: (Error | null)[] = [];
-    // This query collects all results, as it would for a string of several statements. Only tracers read its text.
-    const batch = new Query({ text: statements.map(({ text }) => text).join(';\n') }, (error, results) => {
+    // This query collects all results, as it would for a string of several statements. Only tracers read its text, and
+    // they add no comment to a query with a name. Without `types`, pg 8.12 uses the pool's parsers only for one result.
+    const text = statements.map((statement) => statement.text).join(';\n');
+    const batch = new Query({ text, name: '', types: connection }, (error, results) => {
       const failure = unencodable[0] ?? error;
       if (failure === null) resolve(results);
       else reject(failure);
     });
-    batch.submit = (wire) => {
+    batch.submit = function (wire) {
       // After an error, the server skips everything up to the next Sync message. So the batch has only one.
       const unsynced = Object.create(wire, { sync: { value: () => undefined } }) as Wire;
       wire.stream.cork?.();
       for (const statement of statements) {
-        new Query({ ...statement, binary: batch.binary }, (error) => unencodable.push(error)).prepare(unsynced);
+        new Query({ ...statement, binary: this.binary }, (error) => unencodable.push(error)).prepare(unsynced);
         if (unencodable.length > 0) break;
       }
       wire.sync();
       wire.stream.uncork?.();
     };
-    (connection as unknown as { query(custom: Query): void }).query(batch);
+    (connection as unknown as { query(custom: Query): void }).query(withOwnMethods(batch));
   });
+}
+
+/** A tracer may copy a query without its prototype. `pg` would then send the batch, and crash on its results. */
+function withOwnMethods(query: Query): Query {
+  const members = query as unknown as Record<string, unknown>;
+  const names = ['emit', 'listeners', ...Object.getOwnPropertyNames(Object.getPrototypeOf(query))];
+  return Object.assign(
+    query,
+    Object.fromEntries(names.filter((name) => hasMethod(query, name)).map((name) => [name, members[name]])),
+  );
 }
 
 /** `pg-native` lacks `prepare`. `queryMode` rules out the old versions of `pg` that send a Sync after each result. */
 function queryClassOf(connection: PostgresConnection): QueryClass | undefined {
   const { Query } = connection.constructor as { Query?: QueryClass };
-  const sample = Query && new Query({ text: '' });
-  return sample && hasMethod(sample, 'prepare') && 'queryMode' in sample ? Query : undefined;
+  if (Query === undefined || !hasMethod(connection, 'getTypeParser')) return undefined;
+  const sample = new Query({ text: '' });
+  return hasMethod(sample, 'prepare') && 'queryMode' in sample ? Query : undefined;
 }

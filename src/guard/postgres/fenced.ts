@@ -3,6 +3,7 @@ import { codesOf } from '../../base/error-codes.js';
 import type { TransactionAdapter } from '../core/adapter.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { destroy } from './attempt.js';
+import { borrow } from './borrow.js';
 import { LOCK_TIMEOUT } from './enter.js';
 import {
   CONTENTION,
@@ -38,7 +39,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
     source: pool,
     mayRepeat: (error, worked) => !(error instanceof MultiStatementError) && isContention(error, worked),
     async transaction(body) {
-      const connection = await pool.connect();
+      const connection = await borrow(pool);
       const handle = new TransactionHandle(connection);
       const lost = (error: Error): void => {
         handle.failure ??= error;

@@ -3,6 +3,7 @@ import type { FencedCall } from '../core/fenced.js';
 import { leasesJson, limitError } from '../core/fenced-sql.js';
 import { destroy } from './attempt.js';
 import { sendBatch } from './batch.js';
+import { borrow } from './borrow.js';
 import { LOCK_TIMEOUT } from './enter.js';
 import { codeOf, CONTENTION, type PostgresPool, type PostgresResult, type PostgresStatement } from './transaction.js';
 
@@ -51,7 +52,7 @@ export async function writeBatch(
     { text: REQUIRE_READY },
   ];
   const after = [{ text: REQUIRE_IN_TIME }, { text: 'commit' }];
-  const connection = await pool.connect();
+  const connection = await borrow(pool);
   const state = { reusable: true };
   const lost = (): void => {
     state.reusable = false;

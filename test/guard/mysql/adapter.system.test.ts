@@ -1,5 +1,5 @@
 /** Tests `mysqlTransactions` with an adapter for plain `mysql2`. `orms.full.system.test.ts` runs the recipes for real libraries. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   FenceError,
   type GuardEvent,
@@ -57,6 +57,19 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
     const guardOf = (through: Adapter) => mysqlTransactions(through, { limitMs: 60_000 });
     const qty = () => db.one('select qty from stock where id = 1');
     const highest = (domain = D) => db.one('select token from fencing_fences where domain = ?', [domain]);
+
+    it('warns only if the adapter has used its transaction before the guard', async () => {
+      using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+      // The warning comes once in a process, so each server needs a new copy of the module.
+      vi.resetModules();
+      const { mysqlTransactions: create } = await import('../../../src/guard/mysql/index.js');
+      for (const [count, before] of ['set @tenant = 1', 'select * from stock'].entries()) {
+        const transaction: Adapter['transaction'] = (work) =>
+          adapter.transaction((tx) => tx.query(before).then(() => work(tx)));
+        expect(await create({ ...adapter, transaction }, { limitMs: 60_000 }).run(lease(5), put(5))).toEqual(applied);
+        expect(warning).toHaveBeenCalledTimes(count);
+      }
+    });
 
     it('fenced keeps its promises', () =>
       checkFenced<PoolConnection>({

@@ -62,6 +62,28 @@ describe.each(POSTGRES)('$name', (kind) => {
         },
       }));
 
+    it('survives a tracer that copies each query without its prototype', () =>
+      writesUntilStale(
+        db.server.pool().on('connect', (client) => {
+          const query = client.query.bind(client) as (...words: unknown[]) => unknown;
+          const copying = (first: unknown, ...rest: unknown[]) =>
+            query(typeof first === 'object' ? { ...first } : first, ...rest);
+          Object.assign(client, { query: copying });
+        }),
+      ));
+
+    it("follows a plain read in the pool's open transaction, but commits no write of it", async () => {
+      const pool = db.server.pool({ max: 1 });
+      const fence = postgresFence(pool, LONG);
+      await pool.query('begin; select from stock');
+      await fence.write(lease(1), [take(1)]);
+      await pool.query('begin; delete from stock');
+      await expect(fence.write(lease(1), [take(1)])).rejects.toThrow('open transaction');
+      await expect(fence.open(lease(1))).rejects.toThrow('open transaction');
+      await pool.query('rollback');
+      expect(await db.one('select qty from stock where id = 1')).toBe(9);
+    });
+
     it('checks each of several leases', async () => {
       await db.pool.query("select fencing.protect('stock', domain_column => 'domain', mode => 'enforce')");
       const fence = postgresFence(db.pool, LONG);

@@ -1,0 +1,27 @@
+/** Takes a connection for a transaction of the guard. PostgreSQL ignores a second BEGIN, but not the COMMIT after it. */
+import type { PostgresConnection, PostgresPool } from './transaction.js';
+
+/** Returns a row in a transaction with writes or locks. The two times are equal only in a transaction's first query. */
+const HOLDS_ANYTHING = `select where statement_timestamp() <> transaction_timestamp() and (
+  pg_current_xact_id_if_assigned() is not null or exists (select from pg_locks
+    where pid = pg_backend_pid() and locktype in ('advisory', 'relation') and mode <> 'AccessShareLock'))`;
+
+const ignore = (): undefined => undefined;
+
+/** Throws a TypeError if the connection is in a transaction with writes or locks, and leaves that transaction open. */
+export async function borrow(pool: PostgresPool): Promise<PostgresConnection> {
+  const connection: PostgresConnection & { getTransactionStatus?(): unknown } = await pool.connect();
+  // An older `pg` has no status, but its own pool lends a connection to one user at a time.
+  if (connection.getTransactionStatus ? connection.getTransactionStatus() === 'I' : 'idleCount' in pool)
+    return connection;
+  connection.on('error', ignore);
+  // After an error the guard's first statement fails too, and the guard then cleans up.
+  const held = await connection.query(HOLDS_ANYTHING).catch(ignore);
+  connection.removeListener('error', ignore);
+  if (held?.rowCount !== 1) return connection;
+  connection.release(false);
+  throw new TypeError(
+    'the pool returned a connection whose open transaction holds locks or writes, which the guard would commit. ' +
+      'End that transaction first, or move its statements into the work',
+  );
+}
