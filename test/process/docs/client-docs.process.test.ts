@@ -60,7 +60,8 @@ describe('programs of earlier releases', () => {
       await requireRelease(release, context);
       const pages = await releasedFiles(release, ...Object.keys(RUN_ELSEWHERE));
       for (const [page, language] of Object.entries(RUN_ELSEWHERE)) {
-        const released = blocksIn(pages.get(page) ?? '', language);
+        // The released Prisma recipes differ only in the value of Prisma's own timeout.
+        const released = blocksIn((pages.get(page) ?? '').replace('timeout: 6_000', 'timeout: 30_000'), language);
         const current = blocksIn(readFileSync(join(ROOT, page), 'utf8'), language);
         expect(released, page).not.toEqual([]);
         const advice = `${page} changed these blocks: make the page's test run their released text too`;

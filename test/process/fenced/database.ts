@@ -90,3 +90,6 @@ export const SERVERS = [
     start: () => startMysql(kind),
   })),
 ];
+
+/** The tests of library versions need only one server of each dialect. */
+export const FIRST_SERVERS = SERVERS.filter(({ dialect }, at) => dialect !== SERVERS[at - 1]?.dialect);

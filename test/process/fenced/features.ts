@@ -116,3 +116,15 @@ export async function redis(adapter: Adapter, server: RedisConnection, domain: s
   expect(succeeded(await run(5, increment))).toEqual([18]);
   await adapter.until('a warning about the settings', () => adapter.stderr.includes('appendonly'));
 }
+
+/** The fences have different hash slots, so this needs a single server. */
+export async function severalOnRedis(adapter: Adapter, server: RedisConnection): Promise<void> {
+  const run = (...leases: object[]) => adapter.send('redis', { leases, commands: [['INCR', 'both']] }).result();
+  expect(succeeded(await run(headersOf('b', 5), headersOf('a', 1, SHARED)))).toEqual([1]);
+  expect(await run(headersOf('b', 4), headersOf('a', 2))).toMatchObject({ error: 'stale' });
+  expect(succeeded(await run(headersOf('a', 1)))).toEqual([2]);
+  expect((await run(headersOf('b', 6, SHARED), headersOf('a', 1, SHARED))).message).toMatch(/shared/);
+  await server.send('DEL', 'fencepost:fence:{b}');
+  const { error, message } = await run(headersOf('b', 6), headersOf('a', 1));
+  expect([error, message]).toEqual(['moved_back', expect.stringContaining(tokenOf(6))]);
+}

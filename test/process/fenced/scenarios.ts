@@ -1,7 +1,7 @@
 /** The promises of `fenced` on a SQL database. */
 import { expect } from 'vitest';
 import type { Message } from '../conformance/adapter.js';
-import { SHARED, type Stage, tokenOf } from './stage.js';
+import { headersOf, SHARED, type Stage, tokenOf } from './stage.js';
 
 export type Scenario = (stage: Stage) => Promise<void>;
 
@@ -92,6 +92,47 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     succeeded(await stage.run(1, [stage.increment]));
     succeeded(await stage.resume(next));
     expect(await stage.stored()).toBe(2);
+  },
+
+  async "keeps the locks and writes of the caller's transaction"(stage) {
+    const { adapter, database, row } = stage;
+    const lock = `select n from plain where id = ${row} for update`;
+    const rowIsFree = async () => (await database.one(`${lock} skip locked`)) !== undefined;
+    const keyIsFree = () => database.one(`select pg_try_advisory_xact_lock(${row})`);
+    const cases: [string, () => Promise<unknown>][] = [
+      [stage.plain(), rowIsFree],
+      [lock, rowIsFree],
+    ];
+    if (database.dialect === 'postgres') cases.push([`select pg_advisory_xact_lock(${row})::text`, keyIsFree]);
+    for (const [before, isFree] of cases) {
+      const stored = await stage.stored('plain');
+      const fields = { lease: stage.lease(2), limitMs: 600_000, before, steps: [stage.read] };
+      const call = await stage.held(adapter.send('nested', fields));
+      const ended = await isFree();
+      const { error, message } = await stage.resume(call);
+      if (error !== undefined) expect(message).toMatch(/transaction/);
+      // These servers do not tell an application whether its transaction has only read.
+      if (database.dialect === 'mysql' && ended === true)
+        await adapter.until('a warning', () => /warn.*\block/is.test(adapter.stderr));
+      else expect([ended, await stage.stored('plain')], before).toEqual([false, stored]);
+    }
+  },
+
+  async 'passes the fences of several leases, or none'(stage) {
+    const other = `${stage.domain}/other`;
+    const run = (own: object, nth: number, more?: Record<string, string>) =>
+      stage.adapter
+        .send('fenced', { leases: [headersOf(other, nth, more), own], limitMs: 600_000, steps: [stage.increment] })
+        .result();
+    succeeded(await run(stage.lease(2), 5, SHARED));
+    const stale = await run(stage.lease(3), 4);
+    expect([stale.error, stale.message]).toEqual(['stale', expect.stringContaining(tokenOf(5))]);
+    succeeded(await stage.run(2, []));
+    expect(await run(stage.lease(1), 6)).toMatchObject({ error: 'stale' });
+    expect(await run(stage.lease(2, SHARED), 5)).toMatchObject({ error: 'failed' });
+    await stage.database.one(`update ${stage.database.fences} set token = ${tokenOf(4)} where domain = '${other}'`);
+    expect(await run(stage.lease(2), 5)).toMatchObject({ error: 'moved_back' });
+    expect(await stage.stored()).toBe(1);
   },
 
   'fails after a COMMIT statement': leaves({ sql: 'commit' }),

@@ -24,7 +24,10 @@ export interface Language {
   readonly mysqlWriter?: string;
 }
 
-export function guardSuite({ missing, build, port, libraries, roundTrips, mysqlWriter }: Language): void {
+export function guardSuite(
+  { missing, build, port, libraries, roundTrips, mysqlWriter }: Language,
+  servers = SERVERS,
+): void {
   // The scenarios mostly wait for a limit.
   vi.setConfig({ maxConcurrency: 8 });
 
@@ -47,7 +50,7 @@ export function guardSuite({ missing, build, port, libraries, roundTrips, mysqlW
       await cluster[Symbol.asyncDispose]();
     });
 
-    for (const server of SERVERS)
+    for (const server of servers)
       describe.skipIf(server.missing)(server.name, () => {
         let database: Database;
         beforeAll(async () => {
@@ -92,6 +95,7 @@ export function guardSuite({ missing, build, port, libraries, roundTrips, mysqlW
       await using adapter = await start(library, `redis://127.0.0.1:${server.port}`);
       await using connection = await IOREDIS.connect(server.port);
       await features.redis(adapter, connection, 'orders/eu');
+      await features.severalOnRedis(adapter, connection);
       await features.headers(adapter);
     });
   });

@@ -11,8 +11,9 @@ import { mysqlFence, mysqlTransactions } from 'fencepost/guard/mysql';
 import { FenceError, FenceMovedBackError, postgresFence, postgresTransactions } from 'fencepost/guard/postgres';
 import { fencedScript, redisFence } from 'fencepost/guard/redis';
 
-const load = createRequire(join(import.meta.dirname, '../../servers/package.json'));
 const { GUARD_LIBRARY, GUARD_URL: url } = process.env;
+const [folder = join(import.meta.dirname, '../../servers')] = process.argv.slice(2);
+const load = createRequire(join(folder, 'package.json'));
 const isMysql = url.startsWith('mysql');
 const max = 32;
 const write = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
@@ -25,20 +26,33 @@ function newPool() {
 }
 
 function plain(create, db) {
-  return { db, guard: (options) => create(db, options), execute: (tx, text) => tx.query(text) };
+  async function nested(body, options) {
+    const tx = await (isMysql ? db.getConnection() : db.connect());
+    const query = (...words) => tx.query(...words);
+    const lend = async () => ({ query, release: ignore, destroy: ignore, on: ignore, removeListener: ignore });
+    await query('begin');
+    await body(tx, create({ query, connect: lend, getConnection: lend }, options)).finally(async () => {
+      await query('rollback');
+      tx.release();
+    });
+  }
+  return { db, guard: (options) => create(db, options), execute: (tx, text) => tx.query(text), nested };
 }
 
 function orm(db, transaction, execute) {
   const create = isMysql ? mysqlTransactions : postgresTransactions;
   const guard = ({ limitMs, isolation }) =>
     create({ transaction: (work) => transaction(work, isolation), execute }, { limitMs });
-  return { db, guard, execute };
+  const nested = (body, options) =>
+    transaction((tx) => body(tx, create({ transaction: (work) => work(tx), execute }, options)));
+  return { db, guard, execute, nested };
 }
 
 const LIBRARIES = {
   pg: () => plain(postgresFence, newPool()),
   mysql2: () => plain(mysqlFence, newPool().promise()),
   ioredis: () => redisFence(new (load('ioredis').Redis)(url, { maxRetriesPerRequest: 0 })),
+  redis: async () => redisFence(await load('redis').createClient({ url }).connect()),
   kysely() {
     const { Kysely, MysqlDialect, PostgresDialect, sql } = load('kysely');
     const db = new Kysely({ dialect: new (isMysql ? MysqlDialect : PostgresDialect)({ pool: newPool() }) });
@@ -54,7 +68,7 @@ const LIBRARIES = {
     return orm(
       db,
       (work, isolationLevel) => db.transaction(work, isolationLevel && { isolationLevel }),
-      (tx, text) => tx.execute(text),
+      (tx, text) => tx.execute(load('drizzle-orm').sql.raw(text)),
     );
   },
   knex() {
@@ -91,8 +105,8 @@ const guards = new Map();
 const resumes = new Map();
 const OWN_ERROR = new Error('the work failed');
 
-const leaseOf = ({ lease, acquire: { domain, ...options } = {} }) =>
-  lease ? leasesFromHeaders(lease) : client.acquire(domain, options);
+const leaseOf = ({ lease, leases = lease && [lease], acquire: { domain, ...options } = {} }) =>
+  leases ? leases.flatMap(leasesFromHeaders) : client.acquire(domain, options);
 
 async function read(tx, row) {
   const result = await library.execute(tx, `select n from counters where id = ${row}`);
@@ -130,14 +144,25 @@ const OPERATIONS = {
     const results = await guardOf(source).write(await leaseOf(source), statements);
     return { value: results.map(({ rowCount }) => rowCount) };
   },
-  async fenced({ id, steps, preload, ...source }) {
+  async fenced({ id, steps, preload, ...source }, guard = guardOf(source)) {
     if (preload) await read(library.db, preload).then(() => wait(id));
-    return guardOf(source).fenced(await leaseOf(source), async (tx) => {
+    return guard.fenced(await leaseOf(source), async (tx) => {
       let value;
       for (const [name, argument] of steps.flatMap(Object.entries))
         value = (await STEPS[name](tx, argument, id)) ?? value;
       return { value };
     });
+  },
+  async nested({ before, limitMs, ...command }) {
+    let result;
+    const body = async (tx, guard) => {
+      await sql(tx, before);
+      result = OPERATIONS.fenced(command, guard);
+      await result.catch(ignore);
+      await wait(command.id);
+      throw OWN_ERROR;
+    };
+    return library.nested(body, { limitMs }).catch((error) => result ?? Promise.reject(error));
   },
   resume: ({ target }) => resumes.get(target)(),
   async headers(source) {

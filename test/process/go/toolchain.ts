@@ -1,7 +1,7 @@
 /** Runs the Go toolchain on the path. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { copyFile, cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Child } from '../harness/child.js';
@@ -91,6 +91,28 @@ export async function buildAdapter(): Promise<Temporary> {
 /** Builds the adapter of test/process/fenced/README.md. `path` is the executable. */
 export async function buildGuardAdapter(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './adapter'], DRIVER_TESTS));
+}
+
+/** Builds that adapter with other versions of its modules, and with one more source file. */
+export async function buildGuardAdapterWith(modules: readonly string[], source = 'package main'): Promise<Temporary> {
+  return built(async (folder) => {
+    await cp(join(DRIVER_TESTS, 'adapter'), folder, { recursive: true });
+    await writeFile(join(folder, 'more.go'), source);
+    await run(['go', 'mod', 'init', 'program'], folder);
+    await run(
+      [
+        'go',
+        'mod',
+        'edit',
+        `-replace=fencepost.invalid/fencepost=${MODULE}`,
+        '-require=fencepost.invalid/fencepost@v0.0.0',
+      ],
+      folder,
+    );
+    // This command fails if one of the modules needs a higher version of another.
+    await run(['go', 'get', '.', ...modules], folder);
+    await run([...BUILD, 'program', '.'], folder);
+  });
 }
 
 /** Builds the program of the telemetry scenario. `path` is the executable. */
