@@ -31,9 +31,11 @@ const INSTRUMENTED = {
   ...Object.fromEntries(
     ['pg', 'mysql2', 'ioredis', 'redis'].map((name) => [name, packages[`node_modules/${name}`]?.version]),
   ),
-  '@opentelemetry/instrumentation-pg': '0.79.1',
+  // Later instrumentations need a version of the API that the SDK does not accept.
+  '@opentelemetry/api': '1.9.1',
+  '@opentelemetry/instrumentation-pg': '0.76.0',
   '@opentelemetry/instrumentation-mysql2': '0.70.0',
-  '@opentelemetry/instrumentation-ioredis': '0.74.1',
+  '@opentelemetry/instrumentation-ioredis': '0.70.0',
   '@opentelemetry/sdk-trace-node': '2.12.2',
 };
 const INSTRUMENT = `new (require('@opentelemetry/sdk-trace-node').NodeTracerProvider)().register();
