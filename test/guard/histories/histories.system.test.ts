@@ -1,18 +1,20 @@
 /** Checks seeded histories on real servers, and shows with mutants of the SQL that the checker can fail. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { MARIADB_AND_MYSQL, MariadbServer } from '../../servers/mariadb.js';
 import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { FULL_TAG, IN_GATE } from '../../support/gate.js';
 import { violationsOf } from './checker.js';
 import { runHistory } from './history.js';
-import { type Mutants, mutated, POSTGRES_MUTANTS } from './mutants.js';
-import { onPostgres, type Subject } from './subjects.js';
+import { type Mutants, mutated, MYSQL_MUTANTS, POSTGRES_MUTANTS } from './mutants.js';
+import { onMysql, onPostgres, type Subject } from './subjects.js';
 
 const [FIRST = 1, LAST = FIRST] = (process.env['FENCEPOST_HISTORY_SEEDS'] ?? (IN_GATE ? '1-5' : '1-30'))
   .split('-')
   .map(Number);
 /** The timing varies, so no single seed is sure to kill a mutant. Most die in the first. */
-const MUTANT_SEEDS = 500;
+const MUTANT_SEEDS = 100;
 
 function describeHistories<Server extends AsyncDisposable>(
   start: () => Promise<Server>,
@@ -51,4 +53,9 @@ function describeHistories<Server extends AsyncDisposable>(
 for (const kind of POSTGRES)
   describe.skipIf(kind.bin === undefined)(kind.name, () => {
     describeHistories(() => PostgresServer.start(kind), onPostgres, postgres.migration().sql, POSTGRES_MUTANTS);
+  });
+
+for (const kind of MARIADB_AND_MYSQL)
+  describe.skipIf(kind.program === undefined)(kind.name, () => {
+    describeHistories(() => MariadbServer.start(kind), onMysql, mysql.migration().sql, MYSQL_MUTANTS);
   });

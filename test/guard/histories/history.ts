@@ -10,7 +10,7 @@ const CALLS = 30;
 /** Writers that must never commit. */
 export const FORBIDDEN = ['unfenced', 'maintenance', 'other domain', 'shared', 'other issuer'] as const;
 const HOLDERS = ['fenced', 'fenced', 'two leases', 'read', 'throw', 'disconnect', 'write', 'run', 'advance'] as const;
-const KINDS = [...HOLDERS, ...HOLDERS, ...FORBIDDEN, 'prune', 'prune'] as const;
+const KINDS = [...HOLDERS, ...HOLDERS, ...FORBIDDEN, 'prune', 'overtaken'] as const;
 
 /** The times are ticks of one counter, which also gives the tokens. */
 export interface Call {
@@ -44,12 +44,27 @@ export async function runHistory(subject: Subject, seed: number): Promise<Histor
   const granted = new Map<string, Lease[]>();
   let clock = 0;
 
-  function leaseOn(random: Random, domain: string): Lease {
-    const leases = granted.get(domain) ?? [];
-    const held = nextInt(random, 0, 2) === 0 ? undefined : leases.at(pick(random, [-1, -1, -1, -2, -3]));
-    const lease = held ?? { domain, token: BigInt(++clock), cluster: 'prod', incarnation: 'a' };
-    if (held === undefined) granted.set(domain, [...leases, lease]);
+  function grant(domain: string): Lease {
+    const lease = { domain, token: BigInt(++clock), cluster: 'prod', incarnation: 'a' };
+    granted.set(domain, [...(granted.get(domain) ?? []), lease]);
     return lease;
+  }
+
+  function leaseOn(random: Random, domain: string): Lease {
+    const held = granted.get(domain)?.at(pick(random, [-1, -1, -1, -2, -3]));
+    return nextInt(random, 0, 2) === 0 || held === undefined ? grant(domain) : held;
+  }
+
+  async function record(random: Random, kind: Call['kind'], lease: Lease, other = lease): Promise<void> {
+    const leases = kind === 'two leases' ? [lease, other] : [lease];
+    const call: Call = { kind, leases, offered: [lease, other], began: ++clock, reads: [] };
+    calls.push(call);
+    const overtake = async (): Promise<void> => {
+      await record(random, 'fenced', grant(lease.domain));
+      await record(random, 'prune', lease);
+    };
+    call.outcome = await perform(subject, random, call, overtake).then(() => 'done', String);
+    call.ended = ++clock;
   }
 
   async function worker(random: Random): Promise<void> {
@@ -60,12 +75,8 @@ export async function runHistory(subject: Subject, seed: number): Promise<Histor
       const own = createRandom(nextUint32(random));
       // The first writer of a domain chooses its issuer.
       const used = calls.some((each) => each.reads[0]?.lease.domain === lease.domain && each.outcome === 'done');
-      if (kind === 'other issuer' && !used) continue;
-      const leases = kind === 'two leases' ? [lease, other] : [lease];
-      const call: Call = { kind, leases, offered: [lease, other], began: ++clock, reads: [] };
-      calls.push(call);
-      call.outcome = await perform(subject, own, call).then(() => 'done', String);
-      call.ended = ++clock;
+      if (kind !== 'other issuer' || used)
+        await record(own, kind, kind === 'overtaken' ? grant(`${prefix}d`) : lease, other);
     }
   }
 
@@ -76,7 +87,7 @@ export async function runHistory(subject: Subject, seed: number): Promise<Histor
   return { calls, ledger: ledger as unknown as Entry[] };
 }
 
-async function perform(subject: Subject, random: Random, call: Call): Promise<unknown> {
+async function perform(subject: Subject, random: Random, call: Call, overtake: () => Promise<void>): Promise<unknown> {
   const [lease, other] = call.offered;
   const level = pick(random, ['read committed', ...LEVELS] as const);
   const guard = subject.guard(level);
@@ -119,14 +130,14 @@ async function perform(subject: Subject, random: Random, call: Call): Promise<un
     case 'run':
       return guard.run(lease, (query) => pause().then(() => write(query)));
     case 'advance':
+      return statements(...subject.begin(level), subject.advance(lease), insert, 'commit');
+    case 'overtaken':
       // A framework's transaction can take its snapshot long before the fence.
-      return statements(
-        ...subject.begin(level),
-        'select 1 from ledger where id = 0',
-        subject.advance(lease),
-        insert,
-        'commit',
-      );
+      return subject.session(async (query) => {
+        for (const sql of [...subject.begin('repeatable read'), 'select 1 from ledger where id = 0']) await query(sql);
+        await overtake();
+        for (const sql of [subject.advance(lease), insert, 'commit']) await query(sql);
+      });
     case 'fenced':
     case 'two leases':
     case 'read':
