@@ -17,7 +17,9 @@ describe('without a server', () => {
     const postgres = (await fence('migrate --print --at postgres://db/shop')).out;
     const mysql = (await fence('migrate --print --at mysql://db/shop')).out;
     expect(postgres).not.toBe(mysql);
-    expect((await fence('migrate --print --protect stock=a')).out).toMatch(/protect\(E'stock', domain => E'a'.*;$/);
+    expect((await fence('migrate --print --protect stock=a')).out).toMatch(
+      /protect_all\(E'\[{"table":"stock","domain":"a"}]'\);$/,
+    );
     expect(await fence('migrate --print')).toMatchObject({ code: 0, out: postgres });
     expect(await fence('migrate --print --at mysql')).toMatchObject({ code: 0, out: mysql });
     expect(await fence('migrate --print', 'mysql2://db/shop')).toMatchObject({ code: 0, out: mysql });

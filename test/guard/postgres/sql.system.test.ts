@@ -48,6 +48,23 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await old.query(facts)).rows).toEqual([{ version: 6, note: 'wrong client', qty: 1, helper: null }]);
     });
 
+    it('keeps the grants of version 5, and upgrades a table beside its reader and holder', async () => {
+      await db.pool.query('create database five');
+      const connect = (user = 'postgres') => db.server.pool({ database: 'five', user, max: 1 });
+      await connect().query(readFileSync('test/compat/fixtures/format-8/fences/postgres/dump.sql', 'utf8'));
+      await connect()
+        .query(`create role shop login; alter table stock owner to shop; select fencing.grant_access('shop');
+        grant execute on function fencing.protect, fencing.tables_of, fencing.check_statement, fencing.check_row to shop`);
+      const start = `select fencing.start(60000, '[{"domain": "new", "token": 5}]')`;
+      const holder = await connect('shop').connect();
+      await holder.query(`begin; ${start}; table stock`);
+      await connect().query(postgres.migration().sql);
+      await connect('shop').query("select fencing.protect('stock', domain_column => 'domain', mode => 'enforce')");
+      await holder.query(`insert into stock values ('new'); commit; ${start}; delete from stock where domain = 'new'`);
+      await refused(holder.query('delete from stock'), 'FT002');
+      holder.release();
+    });
+
     // These dumps hold the schemas of releases 0.1.0 and 0.2.0.
     it.each([1, 4])("lets a superuser upgrade another role's schema and tables of data format %i", async (format) => {
       const name = `format_${format}`;

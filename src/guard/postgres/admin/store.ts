@@ -58,7 +58,11 @@ function protectStatement(protections: readonly Protection[]): string {
     ...rest,
     [by === 'domain' ? 'domain' : 'domain_column']: value,
   }));
-  return `select fencing.protect_all(${literal(JSON.stringify(tables))});`;
+  // People review the printed statement, and JSON's punctuation needs no escape.
+  const json = literal(JSON.stringify(tables)).replace(/\\x(22|2c|3a|5b|5d|7b|7d)/g, (_, hex: string) =>
+    Buffer.from(hex, 'hex').toString(),
+  );
+  return `select fencing.protect_all(${json});`;
 }
 
 function clientFor(address: string, { folder, timeoutMs }: OpenOptions): Client {

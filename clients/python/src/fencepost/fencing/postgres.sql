@@ -1178,7 +1178,8 @@ declare
   covered text;
   -- A query with a row for each version of a changed row. The weight counts each changed row once.
   changes text;
-  each record;
+  written text;
+  times bigint;
   observed text[];
   rest bigint;
 begin
@@ -1205,12 +1206,12 @@ begin
     end, domain, covered);
   -- Planning an aggregate costs more than checking a few rows one by one.
   perform from changed offset 4 limit 1;
-  for each in execute format(case when found or tg_argv[0] = 'observe'
-    then 'select domain, greatest(sum(weight), count(*) - sum(weight)) as count from (%s) c (domain, weight) group by 1'
-    else 'select * from (%s) c (domain, count)' end, changes)
+  for written, times in execute format(case when found or tg_argv[0] = 'observe'
+    then 'select domain, greatest(sum(weight), count(*) - sum(weight)) from (%s) c (domain, weight) group by 1'
+    else '%s' end, changes)
   loop
-    continue when fencing.admit(tg_relid, tg_argv, tg_op, each.domain, each.count);
-    observed := observed || coalesce(each.domain, '');
+    continue when fencing.admit(tg_relid, tg_argv, tg_op, written, times);
+    observed := observed || coalesce(written, '');
     continue when cardinality(observed) < 100;
     -- With a domain for each row, a complete list would be as large as the table. The rest is counted without a domain.
     execute format('select sum(weight) from (%s) c (domain, weight) where not $1 ? coalesce(domain, %L)', changes, '')

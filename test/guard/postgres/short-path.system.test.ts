@@ -1,0 +1,60 @@
+/** Tests the raise that waits for no disk. The server's log writer is paused, so only a commit can flush the log. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { type Pool, POSTGRES } from '../../servers/postgres.js';
+import { until } from '../../support/until.js';
+import { FencedDatabase } from './database.js';
+
+const start = (token: number, more = {}) =>
+  `select fencing.start(60000, '${JSON.stringify([{ domain: 'a', token, issuer: 'fencepost:prod', incarnation: 'i', ...more }])}')`;
+
+describe.each(POSTGRES)('$name', (kind) => {
+  describe.skipIf(kind.bin === undefined)('the short path of fencing.start', () => {
+    let db: FencedDatabase;
+    let reader: Pool;
+    let writer: number;
+    let token = 0;
+    const position = () => db.one('select pg_current_wal_insert_lsn()');
+    const isDurable = (at: unknown) => db.one('select pg_current_wal_flush_lsn() >= $1', [at]);
+
+    beforeAll(async () => {
+      db = await FencedDatabase.start(kind, [
+        'fsync=off',
+        'autovacuum=off',
+        'bgwriter_lru_maxpages=0',
+        'wal_writer_delay=10s',
+      ]);
+      reader = db.server.pool({ max: 1 });
+      writer = Number(await db.one("select pid from pg_stat_activity where backend_type = 'walwriter'"));
+      // The process must hold no lock when it stops.
+      await until(
+        'an idle log writer',
+        async () =>
+          (await db.one('select wait_event from pg_stat_activity where pid = $1', [writer])) === 'WalWriterMain',
+      );
+      process.kill(writer, 'SIGSTOP');
+    }, 120_000);
+    afterAll(() => {
+      process.kill(writer, 'SIGCONT');
+      return db[Symbol.asyncDispose]();
+    });
+
+    it.each([
+      ['fenced', () => start(token)],
+      ['a shared lease', () => start(token, { shared: true })],
+      ['advance', () => `select fencing.advance('a', ${token})`],
+      ['a read-only transaction', () => `set transaction read only; select fencing.advance('a', ${token})`],
+    ])('leaves the flush to the first commit that relies on the raise: %s', async (_, read) => {
+      await db.one(start(++token, { raise: true }));
+      const raised = await position();
+      await reader.query(`begin; ${read()}; rollback`);
+      expect(await isDurable(raised)).toBe(false);
+      await reader.query(read());
+      expect(await isDurable(raised)).toBe(true);
+
+      await db.one(start(token, { domain: 'b', raise: true }));
+      const unrelated = await position();
+      await reader.query(read());
+      expect(await isDurable(unrelated)).toBe(false);
+    });
+  });
+});
