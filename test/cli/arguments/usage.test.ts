@@ -81,13 +81,13 @@ describe('usage', () => {
     [
       'fence',
       [
-        'the subcommand (migrate, show, reset, doctor) is missing',
+        'the subcommand (migrate, show, reset, doctor, prune, allow-issuer) is missing',
         '--at is missing: give the address of the resource, as postgres://USER@HOST:PORT/DATABASE',
       ],
     ],
     [
       'fence shwo --at',
-      ['the subcommand must be one of migrate, show, reset, doctor, not "shwo"', '--at needs a value'],
+      ['the subcommand must be one of migrate, show, reset, doctor, prune, allow-issuer, not "shwo"', '--at needs a value'],
     ],
     ['fence show a b --at sqlite:x', ['unexpected argument "b"']],
     [
