@@ -31,18 +31,20 @@ const INSTRUMENTED = {
   ...Object.fromEntries(
     ['pg', 'mysql2', 'ioredis', 'redis'].map((name) => [name, packages[`node_modules/${name}`]?.version]),
   ),
-  // Later instrumentations need a version of the API that the SDK does not accept.
+  // Later instrumentations need Node 22.
   '@opentelemetry/api': '1.9.1',
   '@opentelemetry/instrumentation-pg': '0.76.0',
-  '@opentelemetry/instrumentation-mysql2': '0.70.0',
-  '@opentelemetry/instrumentation-ioredis': '0.70.0',
+  '@opentelemetry/instrumentation-mysql2': '0.69.0',
+  '@opentelemetry/instrumentation-ioredis': '0.71.0',
+  '@opentelemetry/instrumentation-redis': '0.71.0',
   '@opentelemetry/sdk-trace-node': '2.12.2',
 };
 const INSTRUMENT = `new (require('@opentelemetry/sdk-trace-node').NodeTracerProvider)().register();
 const options = { addSqlCommenterCommentToQueries: true, requireParentSpan: false };
 new (require('@opentelemetry/instrumentation-pg').PgInstrumentation)(options);
 new (require('@opentelemetry/instrumentation-mysql2').MySQL2Instrumentation)(options);
-new (require('@opentelemetry/instrumentation-ioredis').IORedisInstrumentation)(options);`;
+new (require('@opentelemetry/instrumentation-ioredis').IORedisInstrumentation)(options);
+new (require('@opentelemetry/instrumentation-redis').RedisInstrumentation)(options);`;
 
 describe.each([
   { name: 'oldest', dependencies: OLDEST, setup: '', orms: ['kysely', 'drizzle', 'knex', 'typeorm', 'sequelize'] },
