@@ -26,7 +26,11 @@ export async function migration(adapter: Adapter, database: Database, connect: (
   const fields = { url, grant: 'app', ...tables, onlyColumns: {}, onlyOperations: {} };
   const wrong = await adapter.send('migrate', { ...fields, protect: { absent: 'a/b' } }).result();
   expect(wrong.message).toMatch(/absent/);
-  for (let run = 0; run < 2; run++) succeeded(await adapter.send('migrate', fields).result());
+  succeeded(await adapter.send('migrate', fields).result());
+  // MySQL's files would wait for open transactions, so a client must skip them. They would restore this id.
+  if (database.dialect === 'mysql') await database.one('update fencing_settings set id = null', 'fresh');
+  succeeded(await adapter.send('migrate', fields).result());
+  if (database.dialect === 'mysql') expect(await database.one('select id from fencing_settings', 'fresh')).toBeNull();
   for (const sql of writes) await expect(database.one(sql, 'fresh')).rejects.toThrow(/protected/);
   succeeded(await app.send('fenced', call).result());
 

@@ -13,9 +13,11 @@ from .driver import Driver
 from .joined import NO_BOUNDARIES, TRANSACTION, Joined
 from .libraries import driver_of
 from .open_transaction import in_transaction
-from .sql_errors import diagnosis
+from .sql_errors import CONTENTION, diagnosis
 from .sqlalchemy import SqlAlchemyConnection, autocommits
 from .support import run_now, shipped
+
+_MYSQL_ATTEMPTS = 4
 
 Tables = Mapping[str, str]
 Names = Mapping[str, Sequence[str]]
@@ -116,8 +118,11 @@ async def _migrate(driver: Driver, role: str | None, tables: list[_Protection]) 
     driver = await _take_or_join(driver)
     try:
         await driver.begin()
-        await (_install_mysql if driver.mysql else _install_postgres)(driver, role)
-        await (_protect_mysql if driver.mysql else _protect_postgres)(driver, tables)
+        if driver.mysql:
+            await _migrate_mysql(driver, role, tables)
+        else:
+            await _install_postgres(driver, role)
+            await _protect_postgres(driver, tables)
         await driver.commit()
     except BaseException:
         await driver.abandon()
@@ -159,6 +164,8 @@ def _belongs_to_alembic(db: object) -> bool:
 def _protecting(*tables: _Protection) -> Iterator[None]:
     try:
         yield
+    except FenceSetupError:
+        raise
     except Exception as error:
         names = " or ".join(each.table for each in tables)
         raise FenceSetupError(f"{names} cannot be protected: {diagnosis(error)[1] or error}") from error
@@ -179,29 +186,55 @@ async def _protect_postgres(driver: Driver, tables: list[_Protection]) -> None:
             )
 
 
-async def _install_mysql(driver: Driver, account: str | None) -> None:
-    statements = _statements("mysql.sql")
-    if account is not None:
-        statements += [each.replace("`ACCOUNT`", _quoted(account)) for each in _statements("mysql-grant.sql")]
-    await _run_all(driver, statements, "set session sql_mode = @fencing_mode")
-
-
-async def _protect_mysql(driver: Driver, tables: list[_Protection]) -> None:
-    for each in tables:
-        procedure = "fencing_protect_sql" if each.domain else "fencing_protect_by_column_sql"
-        with _protecting(each):
-            statements = await driver.query(f"call {procedure}(%s, %s)", each.table, each.domain or each.domain_column)
-            await _run_all(driver, statements, "unlock tables")
-
-
-async def _run_all(driver: Driver, statements: list[str], after_error: str) -> None:
+async def _migrate_mysql(driver: Driver, account: str | None, tables: list[_Protection]) -> None:
+    [restore] = await driver.query(
+        "select concat('set session sql_mode = ', quote(@@sql_mode), ', lock_wait_timeout = ', @@lock_wait_timeout, "
+        "', innodb_lock_wait_timeout = ', @@innodb_lock_wait_timeout)"
+    )
+    if await driver.query("select get_lock('fencing_migrate', 600)") != [1]:
+        raise FenceSetupError("Another session has held the lock fencing_migrate for 10 minutes. End it, and retry.")
+    release = "do release_lock('fencing_migrate')"
     try:
-        for statement in statements:
-            await driver.query(statement)
+        await _install_mysql(driver, account)
+        if tables:
+            with _protecting(*tables):
+                text = json.dumps([each._asdict() for each in tables])
+                await _run_all(driver, await driver.query("call fencing_protect_all_sql(%s)", text))
     except BaseException:
-        with contextlib.suppress(Exception):
-            await driver.query(after_error)
+        for statement in ("unlock tables", "drop view if exists fencing_locked", restore, release):
+            with contextlib.suppress(Exception):
+                await driver.query(statement)
         raise
+    await driver.query(release)
+
+
+async def _install_mysql(driver: Driver, account: str | None) -> None:
+    grants = []
+    if account is not None:
+        grants = [each.replace("`ACCOUNT`", _quoted(account)) for each in _statements("mysql-grant.sql")]
+    for query in _statements("mysql-installed.sql"):
+        if not await driver.query(query):
+            await _run_all(driver, _statements("mysql.sql"))
+            break
+    await _run_all(driver, grants)
+
+
+async def _run_all(driver: Driver, statements: list[str]) -> None:
+    """Each statement waits only a second for its locks. The pauses let the sessions behind it catch up."""
+    for statement in statements:
+        for attempt in range(1, _MYSQL_ATTEMPTS + 1):
+            try:
+                await driver.query(statement)
+                break
+            except Exception as error:
+                if diagnosis(error)[0] not in CONTENTION:
+                    raise
+                if attempt == _MYSQL_ATTEMPTS:
+                    raise FenceSetupError(
+                        "An open transaction blocks the migration. Find it in information_schema.innodb_trx, and try "
+                        "again when it has ended."
+                    ) from error
+            await driver.query("do sleep(0.5)")
 
 
 def _statements(file: str) -> list[str]:
