@@ -77,6 +77,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.write('update stock set qty = 1 where id = 1', 5);
       await refused(db.write("update stock set domain = 'orders/us' where id = 1", 5), 'FT002');
       await refused(db.write("update stock set domain = 'orders/eu' where id = 2", 5), 'FT002');
+      await refused(db.write('update stock set domain = null where id = 1', 5), 'FT002');
       await refused(db.write('insert into stock values (3, null, 1)', 5), 'FT002');
       await refused(db.write('truncate stock', 5), 'FT002');
       await refused(db.write('delete from stock where id = 2', 5), 'FT002');

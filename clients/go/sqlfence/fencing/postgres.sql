@@ -1179,6 +1179,8 @@ declare
   -- A query with a row for each version of a changed row. The weight counts each changed row once.
   changes text;
   written text;
+  moved_to text;
+  several boolean;
   times bigint;
   observed text[];
   rest bigint;
@@ -1190,11 +1192,20 @@ begin
     return null;
   end if;
   if tg_argv[1] = 'domain' and fencing.claim_of(tg_argv[2]) ->> 'status' = 'applied'
-    or fencing.in_maintenance(tg_relid) and fencing.claims() is null then
+    or fencing.in_maintenance(tg_relid) is true and fencing.claims() is null then
     return null;
   end if;
 
   domain := format(fencing.domain_sql(tg_relid, tg_argv), 'r');
+  perform from changed offset 1 limit 1;
+  several := found;
+  -- The usual statement changes one row under its lease. These queries are planned each time, so they are minimal.
+  if not several and current_setting('fencing.claims', true) <> '' then
+    execute 'select ' || domain || ' from changed r' into written;
+    if tg_op = 'UPDATE' then execute 'select ' || domain || ' from updated r' into moved_to; end if;
+    if (tg_op <> 'UPDATE' or moved_to = written) and fencing.claim_of(written) ->> 'status' = 'applied' then return null; end if;
+  end if;
+
   covered := case when tg_op = 'UPDATE' and tg_nargs > 3 then format(fencing.covered_sql(tg_relid, tg_argv), 'r') end;
   changes := format(case
     when tg_op <> 'UPDATE' then 'select %1$s, 1 from changed r'
@@ -1204,9 +1215,7 @@ begin
       'join (select row_number() over (), %1$s, %2$s from updated r) n (at, domain, covered) using (at), '
       'lateral (values (o.domain, 1), (n.domain, 0)) d where o.domain is distinct from n.domain or o.covered *<> n.covered'
     end, domain, covered);
-  -- Planning an aggregate costs more than checking a few rows one by one.
-  perform from changed offset 4 limit 1;
-  for written, times in execute format(case when found or tg_argv[0] = 'observe'
+  for written, times in execute format(case when several or tg_argv[0] = 'observe'
     then 'select domain, greatest(sum(weight), count(*) - sum(weight)) from (%s) c (domain, weight) group by 1'
     else '%s' end, changes)
   loop
