@@ -19,6 +19,10 @@ PAGE = (Path(__file__).parents[3] / "docs/guides/migrations.md").read_text()
 FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", PAGE, re.M | re.S))
 [MIGRATE] = re.findall(r"^.* python manage.py migrate$", PAGE, re.M)
 
+SETTINGS = """import pymysql
+pymysql.install_as_MySQLdb()
+INSTALLED_APPS, DATABASES = ["shop"], dict(default={})
+"""
 MODELS = """from django.db import models
 class Account(models.Model):
     balance = models.IntegerField({})
@@ -29,6 +33,19 @@ target_metadata = sa.MetaData()
 sa.Table("account", target_metadata, sa.Column("balance", sa.Integer))
 connection = sa.create_engine(os.environ["DATABASE_URL"]).connect()
 """
+
+
+def django_on_mysql(code):
+    """Makes the changes that the page describes."""
+    return (
+        code.replace("    dependencies =", "    atomic = False\n    dependencies =")
+        .replace('["options"]', '["init_command"]')
+        .replace("-c fencing.maintenance=on", "set @fencing_maintenance = 'on'")
+        .replace(
+            'execute("set local fencing.maintenance = off")',
+            'execute("set @fencing_maintenance = null")',
+        )
+    )
 
 
 class Project:
@@ -69,19 +86,23 @@ class Project:
             self.sql(f"insert into {table} (balance) values (1)")
 
 
-def test_django(tmp_path):
-    project = Project(tmp_path, POSTGRES)
-    database = {"ENGINE": "django.db.backends.postgresql", "NAME": project.url.database}
-    project.write("settings.py", f"INSTALLED_APPS = ['shop']\nDATABASES = {{'default': {database}}}")
+@pytest.mark.parametrize("server", [POSTGRES, MARIADB], ids=["postgres", "mariadb"])
+def test_django(server, tmp_path):
+    project, mysql = Project(tmp_path, server), server == MARIADB
+    url = project.url
+    database = {"NAME": url.database, "HOST": url.host, "PORT": url.port, "USER": url.username}
+    project.write(
+        "settings.py", SETTINGS.format({**database, "ENGINE": f"django.db.backends.{url.get_backend_name()}"})
+    )
     project.write("manage.py", "from django.core import management\nmanagement.execute_from_command_line()")
     project.write("shop/__init__.py", "")
     project.write("shop/models.py", MODELS.format("null=True"))
     project.run("python manage.py makemigrations shop && python manage.py migrate")
     project.sql("insert into shop_account (balance) values (null)")
     for name in "shop/migrations/0002_protect.py", "shop/tests.py", "settings_test.py":
-        project.write(name)
+        project.write(name, django_on_mysql(FILES[name]) if mysql else None)
     project.write("shop/models.py", MODELS.format("default=100"))
-    project.run(f"python manage.py makemigrations shop && {MIGRATE}")
+    project.run(f"python manage.py makemigrations shop && {MIGRATE} {'--settings settings_test' if mysql else ''}")
     assert project.sql("select balance from shop_account") == 100
     project.assert_protected("shop_account")
     assert "Ran 2 tests" in project.run("python manage.py test --settings settings_test")
@@ -100,10 +121,12 @@ def alembic_project(folder, server):
 @pytest.mark.parametrize("server", [POSTGRES, MARIADB], ids=["postgres", "mariadb"])
 def test_alembic(server, tmp_path):
     project = alembic_project(tmp_path, server)
-    if server == POSTGRES:
-        project.write("versions/backfill.py")
+    backfill = FILES["versions/backfill.py"]
+    if server == MARIADB:
+        backfill = re.sub(r'".*"\)  # MySQL: (.*)', r'"\1")', backfill)
+    project.write("versions/backfill.py", backfill)
     assert "No new upgrade operations" in project.run("python -m alembic upgrade head && python -m alembic check")
-    assert project.sql("select balance from account") == (100 if server == POSTGRES else 0)
+    assert project.sql("select balance from account") == 100
     project.assert_protected("account")
 
 

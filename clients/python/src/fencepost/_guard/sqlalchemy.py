@@ -174,8 +174,9 @@ class SqlAlchemyConnection(Driver):
         run = killer(self._connection.connection.driver_connection, self._connect_again, kill)
         if not self._connection.dialect.is_async:
             return start_timer(delay, run)
-        loop = asyncio.get_running_loop()
-        return loop.call_later(delay, lambda: start_task(self._twin.run_sync(lambda _: run()))).cancel
+        # The empty session only supplies a greenlet. A call inside the caller's own `run_sync` has no twin.
+        spawn = sys.modules["sqlalchemy.ext.asyncio"].AsyncSession().run_sync
+        return asyncio.get_running_loop().call_later(delay, lambda: start_task(spawn(lambda _: run()))).cancel
 
     def _connect_again(self) -> Any:
         # The engine's own pool may be exhausted.
