@@ -113,7 +113,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       if (error !== undefined) expect(message).toMatch(/transaction/);
       // These servers do not tell an application whether its transaction has only read.
       if (database.dialect === 'mysql' && ended === true)
-        await adapter.until('a warning', () => /warn.*\block/is.test(adapter.stderr));
+        await adapter.until('a warning', () => /transaction.*\blocks/.test(adapter.stderr));
       else expect([ended, await stage.stored('plain')], before).toEqual([false, stored]);
     }
   },
