@@ -455,7 +455,7 @@ declare
   setting text := 'fencing.claims';
   claims jsonb := coalesce(fencing.claims_in(setting), '{}');
 begin
-  if claims ? '' and not claims ? domain then
+  if jsonb_exists(claims, '') and not jsonb_exists(claims, domain) then
     setting := 'fencing.claims_' || (hashtext(domain collate "C") & 255);
     claims := coalesce(fencing.claims_in(setting), '{}');
   elsif pg_column_size(claims) > 1000 then
@@ -469,7 +469,7 @@ create or replace function fencing.claim_of(domain text) returns jsonb language 
 declare
   claims jsonb := fencing.claims_in('fencing.claims');
 begin
-  if claims ? domain or claims ? '' is not true then return claims -> domain; end if;
+  if jsonb_exists(claims, domain) or jsonb_exists(claims, '') is not true then return claims -> domain; end if;
   return fencing.claims_in('fencing.claims_' || (hashtext(domain collate "C") & 255)) -> domain;
 end
 $$;
@@ -479,7 +479,7 @@ create or replace function fencing.claims() returns jsonb language plpgsql as $$
 declare
   claims jsonb := fencing.claims_in('fencing.claims');
 begin
-  if claims ? '' is not true then return claims; end if;
+  if jsonb_exists(claims, '') is not true then return claims; end if;
   return claims - '' || (select coalesce(jsonb_object_agg(c.key, c.value), '{}')
     from generate_series(0, 255) n, jsonb_each(fencing.claims_in('fencing.claims_' || n)) c);
 end
@@ -549,6 +549,15 @@ declare
   floor fencing.fence;
   was text;
 begin
+  -- Early raises take turns. A second one would otherwise queue for the fence just after the first has committed, and
+  -- so wait for all the work of its peer.
+  if (case when lease -> 'raise' = 'true' then not pg_try_advisory_xact_lock(1718969205, hashtext(name)) end) then
+    if fencing.highest(name) >= presented then return null; end if;
+    perform pg_advisory_xact_lock(1718969205, hashtext(name));
+    if current_setting('transaction_isolation') <> 'read committed' then
+      raise serialization_failure using message = format('the fence of %s was raised concurrently', name);
+    end if;
+  end if;
   if (current_setting('transaction_isolation') = 'read committed' and coalesce(lease ->> 'shared', 'false') = 'false'
     and presented > 0 and octet_length(name) between 1 and 255) is not true then
     return null;
@@ -590,7 +599,7 @@ begin
   end if;
   was := floor(date_part('epoch', clock_timestamp() - statement_timestamp()) * 1000);
   return case when fencing.limit_work(ms) then
-    format('{"status":"%s","fences":["%s"],"message":null,"earlier":null,"waited":%s,"database":"%s/%s","transaction":"%s"}',
+    format('{"status":"%s","fences":["%s"],"message": null,"earlier": null,"waited":%s,"database":"%s/%s","transaction":"%s"}',
       status, coalesce(old.token, 0), was, old.id, encode(convert_to(current_database(), 'UTF8'), 'hex'),
       set_config('fencing.started', pg_current_xact_id()::text, true)) end;
 end

@@ -50,13 +50,16 @@ exception when others then
 end
 $$;
 
--- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own.
+-- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own. As in
+-- check_statement, the domains beyond the first hundred are counted together.
 create or replace function fencing.add_tally() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
   perform fencing.add_observations(array(
     select (t.relation, t.operation, t.code, t.domain, sum(t.count), max(t.detail), null)::fencing.tally
-    from fencing.tally t group by t.relation, t.operation, t.code, t.domain));
+    from (select l.relation, l.operation, l.code, l.count, l.detail,
+      case when dense_rank() over (order by l.domain) > 100 then '' else l.domain end as domain from fencing.tally l) t
+    group by t.relation, t.operation, t.code, t.domain));
   delete from fencing.tally where true;
   perform set_config('fencing.observations', '', true);
   return null;
@@ -238,7 +241,7 @@ begin
     observed := observed || coalesce(written, '');
     continue when cardinality(observed) < 100;
     -- With a domain for each row, a complete list would be as large as the table. The rest is counted without a domain.
-    execute format('select sum(weight) from (%s) c (domain, weight) where not $1 ? coalesce(domain, %L)', changes, '')
+    execute format('select sum(weight) from (%s) c (domain, weight) where not jsonb_exists($1, coalesce(domain, %L))', changes, '')
       into rest using jsonb_object(observed, observed) || (select coalesce(jsonb_object_agg(c.key, true), '{}')
         from jsonb_each(fencing.claims()) c where c.value ->> 'status' = 'applied');
     if rest > 0 then perform fencing.admit(tg_relid, tg_argv, tg_op, null, rest); end if;
@@ -348,7 +351,6 @@ declare
   reads_rows boolean := domain is null or columns is not null;
   tables regclass[];
   each record;
-  blocked boolean := false;
 begin
   if mode is null or mode not in ('observe', 'enforce') then
     raise exception 'protect: mode must be ''observe'' or ''enforce''' using errcode = '22023';
@@ -385,13 +387,9 @@ begin
   tables := array(select fencing.tables_of(relation));
 
   loop
+    declare
+      locked boolean := false;
     begin
-      if blocked then
-        -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
-        set local lock_timeout = '1500ms';
-        execute format('lock table %s in share update exclusive mode', relation);
-        set local lock_timeout = '500ms';
-      end if;
       -- The second pass holds the lock, and so sees the work of a concurrent call. The last enables the new triggers.
       for pass in 1..3 loop
         for each in
@@ -446,6 +444,13 @@ begin
           )
           select s.statement from steps s order by s.stage, s.of <> relation
         loop
+          -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
+          if not locked then
+            set local lock_timeout = '1500ms';
+            execute format('lock table %s in share update exclusive mode', relation);
+            set local lock_timeout = '500ms';
+            locked := true;
+          end if;
           -- A writer locks a parent before its partitions. The opposite order would deadlock.
           execute format('lock table only %s in share row exclusive mode', relation);
           execute each.statement;
@@ -463,7 +468,6 @@ begin
           'waits only 500 ms at a time. Its protection is unchanged. Find them in pg_stat_activity, and try again', relation);
       end if;
     end;
-    blocked := true;
     perform pg_sleep(0.5);
   end loop;
 end

@@ -17,6 +17,8 @@ describe('without a server', () => {
     const postgres = (await fence('migrate --print --at postgres://db/shop')).out;
     const mysql = (await fence('migrate --print --at mysql://db/shop')).out;
     expect(postgres).not.toBe(mysql);
+    // Knex and SQLAlchemy would take these for placeholders.
+    expect(/\?|(?<![:\w]):\w+/.exec(postgres)?.[0]).toBeUndefined();
     expect((await fence('migrate --print --protect stock=a')).out).toMatch(
       /protect_all\(E'\[{"table":"stock","domain":"a"}]'\);$/,
     );

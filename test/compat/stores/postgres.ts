@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as outbox from 'fencepost/guard/outbox';
@@ -9,6 +10,7 @@ import type { Build } from '../build.js';
 import type { Guard, Store, StoreKind } from './store.js';
 
 const FILE = 'dump.sql';
+const PRUNED = 'pruned/1';
 
 /** One table for each kind of protection, and `account` for the row layout. */
 const TABLES = `
@@ -52,6 +54,8 @@ class PostgresStore implements Store {
     for (const name of ['fencing', 'protect', 'outbox']) {
       await this.#pool.query(await readFile(this.#build.resolve(`fencepost/guard/postgres/${name}.sql`), 'utf8'));
     }
+    const prune = join(this.#build.root, 'src/guard/postgres/prune.sql');
+    if (existsSync(prune)) await this.#pool.query(await readFile(prune, 'utf8'));
     await this.#pool.query(TABLES);
   }
 
@@ -94,6 +98,12 @@ class PostgresStore implements Store {
     await this.#rows(`select fencing.protect('legacy', domain => $1, mode => 'observe')`, domain);
     await this.#rows(`insert into legacy values ('observed')`);
     await this.#fence().reset(lease, 'a note from an operator');
+    if (Number((await this.#rows('select version from fencing.settings'))[0]?.['version']) >= 6) {
+      await this.#rows('create table wallet as select 0 as balance, 0 as note');
+      await this.#rows(`select fencing.protect('wallet', $1, null, 'enforce', '{balance}', '{update}')`, domain);
+      await this.#fence().open({ ...lease, domain: PRUNED });
+      await this.#rows(`select fencing.prune('pruned/', '0', 'old orders')`);
+    }
     const enqueue = async (payload: object): Promise<void> => {
       const outcome = await this.#fence().run(lease, (tx) =>
         this.#outbox.enqueue(tx, { queue: 'mail', domain, payload }),
@@ -110,20 +120,23 @@ class PostgresStore implements Store {
   }
 
   async probe(lease: guard.FencedLease): Promise<object> {
-    const insert = (sql: string, ...values: string[]) =>
+    const write = (sql: string, ...values: string[]) =>
       this.#rows(sql, ...values).then(
         () => 'accepted',
         (error: unknown) => (error as { code: string }).code,
       );
     const unfencedWrites = {
-      stock: await insert(`insert into stock values ('unfenced', '')`),
-      ledger: await insert(`insert into ledger values ('unfenced')`),
-      legacy: await insert(`insert into legacy values ('unfenced')`),
+      stock: await write(`insert into stock values ('unfenced', '')`),
+      ledger: await write(`insert into ledger values ('unfenced')`),
+      legacy: await write(`insert into legacy values ('unfenced')`),
+      coveredColumn: await write('update wallet set balance = balance + 1'),
+      otherColumn: await write('update wallet set note = note + 1'),
     };
     const fenced = await this.#fence().run(lease, (tx) => tx.change(`insert into ledger values ('fenced')`));
     return {
       unfencedWrites,
       fencedLedgerWrite: fenced.status,
+      prunedToken: (await this.#fence().open({ ...lease, domain: PRUNED })).status,
       observed: await this.#rows('select relation, operation, code, domain, count from fencing.observed'),
       history: await this.#rows('select domain, token_after, note from fencing.history'),
       outbox: await this.#drainOutbox(lease),

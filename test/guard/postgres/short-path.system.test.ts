@@ -38,6 +38,17 @@ describe.each(POSTGRES)('$name', (kind) => {
       return db[Symbol.asyncDispose]();
     });
 
+    it('lets the first calls of a token overlap', async () => {
+      const clients = await Promise.all(Array.from({ length: 6 }, () => db.pool.connect()));
+      for (let round = 0; round < 20; round++) {
+        const sql = `begin; ${start(++token, { domain: 'c', raise: true })}; commit and chain; ${start(token, { domain: 'c' })}`;
+        await Promise.all(clients.map((client) => client.query(sql)));
+        await Promise.all(clients.map((client) => client.query('commit')));
+      }
+      for (const client of clients) client.release();
+      expect(await db.one("select fencing.highest('c')::int")).toBe(token);
+    });
+
     it.each([
       ['fenced', () => start(token)],
       ['a shared lease', () => start(token, { shared: true })],

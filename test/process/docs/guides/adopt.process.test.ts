@@ -16,6 +16,7 @@ import { Child } from '../../harness/child.js';
 
 const GUIDE = readFileSync('docs/guides/adopt.md', 'utf8');
 const [ROLES = '', OBSERVE = '', CLEAR = '', REPORT = '', ENFORCE = ''] = blocksIn(GUIDE, 'sql');
+const ACCOUNTS = "create table accounts as select 'books' as code, 0 as balance, '' as note";
 const OLD_WORKER = `do $$ declare seen int; begin
   perform pg_advisory_xact_lock(hashtext('books')); select balance into seen from accounts; perform pg_sleep(0.002);
   update accounts set balance = seen + 10; end $$`;
@@ -23,11 +24,8 @@ const OLD_WORKER = `do $$ declare seen int; begin
 async function prepare(context: TestContext) {
   const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
   const server = endWithTest(await PostgresServer.start(kind));
-  const { pool, env } = await scratchDatabase(
-    server,
-    "create table accounts as select 'books' as code, 0 as balance, '' as note",
-  );
-  await pool.query(`${ROLES} select fencing.grant_access('app')`);
+  const { pool, env } = await scratchDatabase(server, `${ACCOUNTS}; ${ROLES}`);
+  await pool.query("select fencing.grant_access('app')");
   const cluster = await startTestServer();
   onTestFinished(() => cluster.stop());
   const balance = async () => (await pool.query<{ balance: number }>('table accounts')).rows[0]?.balance;
@@ -64,6 +62,7 @@ it('the adoption guide fails no writer and loses no update', async (context) => 
   await deploy(ENFORCE, both, both);
   await deploy('', both, fenced);
   await refused(old(), 'FT002');
+  await refused(app.query('delete from fencing.fence'), '42501');
   expect(await balance()).toBe(10 * jobs);
 });
 

@@ -456,7 +456,7 @@ declare
   setting text := 'fencing.claims';
   claims jsonb := coalesce(fencing.claims_in(setting), '{}');
 begin
-  if claims ? '' and not claims ? domain then
+  if jsonb_exists(claims, '') and not jsonb_exists(claims, domain) then
     setting := 'fencing.claims_' || (hashtext(domain collate "C") & 255);
     claims := coalesce(fencing.claims_in(setting), '{}');
   elsif pg_column_size(claims) > 1000 then
@@ -470,7 +470,7 @@ create or replace function fencing.claim_of(domain text) returns jsonb language 
 declare
   claims jsonb := fencing.claims_in('fencing.claims');
 begin
-  if claims ? domain or claims ? '' is not true then return claims -> domain; end if;
+  if jsonb_exists(claims, domain) or jsonb_exists(claims, '') is not true then return claims -> domain; end if;
   return fencing.claims_in('fencing.claims_' || (hashtext(domain collate "C") & 255)) -> domain;
 end
 $$;
@@ -480,7 +480,7 @@ create or replace function fencing.claims() returns jsonb language plpgsql as $$
 declare
   claims jsonb := fencing.claims_in('fencing.claims');
 begin
-  if claims ? '' is not true then return claims; end if;
+  if jsonb_exists(claims, '') is not true then return claims; end if;
   return claims - '' || (select coalesce(jsonb_object_agg(c.key, c.value), '{}')
     from generate_series(0, 255) n, jsonb_each(fencing.claims_in('fencing.claims_' || n)) c);
 end
@@ -550,6 +550,15 @@ declare
   floor fencing.fence;
   was text;
 begin
+  -- Early raises take turns. A second one would otherwise queue for the fence just after the first has committed, and
+  -- so wait for all the work of its peer.
+  if (case when lease -> 'raise' = 'true' then not pg_try_advisory_xact_lock(1718969205, hashtext(name)) end) then
+    if fencing.highest(name) >= presented then return null; end if;
+    perform pg_advisory_xact_lock(1718969205, hashtext(name));
+    if current_setting('transaction_isolation') <> 'read committed' then
+      raise serialization_failure using message = format('the fence of %s was raised concurrently', name);
+    end if;
+  end if;
   if (current_setting('transaction_isolation') = 'read committed' and coalesce(lease ->> 'shared', 'false') = 'false'
     and presented > 0 and octet_length(name) between 1 and 255) is not true then
     return null;
@@ -591,7 +600,7 @@ begin
   end if;
   was := floor(date_part('epoch', clock_timestamp() - statement_timestamp()) * 1000);
   return case when fencing.limit_work(ms) then
-    format('{"status":"%s","fences":["%s"],"message":null,"earlier":null,"waited":%s,"database":"%s/%s","transaction":"%s"}',
+    format('{"status":"%s","fences":["%s"],"message": null,"earlier": null,"waited":%s,"database":"%s/%s","transaction":"%s"}',
       status, coalesce(old.token, 0), was, old.id, encode(convert_to(current_database(), 'UTF8'), 'hex'),
       set_config('fencing.started', pg_current_xact_id()::text, true)) end;
 end
@@ -1035,13 +1044,16 @@ exception when others then
 end
 $$;
 
--- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own.
+-- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own. As in
+-- check_statement, the domains beyond the first hundred are counted together.
 create or replace function fencing.add_tally() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
   perform fencing.add_observations(array(
     select (t.relation, t.operation, t.code, t.domain, sum(t.count), max(t.detail), null)::fencing.tally
-    from fencing.tally t group by t.relation, t.operation, t.code, t.domain));
+    from (select l.relation, l.operation, l.code, l.count, l.detail,
+      case when dense_rank() over (order by l.domain) > 100 then '' else l.domain end as domain from fencing.tally l) t
+    group by t.relation, t.operation, t.code, t.domain));
   delete from fencing.tally where true;
   perform set_config('fencing.observations', '', true);
   return null;
@@ -1223,7 +1235,7 @@ begin
     observed := observed || coalesce(written, '');
     continue when cardinality(observed) < 100;
     -- With a domain for each row, a complete list would be as large as the table. The rest is counted without a domain.
-    execute format('select sum(weight) from (%s) c (domain, weight) where not $1 ? coalesce(domain, %L)', changes, '')
+    execute format('select sum(weight) from (%s) c (domain, weight) where not jsonb_exists($1, coalesce(domain, %L))', changes, '')
       into rest using jsonb_object(observed, observed) || (select coalesce(jsonb_object_agg(c.key, true), '{}')
         from jsonb_each(fencing.claims()) c where c.value ->> 'status' = 'applied');
     if rest > 0 then perform fencing.admit(tg_relid, tg_argv, tg_op, null, rest); end if;
@@ -1333,7 +1345,6 @@ declare
   reads_rows boolean := domain is null or columns is not null;
   tables regclass[];
   each record;
-  blocked boolean := false;
 begin
   if mode is null or mode not in ('observe', 'enforce') then
     raise exception 'protect: mode must be ''observe'' or ''enforce''' using errcode = '22023';
@@ -1370,13 +1381,9 @@ begin
   tables := array(select fencing.tables_of(relation));
 
   loop
+    declare
+      locked boolean := false;
     begin
-      if blocked then
-        -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
-        set local lock_timeout = '1500ms';
-        execute format('lock table %s in share update exclusive mode', relation);
-        set local lock_timeout = '500ms';
-      end if;
       -- The second pass holds the lock, and so sees the work of a concurrent call. The last enables the new triggers.
       for pass in 1..3 loop
         for each in
@@ -1431,6 +1438,13 @@ begin
           )
           select s.statement from steps s order by s.stage, s.of <> relation
         loop
+          -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
+          if not locked then
+            set local lock_timeout = '1500ms';
+            execute format('lock table %s in share update exclusive mode', relation);
+            set local lock_timeout = '500ms';
+            locked := true;
+          end if;
           -- A writer locks a parent before its partitions. The opposite order would deadlock.
           execute format('lock table only %s in share row exclusive mode', relation);
           execute each.statement;
@@ -1448,7 +1462,6 @@ begin
           'waits only 500 ms at a time. Its protection is unchanged. Find them in pg_stat_activity, and try again', relation);
       end if;
     end;
-    blocked := true;
     perform pg_sleep(0.5);
   end loop;
 end
