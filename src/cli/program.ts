@@ -59,7 +59,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'fence',
-      about: 'manage the fences of a resource: migrate, show, reset, doctor',
+      about: 'manage the fences of a resource: migrate, show, reset, doctor, prune, allow-issuer',
       load: () => import('./fence/fence.js'),
     },
   ],

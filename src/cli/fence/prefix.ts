@@ -53,6 +53,8 @@ export async function allowIssuer(store: FenceStore, request: IssuerRequest, io:
     ['issuer', issuer],
     ['changed', String(changed)],
   ]);
+  if (changed === 0 && !json)
+    io.err('fence allow-issuer: no fence under this prefix has another issuer; fence show lists them');
   return EXIT.ok;
 }
 

@@ -22,7 +22,7 @@ export async function show(store: FenceStore, domain: string | undefined, io: Io
 
 /** The message of `show` and `reset` for a domain without a fence. */
 function noFence(domain: string): string {
-  return `${domain} has no fence: no token has been recorded for it in this resource; fencepost fence show lists all fences`;
+  return `${domain} has no fence: no token has been recorded for it in this resource; fencepost fence show lists all fences, and the floors of pruned ones`;
 }
 
 async function fencesOf(store: FenceStore, domain: string | undefined): Promise<readonly StoredFence[]> {

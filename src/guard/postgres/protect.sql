@@ -146,7 +146,9 @@ begin
     'its protection names the column ' || quote_ident(fencing.missing_column(relation, args))
       || ', which was renamed or dropped. Call fencing.protect with the current columns',
     case when not fencing.in_maintenance(relation) then
-      'fencing.maintenance counts only for the table''s owner. Connect as that role, or write under a lease' end);
+      'fencing.maintenance counts only for the table''s owner. Connect as that role, or write under a lease'
+    when domain is null and operation <> 'TRUNCATE' then
+      format('no lease covers a row whose column %I is null. Give each row a domain, in maintenance if necessary', args[2]) end);
   if status is null and reason is not null then
     raise sqlstate 'FT002' using message = format('%s of %s is protected, and %s', operation, relation::regclass, reason),
       detail = jsonb_build_object('domain', domain, 'presented', null, 'highest', null);

@@ -249,6 +249,11 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       expect((await doctor(at)).faults).toEqual([]);
     });
 
+    it('notes a table that only observes', async () => {
+      await db.pool.query(OBSERVE);
+      expect((await doctor(addressOf(db.server))).notes).toContain('observing public.stock');
+    });
+
     it('gives a subscriber advice that lets replication pass and still rejects local writes', async () => {
       await all(['create publication p for table stock']);
       await using subscriber = await PostgresServer.start(kind, ['wal_retrieve_retry_interval=100ms']);

@@ -78,7 +78,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await refused(db.write("update stock set domain = 'orders/us' where id = 1", 5), 'FT002');
       await refused(db.write("update stock set domain = 'orders/eu' where id = 2", 5), 'FT002');
       await refused(db.write('update stock set domain = null where id = 1', 5), 'FT002');
-      await refused(db.write('insert into stock values (3, null, 1)', 5), 'FT002');
+      await expect(db.write('insert into stock values (3, null, 1)', 5)).rejects.toThrow('column domain is null');
       await refused(db.write('truncate stock', 5), 'FT002');
       await refused(db.write('delete from stock where id = 2', 5), 'FT002');
       await db.pool.query(

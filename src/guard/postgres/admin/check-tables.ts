@@ -9,7 +9,7 @@ import type { PostgresConnection, Row } from './connection.js';
  */
 const TRIGGERS = `
   select t.tgrelid as relation, t.tgname as name, t.tgenabled as enabled, (t.tgtype & 32) <> 0 as truncates,
-    (t.tgtype & 33) = 0 as by_statement, t.tgtype & 28 as events, columns,
+    (t.tgtype & 33) = 0 as by_statement, t.tgtype & 28 as events, args[1] as mode, columns,
     t.tgqual is not null and columns <> '{}' and pg_partition_root(t.tgrelid) is null as idle,
     array(select s.srsubid from pg_subscription_rel s
       where s.srrelid = t.tgrelid or s.srrelid in (select pg_partition_ancestors(t.tgrelid))) as subscriptions
@@ -41,6 +41,8 @@ const MISSING_COLUMNS = `
   with triggers as materialized (${TRIGGERS})
   select distinct t.relation::regclass::text as table, quote_ident(n) as column from triggers t, unnest(t.columns) n
   where not exists (select from pg_attribute a where a.attrelid = t.relation and a.attname = n::name) order by 1, 2`;
+
+const OBSERVING = `select distinct t.relation::regclass::text as table from (${TRIGGERS}) t where t.mode = 'observe' order by 1`;
 
 const NOT_ALWAYS_ENABLED = `
   select t.relation::regclass::text as table, t.name, t.enabled from (${TRIGGERS}) t
@@ -100,6 +102,8 @@ export async function diagnoseTables(connection: PostgresConnection): Promise<re
         `rejects writes, because its protection names the column ${String(column)}, which was renamed or dropped: ${AGAIN}, with the current columns`,
       ),
     );
+  for (const { table } of await connection.query(OBSERVING))
+    findings.push(note('observing', table, `is in observe mode, and rejects nothing: ${AGAIN}, to enforce`));
   for (const { table, name, enabled } of await connection.query(NOT_ALWAYS_ENABLED))
     findings.push(
       enabled === 'D' || enabled === 'R'
