@@ -6,5 +6,5 @@ checkNode();
 const options = optionsOrExit();
 install();
 build();
-if (options.workloads.includes('guards')) installServers();
+if (options.workloads.some((name) => ['guards', 'jobs'].includes(name))) installServers();
 await import('./bench/main.js');

@@ -3,6 +3,7 @@ import { format } from './results.js';
 import { SIZES } from './sizes.js';
 import { median, pairedRatio } from './stats.js';
 
+const JOBS = { table: 'jobs', figure: 'jobs/s' };
 const LONE = { table: 'cycles', load: '1 × 1', figure: 'p50 ms' };
 const FLEET = { table: 'cycles', load: '64 × 1', figure: 'cycles/s' };
 const BUSY = { table: 'cycles', load: '1 × 256', figure: 'cycles/s' };
@@ -27,6 +28,8 @@ const ZOOKEEPER = { system: 'zookeeper' };
 
 /** @type {readonly Aim[]} */
 const AIMS = [
+  { ...JOBS, load: '1 × 16', system: 'go', over: ETCD, atLeast: 1.2 },
+  { ...JOBS, load: '1 × 1', system: 'go', over: ETCD, atLeast: 0.9 },
   { ...FLEET, system: 'go', over: ZOOKEEPER, atLeast: 1.1 },
   { ...BUSY, system: 'java', over: ETCD, atLeast: 2 },
   { ...LONE, system: 'python', over: ETCD, atMost: 1.3 },
@@ -40,6 +43,7 @@ const AIMS = [
 
 /** The greatest cost of a fenced transaction of one writer, relative to an unfenced one. */
 const GUARD_AIMS = [
+  { resource: 'PostgreSQL', variant: 'fenced', atMost: 1.4 },
   { resource: 'PostgreSQL', variant: 'domain layout', atMost: 1.5 },
   { resource: 'PostgreSQL', variant: 'domain layout through an adapter', atMost: 2 },
   { resource: 'PostgreSQL, 2 ms away', variant: 'batched write', atMost: 0.6 },

@@ -31,6 +31,7 @@ let guardRows = [];
 /** @type {Readonly<Record<string, (session: Session) => Promise<void>>>} */
 const WORKLOADS = {
   machine: async () => printRows('machine', await (await import('./machine.js')).benchMachine()),
+  jobs: steady,
   cycles: steady,
   'open-loop': steady,
   contended: steady,
@@ -59,6 +60,7 @@ const WORKLOADS = {
 
 const LEGEND = `Each figure is the median of alternating runs, and each ratio is the median of the ratios within a run.
 Expensive workloads have fewer runs unless --runs is given; see the column "runs". Latencies are those of acquires.
+A job is a cycle with a transaction that reads and updates one row; advisory is PostgreSQL's own lock, from Go.
 Columns in µs are the CPU time of all threads per cycle (per renewal in renewals, per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
 The workloads group, million and growth measure one build only.`;
@@ -86,7 +88,7 @@ for (const failure of session.failures) console.log(`\nFailed: ${failure}`);
 const aims = aimCells(session.results, guardRows);
 if (aims.length > 1) printTable('aims (they apply to the full size, with etcd 3.7 and Node 24)', aims);
 if (options.chart !== undefined) {
-  const caption = `A cycle is an acquire and a release. Three servers and the clients share ${machine}.`;
+  const caption = `A cycle is an acquire and a release. A job adds a fenced read and write. All processes share ${machine}.`;
   writeFileSync(resolve(process.env['INIT_CWD'] ?? '.', options.chart), chart(session.results, caption));
 }
 process.exitCode = session.failures.length === 0 ? 0 : 1;

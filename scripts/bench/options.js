@@ -4,6 +4,7 @@ import { SIZES } from './sizes.js';
 
 const DEFAULT_WORKLOADS = [
   'machine',
+  'jobs',
   'cycles',
   'open-loop',
   'contended',
@@ -53,9 +54,9 @@ All of these run by default, and growth includes watchers. These run only when t
 heap, and the two fleets of idle clients, fleet (holders and waiters) and fleet-watch (watchers).
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
-                         fencepost is the TypeScript client; go, python and java run in cycles, contended, outage
-                         and the fleets, and unary (stock gRPC) only in cycles
-  --settings NAME,…      for cycles, open-loop and contended: local, which is plain loopback, and network, which has
+                         fencepost is the TypeScript client; go, python and java run in jobs, cycles, contended,
+                         outage and the fleets, and unary (stock gRPC) only in cycles
+  --settings NAME,…      for jobs, cycles, open-loop and contended: local, which is plain loopback, and network, with
                          mutual TLS and a round trip of 2 ms (default: both); follower needs network;
                          in the fleets, network has TLS but no delay
   --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
@@ -66,9 +67,10 @@ heap, and the two fleets of idle clients, fleet (holders and waiters) and fleet-
   --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
   --in-flight N,…        the same as --loads 1xN,…
   --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works
-  --chart FILE           draw cycles and contended into an SVG file
+  --chart FILE           draw jobs, cycles and contended into an SVG file
 
-ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unary, network and watchers need Go.`;
+ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unary, network and watchers need Go.
+The workload jobs needs PostgreSQL: Debian's, or the folder of binaries in FENCEPOST_POSTGRES_BIN.`;
 
 /**
  * @typedef {object} Options

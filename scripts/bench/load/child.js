@@ -6,17 +6,21 @@ import { createInterface } from 'node:readline';
 import { importClient } from '../builds.js';
 import { runMember, tally } from './fleet.js';
 import { settleGroup } from './group.js';
+import { openJob } from './job.js';
 import { closedLoop, failover, openLoop } from './loops.js';
 
 const FILL_IN_FLIGHT = 1_024;
 
-const { connect } = await importClient(process.argv[2] ?? '.');
+const build = process.argv[2] ?? '.';
+const { connect } = await importClient(build);
 
 /** @type {import('./loops.js').Client[]} */
 let clients = [];
 let stop = new AbortController();
 /** @type {import('../../../dist/client/index.js').Lease[]} */
 const held = [];
+/** @type {import('./job.js').Job | undefined} */
+let job;
 
 function firstClient() {
   if (clients[0] === undefined) throw new Error('no client is connected');
@@ -38,8 +42,9 @@ const COMMANDS = {
 
   disconnect: async () => void (await Promise.all(clients.map((client) => client.close()))),
 
-  /** @param {Parameters<typeof closedLoop>[1]} load */
-  closedLoop: (load) => closedLoop(clients, load),
+  /** @param {Parameters<typeof closedLoop>[1] & { database?: string }} load with a database, each cycle is a job */
+  closedLoop: async ({ database, ...load }) =>
+    closedLoop(clients, load, database === undefined ? undefined : (job ??= await openJob(build, database))),
 
   /** @param {Parameters<typeof openLoop>[1]} load */
   openLoop(load) {

@@ -8,10 +8,12 @@ import time
 from typing import Any
 
 import fencepost
+import psycopg
 
 RETRY_SECONDS = 1
 
 clients: list[fencepost.AsyncClient] = []
+connections: list[psycopg.AsyncConnection[Any]] = []
 members: list[asyncio.Task[None]] = []
 tally: dict[str, float] = {"started": 0, "lost": 0, "failed": 0, "seen": 0}
 
@@ -20,21 +22,33 @@ def now_ms() -> float:
     return time.perf_counter() * 1000
 
 
-async def closed_loop(in_flight: int, count: float, ms: float, contended: bool) -> dict[str, float]:
+async def job(db: psycopg.AsyncConnection[Any], lease: fencepost.AsyncLease) -> None:
+    async with fencepost.fenced(db, lease):
+        cursor = await db.execute("select total from orders where id = %s for update", [lease.domain])
+        [(total,)] = await cursor.fetchall()
+        await db.execute("update orders set total = %s where id = %s", [total + 1, lease.domain])
+
+
+async def closed_loop(in_flight: int, count: float, ms: float, contended: bool, database: str) -> dict[str, float]:
     """Works like `closedLoop` in `loops.js`."""
+    while database and len(connections) < in_flight:
+        connections.append(await psycopg.AsyncConnection.connect(database))
     latencies: list[float] = []
     started = 0
     start = now_ms()
 
-    async def work(client: fencepost.AsyncClient, domain: str) -> None:
+    async def work(client: fencepost.AsyncClient, at: int) -> None:
         nonlocal started
+        domain = f"bench/{at}"
         while (since := now_ms()) < start + ms and started < count:
             started += 1
             lease = await (client.acquire("bench/contended", wait=600) if contended else client.acquire(domain))
             latencies.append(now_ms() - since)
+            if database:
+                await job(connections[at], lease)
             await lease.release()
 
-    await asyncio.gather(*(work(client, f"bench/{at}") for at, client in enumerate(clients * in_flight)))
+    await asyncio.gather(*(work(client, at) for at, client in enumerate(clients * in_flight)))
     outcome = {"cycles": len(latencies), "ms": now_ms() - start}
     if latencies:
         latencies.sort()
@@ -92,7 +106,8 @@ async def run(command: str, argument: dict[str, Any]) -> dict[str, float] | None
             await asyncio.gather(*(client.close() for client in clients))
         case "closedLoop":
             count, ms = argument.get("count", math.inf), argument.get("ms", math.inf)
-            return await closed_loop(argument["inFlight"], count, ms, argument.get("contended", False))
+            contended, database = argument.get("contended", False), argument.get("database", "")
+            return await closed_loop(argument["inFlight"], count, ms, contended, database)
         case "join":
             member = run_member(connect(argument)[0], argument["name"], argument["watches"], argument["ttlMs"] / 1000)
             members.append(asyncio.create_task(member))

@@ -52,15 +52,22 @@ export function buildGo(name, build = root) {
   mkdirSync(home, { recursive: true });
   for (const file of ['go.mod', 'go.sum']) copyFileSync(join(cwd, file), join(home, file));
   go('mod', 'edit', `-replace=fencepost.invalid/fencepost=${client}`, modfile);
-  const tags = canObserve(client) ? [] : ['-tags=without_observe'];
+  const lacks = [
+    ...(hasCode(client, '*Client) Observe(') ? [] : ['without_observe']),
+    ...(hasCode(join(client, 'sqlfence'), ') Fenced(') ? [] : ['without_fenced']),
+  ];
+  const tags = [`-tags=${lacks.join()}`];
   go('build', '-buildvcs=false', ...tags, '-modfile', modfile, '-o', program, name === 'load' ? '.' : `./${name}`);
   return { program, version: go('env', 'GOVERSION') };
 }
 
-/** @param {string} client the folder of a Go client */
-function canObserve(client) {
-  const files = readdirSync(client).filter((name) => name.endsWith('.go'));
-  return files.some((name) => readFileSync(join(client, name), 'utf8').includes('*Client) Observe('));
+/**
+ * @param {string} folder a package of a Go client
+ * @param {string} code
+ */
+function hasCode(folder, code) {
+  const files = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.go')) : [];
+  return files.some((name) => readFileSync(join(folder, name), 'utf8').includes(code));
 }
 
 /**

@@ -17,8 +17,9 @@ const PROBE_MS = 5;
  * of its own, unless they are `contended`.
  * @param {readonly Client[]} clients
  * @param {{ inFlight: number, count?: number, ms?: number, contended?: boolean }} load
+ * @param {import('./job.js').Job} [job] runs under each lease
  */
-export async function closedLoop(clients, { inFlight, count = Infinity, ms = Infinity, contended = false }) {
+export async function closedLoop(clients, { inFlight, count = Infinity, ms = Infinity, contended = false }, job) {
   /** @type {number[]} */
   const latencies = [];
   const options = contended ? { waitMs: 600_000 } : undefined;
@@ -29,7 +30,7 @@ export async function closedLoop(clients, { inFlight, count = Infinity, ms = Inf
     workers.map(async (client, at) => {
       const name = contended ? 'bench/contended' : `bench/${at}`;
       for (let now = performance.now(); now < start + ms && started++ < count; now = performance.now()) {
-        await cycle(client.acquire(name, options), now, latencies);
+        await cycle(client.acquire(name, options), now, latencies, job);
       }
     }),
   );
@@ -85,10 +86,12 @@ export async function failover(client, leaderPid) {
  * @param {ReturnType<Client['acquire']>} acquiring
  * @param {number} since
  * @param {number[]} latencies
+ * @param {import('./job.js').Job} [job]
  */
-async function cycle(acquiring, since, latencies) {
+async function cycle(acquiring, since, latencies, job) {
   const lease = await acquiring;
   latencies.push(performance.now() - since);
+  if (job !== undefined) await job(lease);
   await lease.release();
 }
 

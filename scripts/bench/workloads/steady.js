@@ -1,8 +1,11 @@
-/** The workloads `cycles`, `open-loop` and `contended`. They share their clusters, because the warm-up is long. */
+/** The workloads `jobs`, `cycles`, `open-loop` and `contended`. They share clusters, because the warm-up is long. */
 import { cleanUp } from '../processes.js';
 import { format } from '../results.js';
 import { Rig } from '../rig.js';
 import { SETTINGS } from '../setting.js';
+import { orSkip } from '../systems/index.js';
+import { startOrders } from '../systems/orders.js';
+import { jobsOf } from './jobs.js';
 
 /** @typedef {import('../session.js').Session} Session */
 
@@ -11,6 +14,7 @@ import { SETTINGS } from '../setting.js';
  * @typedef {object} Measurement
  * @property {string} table
  * @property {string} load
+ * @property {string} [system] the name in the table, if it is not that of the rig
  * @property {number} [clients]
  * @property {(rig: Rig, ms: number) => Promise<import('../results.js').Figures>} measure
  */
@@ -43,7 +47,10 @@ const OPEN_LOOP = {
 /** @param {Session} session */
 export async function steady(session) {
   for (const name of session.systems.settings) {
-    await compare(session, await SETTINGS[name].open(), SETTINGS[name].suffix);
+    const setting = await SETTINGS[name].open();
+    const hasJobs = session.options.workloads.includes('jobs');
+    const orders = hasJobs ? await orSkip('jobs', () => startOrders(setting)) : undefined;
+    await compare(session, setting, SETTINGS[name].suffix, orders).finally(() => orders?.stop());
     await cleanUp();
   }
 }
@@ -54,8 +61,9 @@ export async function steady(session) {
  * @param {Session} session
  * @param {import('../setting.js').Setting} setting
  * @param {string} suffix
+ * @param {import('../systems/orders.js').Orders | undefined} orders
  */
-async function compare(session, setting, suffix) {
+async function compare(session, setting, suffix, orders) {
   const { options, size, systems, results } = session;
   /** @type {Measurement[]} */
   const cycles = options.loads.map(({ clients, inFlight }) => ({
@@ -69,7 +77,7 @@ async function compare(session, setting, suffix) {
   /** @type {{ name: string, rig: Rig, measurements: Measurement[] }[]} */
   const subjects = [];
   for (const system of [...systems.builds, ...systems.clients, ...systems.peers]) {
-    const measurements = all
+    const measurements = [...(orders ? await jobsOf(system, orders) : []), ...all]
       .filter((it) => it !== OPEN_LOOP || !systems.clients.includes(system))
       .filter((it) => it !== CONTENDED || system.driver.recipe !== 'unary');
     if (measurements.length === 0) continue;
@@ -87,9 +95,9 @@ async function compare(session, setting, suffix) {
 
   await session.alternate(subjects, ({ name, rig, measurements }, run) =>
     rig.turn(async () => {
-      for (const { table, load, clients, measure } of measurements) {
+      for (const { table, load, system = name, clients, measure } of measurements) {
         const figures = await rig.connected(() => measure(rig, size.windowMs), clients);
-        results.add({ table: table + suffix, load, system: name }, run, figures);
+        results.add({ table: table + suffix, load, system }, run, figures);
       }
     }),
   );

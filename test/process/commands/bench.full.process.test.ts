@@ -4,6 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { ETCD } from '../../servers/etcd.js';
+import { POSTGRES } from '../../servers/postgres.js';
 import { REDIS_MISSING } from '../../servers/redis.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { goMissing, run } from '../go/toolchain.js';
@@ -53,6 +54,17 @@ test('the benchmark measures each installed system, names the others, and leaves
     expect(output.includes(`Skipping ${system}`), output).toBe(count === 0);
   }
   expect(await readdir(home)).toEqual([]);
+});
+
+test('the benchmark measures whole jobs in each language, beside etcd and the advisory lock', async (context) => {
+  const missing = goMissing ?? pythonMissing ?? javaMissing ?? POSTGRES.find(({ bin }) => bin === undefined)?.name;
+  if (missing !== undefined) context.skip(missing);
+
+  const output = await bench('jobs', {});
+
+  for (const system of ['fencepost', 'go', 'python', 'java', 'advisory'])
+    expect(countRows(output, system), output).toBe(4);
+  expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 4 : 0);
 });
 
 test('with only Node, the benchmark measures the TypeScript client and names all that it skips', async () => {

@@ -6,6 +6,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
@@ -23,14 +24,28 @@ func openEtcd(endpoints []string, secure *tls.Config) (recipe, error) {
 	if err != nil {
 		return recipe{}, err
 	}
+	lock := func(name string) (release releaseFunc, token int64, err error) {
+		isFree := etcd.Compare(etcd.CreateRevision(name), "=", 0)
+		created, err := client.Txn(ctx).If(isFree).Then(etcd.OpPut(name, holder, etcd.WithLease(session.Lease()))).Commit()
+		if err := expect(err == nil && created.Succeeded, err); err != nil {
+			return nil, 0, err
+		}
+		return func() error {
+			deleted, err := client.Delete(ctx, name)
+			return expect(err == nil && deleted.Deleted == 1, err)
+		}, created.Header.Revision, nil
+	}
 	return recipe{
 		acquire: func(name string) (releaseFunc, error) {
-			isFree := etcd.Compare(etcd.CreateRevision(name), "=", 0)
-			created, err := client.Txn(ctx).If(isFree).Then(etcd.OpPut(name, holder, etcd.WithLease(session.Lease()))).Commit()
-			return func() error {
-				deleted, err := client.Delete(ctx, name)
-				return expect(err == nil && deleted.Deleted == 1, err)
-			}, expect(err == nil && created.Succeeded, err)
+			release, _, err := lock(name)
+			return release, err
+		},
+		job: func(db *pgxpool.Pool, name string) (releaseFunc, error) {
+			release, token, err := lock(name)
+			if err != nil {
+				return nil, err
+			}
+			return release, checkedUpdate(db, name, token)
 		},
 		// A waiter's watch can start at a past revision, and etcd serves such watches only every 100 ms.
 		queue: func(name string) (releaseFunc, error) {

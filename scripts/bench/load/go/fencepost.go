@@ -3,10 +3,12 @@ package main
 import (
 	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"time"
 
 	"fencepost.invalid/fencepost"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // openFencepost uses the Go client with its default options. The client moves to the leader by itself.
@@ -21,7 +23,17 @@ func openFencepost(endpoints []string, secure *tls.Config) (recipe, error) {
 			return func() error { return lease.Release(ctx) }, err
 		}
 	}
-	return recipe{acquire: waiting(0), queue: waiting(10 * time.Minute), close: client.Close}, nil
+	job := func(db *pgxpool.Pool, name string) (releaseFunc, error) {
+		if fencedUpdate == nil {
+			return nil, errors.New("the client of this build has no Fenced")
+		}
+		lease, err := client.Acquire(ctx, name, fencepost.Options{})
+		if err != nil {
+			return nil, err
+		}
+		return func() error { return lease.Release(ctx) }, fencedUpdate(db, lease)
+	}
+	return recipe{acquire: waiting(0), queue: waiting(10 * time.Minute), job: job, close: client.Close}, nil
 }
 
 // openUnary makes one unary gRPC call for each operation, as a generated stub does. It stays with its first endpoint,

@@ -13,6 +13,8 @@ import (
 	"log"
 	"os"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 const (
@@ -35,6 +37,8 @@ type recipe struct {
 	acquire acquireFunc
 	// queue waits for a lock in order of arrival. The unary client lacks it.
 	queue acquireFunc
+	// Only the Go client and etcd have a job.
+	job   jobFunc
 	close func() error
 }
 
@@ -55,6 +59,8 @@ type argument struct {
 	Count     *float64
 	Ms        *float64
 	Contended bool
+	Database  string
+	Advisory  bool
 	PerSecond float64
 	LeaderPid int
 	Address   string
@@ -86,6 +92,7 @@ type process struct {
 	clients  []recipe
 	watchers []*watcher
 	fleet    fleet
+	db       *pgxpool.Pool
 }
 
 func (p *process) run(command string, arg argument) (result any, err error) {
@@ -103,7 +110,11 @@ func (p *process) run(command string, arg argument) (result any, err error) {
 	case "disconnect":
 		return nil, concurrently(len(p.clients), func(at int) error { return p.clients[at].close() })
 	case "closedLoop":
-		return closedLoop(p.clients, arg)
+		clients, err := p.withJobs(arg)
+		if err != nil {
+			return nil, err
+		}
+		return closedLoop(clients, arg)
 	case "openLoop":
 		return openLoop(p.clients[0], arg)
 	case "failover":

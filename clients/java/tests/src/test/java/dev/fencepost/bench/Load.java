@@ -24,12 +24,13 @@ final class Load {
 
   private record Argument(
       List<List<String>> endpoints, Tls tls, int inFlight, Double count, Double ms, boolean contended,
-      String name, boolean watches, long ttlMs, String bearerToken) {}
+      String name, boolean watches, long ttlMs, String bearerToken, String database) {}
 
   private record Request(int id, String command, Argument argument) {}
 
   private static final ExecutorService THREADS = Executors.newCachedThreadPool();
   private static List<FencepostClient> clients = List.of();
+  private static Job job;
 
   private Load() {}
 
@@ -76,6 +77,7 @@ final class Load {
 
   private static Map<String, ?> closedLoop(Argument load) throws ExecutionException, InterruptedException {
     var options = new LeaseOptions().withWait(Duration.ofMinutes(load.contended() ? 10 : 0));
+    if (job == null && load.database() != null) job = new Job(load.database());
     var started = new AtomicLong();
     double start = nowMs();
     List<Callable<List<Double>>> workers = new ArrayList<>();
@@ -88,6 +90,7 @@ final class Load {
           double since = nowMs();
           var lease = client.acquire(domain, options);
           own.add(nowMs() - since);
+          if (load.database() != null) job.run(lease);
           lease.close();
         }
         return own;
