@@ -56,6 +56,9 @@ func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work
 	}
 	for attempt := 1; ; attempt++ {
 		worked, err := c.attempt(ctx)
+		if err != nil && worked != nil && worked.flush != nil {
+			worked.flush(ctx)
+		}
 		// A rejection that the work returns belongs to another call, which has reported it.
 		if rejected, ok := err.(*RejectedError); ok && worked == nil {
 			fences.ReportRejection(ctx, lease, rejected.Domain, rejected.Reason)
@@ -98,6 +101,7 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	ctx = context.WithValue(ctx, workOn{c.dialect.pool()}, ctx)
+	c.isNew = c.hasNewToken()
 	tx, open, err := c.dialect.begin(ctx, c.request)
 	if err != nil {
 		return nil, err
@@ -121,6 +125,12 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 		c.remember(open)
 	}
 	return worked, err
+}
+
+// hasNewToken reports whether a raise may commit before checkFences. It cannot then hide a fence that has moved back.
+func (c call[Tx]) hasNewToken() bool {
+	return c.kind == fencedCall && len(c.leases) == 1 && !c.readOnly() &&
+		committedAnywhere.Reached(nil, c.leases[0]) == 0 && opened.Reached(c.dialect.pool(), c.leases[0]) == 0
 }
 
 // store identifies the database of a call of Fenced. A single connection does not outlive a failover.

@@ -40,6 +40,8 @@ type transaction struct {
 	release func()
 	// mayHaveCommitted asks the server after the release. It is nil if the server cannot tell.
 	mayHaveCommitted func(context.Context) bool
+	// flush makes an early raise durable after failed work. It is nil without such a raise.
+	flush func(context.Context)
 }
 
 type row interface{ Scan(into ...any) error }
@@ -58,6 +60,10 @@ func (t *transaction) start(r request, send func() row) (report startReport, err
 	if err = send().Scan(&text); err != nil {
 		return report, err
 	}
+	return t.apply(r, sent, text)
+}
+
+func (t *transaction) apply(r request, sent time.Time, text []byte) (report startReport, err error) {
 	if err = json.Unmarshal(text, &report); err != nil {
 		return report, err
 	}

@@ -90,7 +90,13 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		}
 		query := func(statement string, arguments ...any) row { return tx.QueryRow(ctx, statement, arguments...) }
 		exec := func(statement string, arguments ...any) error { return query(statement, arguments...).Scan(nil) }
-		return &postgresSession[Tx]{tx, query, exec, commit, release, commitChecks}, nil
+		session := &postgresSession[Tx]{tx, query, exec, commit, release, commitChecks, nil}
+		if borrow != nil {
+			session.raiseAndStart = func(r request, open *transaction) (string, error) {
+				return borrowedConn{conn: tx.Conn()}.raiseAndStart(ctx, r, open)
+			}
+		}
+		return session, nil
 	}
 	var source any = new(unpooled)
 	if fmt.Sprintf("%T", pool) == "*pgxpool.Pool" {

@@ -3,6 +3,7 @@ package sqlfence
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"time"
@@ -46,8 +47,30 @@ func borrower[Conn pgxConn[Wire], Wire pgxWire](source any) func(context.Context
 	return nil
 }
 
-// sendBatch returns the row count of each statement. It scans the result of startBatch into database.
-func (b borrowedConn) sendBatch(ctx context.Context, statements []Statement, database *string) (counts []int64, err error) {
+// earlyRaise returns the statements that commit a raise, and begin another transaction of the same kind.
+func earlyRaise(r request) []Statement {
+	return []Statement{{startQuery, []any{r.limit.Milliseconds(), r.raiseJSON()}}, {SQL: commitAndChain}}
+}
+
+// raiseAndStart takes one round trip.
+func (b borrowedConn) raiseAndStart(ctx context.Context, r request, open *transaction) (id string, err error) {
+	sent := time.Now()
+	_, reports, err := b.sendBatch(ctx, append(earlyRaise(r), Statement{startQuery, []any{r.limit.Milliseconds(), r.leasesJSON()}}))
+	var raise startReport
+	if err == nil {
+		err = json.Unmarshal(reports[0], &raise)
+	}
+	if err != nil {
+		return "", err
+	}
+	report, err := open.apply(r, sent, reports[1])
+	// In the simple protocol, the second wait includes the first.
+	open.started = sent.Add(time.Duration(max(raise.Waited, report.Waited)) * time.Millisecond)
+	return report.Transaction, err
+}
+
+// sendBatch returns the row count of each statement, and the result of each start.
+func (b borrowedConn) sendBatch(ctx context.Context, statements []Statement) (counts []int64, reports [][]byte, err error) {
 	send := reflect.ValueOf(b.conn).MethodByName("SendBatch")
 	batch := reflect.New(send.Type().In(1).Elem())
 	queue := batch.MethodByName("Queue")
@@ -58,13 +81,15 @@ func (b borrowedConn) sendBatch(ctx context.Context, statements []Statement, dat
 	next := results.MethodByName("Exec")
 	counts = make([]int64, len(statements))
 	for at := 0; at < len(statements) && err == nil; at++ {
-		if statements[at].SQL == startBatch {
-			err = invoke(results.MethodByName("QueryRow"))[0].Interface().(row).Scan(database)
+		if text := statements[at].SQL; text == startQuery || text == startBatch {
+			var report []byte
+			err = invoke(results.MethodByName("QueryRow"))[0].Interface().(row).Scan(&report)
+			reports = append(reports, report)
 		} else {
 			counts[at], err = rowCount(next)
 		}
 	}
-	return counts, cmp.Or(err, results.Interface().(interface{ Close() error }).Close())
+	return counts, reports, cmp.Or(err, results.Interface().(interface{ Close() error }).Close())
 }
 
 // rollBack ends the transaction of a failed batch, or else closes the connection.

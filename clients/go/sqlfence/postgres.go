@@ -21,9 +21,10 @@ func Postgres(db *sql.DB) *Guard {
 		if err != nil {
 			return nil, err
 		}
+		driver := fmt.Sprintf("%T", db.Driver())
 		query := func(statement string, arguments ...any) row {
 			// lib/pq needs a further round trip for parameters. pgx caches queries by their text, so literals would fill its cache.
-			if fmt.Sprintf("%T", db.Driver()) == "*pq.Driver" {
+			if driver == "*pq.Driver" {
 				return tx.QueryRowContext(ctx, withLiterals(statement, arguments))
 			}
 			return tx.QueryRowContext(ctx, statement, arguments...)
@@ -33,7 +34,16 @@ func Postgres(db *sql.DB) *Guard {
 			return err
 		}
 		// A rollback fails only if the transaction has ended or its connection is broken, which also ends it.
-		return &postgresSession[*sql.Tx]{tx, query, exec, tx.Commit, func() { _ = tx.Rollback() }, nil}, nil
+		session := &postgresSession[*sql.Tx]{tx, query, exec, tx.Commit, func() { _ = tx.Rollback() }, nil, nil}
+		if driver == "*pq.Driver" || driver == "*stdlib.Driver" {
+			session.raiseAndStart = func(r request, open *transaction) (string, error) {
+				if err := exec(startQuery+"; "+commitAndChain, r.limit.Milliseconds(), r.raiseJSON()); err != nil {
+					return "", err
+				}
+				return session.start(r, open)
+			}
+		}
+		return session, nil
 	}
 	return &Guard{dialect: postgres[*sql.Tx]{db, begin, execSQL, nil}}
 }
@@ -69,6 +79,12 @@ const (
 	fenceNotReady          = "FT009"
 )
 
+const (
+	startQuery     = "select fencing.start($1, $2)"
+	commitAndChain = "commit and chain"
+	flushQuery     = "select fencing.flush()"
+)
+
 // postgresSession is a library's transaction.
 type postgresSession[Tx any] struct {
 	tx      Tx
@@ -78,6 +94,9 @@ type postgresSession[Tx any] struct {
 	release func()
 	// commitChecks reports whether commit can be left to call fencing.finish. It may be nil.
 	commitChecks func() bool
+	// raiseAndStart commits a raise, and then works like start. It is nil behind a wrapper, which may prepare each
+	// transaction at its beginning.
+	raiseAndStart func(request, *transaction) (id string, err error)
 }
 
 type postgres[Tx any] struct {
@@ -122,6 +141,9 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 	if r.kind == fencedCall {
 		lock, finish = session.start, session.finish
 	}
+	if r.isNew && session.raiseAndStart != nil {
+		lock, open.flush = session.raiseAndStart, func(ctx context.Context) { p.flush(ctx, r) }
+	}
 	id, err := lock(r, open)
 	if err != nil {
 		session.release()
@@ -136,6 +158,22 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 		open.mayHaveCommitted = func(ctx context.Context) bool { return p.mayHaveCommitted(ctx, r, id) }
 	}
 	return session.tx, open, nil
+}
+
+// flush ignores errors, because the work's own is more useful. An older schema lacks the function, and needs none.
+func (p postgres[Tx]) flush(ctx context.Context, r request) {
+	ctx, cancel := context.WithTimeout(ctx, defaultLimit)
+	defer cancel()
+	// The commit of Fenced would call fencing.finish.
+	r.kind = runCall
+	session, err := p.beginSession(ctx, r)
+	if err != nil {
+		return
+	}
+	defer session.release()
+	if session.exec(flushQuery) == nil {
+		_ = session.commit()
+	}
 }
 
 func (p postgres[Tx]) mayHaveCommitted(ctx context.Context, r request, id string) bool {
@@ -153,7 +191,7 @@ func (p postgres[Tx]) mayHaveCommitted(ctx context.Context, r request, id string
 
 // start locks the fence for Fenced, and returns the id of the transaction.
 func (s *postgresSession[Tx]) start(r request, open *transaction) (id string, err error) {
-	report, err := open.start(r, func() row { return s.query("select fencing.start($1, $2)", r.limit.Milliseconds(), r.leasesJSON()) })
+	report, err := open.start(r, func() row { return s.query(startQuery, r.limit.Milliseconds(), r.leasesJSON()) })
 	return report.Transaction, err
 }
 

@@ -40,6 +40,8 @@ type request struct {
 	isolation sql.IsolationLevel
 	// afterRaise says that the previous transaction of this attempt has raised the fence.
 	afterRaise bool
+	// isNew says that Fenced has one exclusive lease, whose token this process has not committed.
+	isNew bool
 }
 
 func (g *GuardOf[Tx]) request(kind callKind, lease Lease) (request, error) {
@@ -98,7 +100,12 @@ func (r request) domains() string {
 }
 
 // leasesJSON returns the JSON that the server's routines take.
-func (r request) leasesJSON() string {
+func (r request) leasesJSON() string { return r.encode(false) }
+
+// raiseJSON returns the JSON for a transaction that only raises the fence.
+func (r request) raiseJSON() string { return r.encode(true) }
+
+func (r request) encode(raise bool) string {
 	items := make([]map[string]any, len(r.leases))
 	for at, lease := range r.leases {
 		items[at] = map[string]any{
@@ -107,6 +114,9 @@ func (r request) leasesJSON() string {
 			"issuer":      lease.Issuer,
 			"incarnation": lease.Incarnation,
 			"shared":      lease.Shared && r.kind == fencedCall,
+		}
+		if raise {
+			items[at]["raise"] = true
 		}
 	}
 	// Strings and booleans cannot fail to encode.

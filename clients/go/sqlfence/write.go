@@ -24,7 +24,7 @@ type Statement struct {
 // Write commits the statements in one transaction, and returns their row counts. A count of 0 does not roll back. Write
 // has the guarantees and the errors of [Guard.Fenced]. A lost connection, or the end of ctx, leaves the result unknown.
 //
-// A guard from [Pgx] takes one round trip, once this process has used the token and pgx has prepared the statements.
+// A guard from [Pgx] takes one round trip, once pgx has prepared the statements.
 // The other guards send the statements in turn.
 //
 // On MySQL and MariaDB, an update counts a row that it leaves unchanged only if the DSN has clientFoundRows=true.
@@ -75,12 +75,8 @@ func checkStatements(given []Statement) ([]Statement, error) {
 
 // docs/internals/fenced.md specifies the batch.
 const (
-	startBatch   = "select set_config('fencing.report', fencing.start($1, $2), true)::json->>'database'"
-	requireReady = `do $$ begin if current_setting('fencing.report')::json->>'status' <> 'ready' then
-  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch'; end if; end $$`
-	requireInTime = `do $$ begin
-  if extract(epoch from clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::numeric then
-  raise query_canceled using message = 'the fenced batch has passed its limit'; end if; end $$`
+	startBatch  = "select fencing.start_batch($1, $2)::json->>'database'"
+	finishBatch = "select fencing.finish_batch()"
 )
 
 var errLeftToFenced = errors.New("sqlfence: the batch has written nothing, and Fenced must run its statements")
@@ -88,7 +84,8 @@ var errLeftToFenced = errors.New("sqlfence: the batch has written nothing, and F
 func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int64, error) {
 	p, _ := c.dialect.(postgres[Tx])
 	unused := func(lease fencepost.LeaseInfo) bool { return committedAnywhere.Reached(nil, lease) != lease.Token }
-	if p.borrow == nil || c.readOnly() || slices.ContainsFunc(c.leases, unused) {
+	isNew := c.hasNewToken()
+	if p.borrow == nil || c.readOnly() || !isNew && slices.ContainsFunc(c.leases, unused) {
 		return nil, errLeftToFenced
 	}
 	conn, err := p.borrow(ctx, c.request)
@@ -104,12 +101,15 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 	if level := isolationNames[c.isolation]; level != "" {
 		begin += " isolation level " + level
 	}
-	before := []Statement{{SQL: begin}, {startBatch, []any{c.limit.Milliseconds(), c.leasesJSON()}}, {SQL: requireReady}}
-	var done transaction
+	before := []Statement{{SQL: begin}}
+	if isNew {
+		before = append(before, earlyRaise(c.request)...)
+	}
+	before = append(before, Statement{startBatch, []any{c.limit.Milliseconds(), c.leasesJSON()}})
 	sent := time.Now()
-	counts, err := conn.sendBatch(ctx, slices.Concat(before, statements, []Statement{{SQL: requireInTime}, {SQL: "commit"}}), &done.database)
+	counts, reports, err := conn.sendBatch(ctx, slices.Concat(before, statements, []Statement{{SQL: finishBatch}, {SQL: "commit"}}))
 	if err == nil {
-		c.remember(&done)
+		c.remember(&transaction{database: string(reports[len(reports)-1])})
 		return counts[len(before):][:len(statements)], nil
 	}
 	late := time.Since(sent) >= c.limit.Truncate(time.Millisecond)
@@ -119,8 +119,12 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 		return nil, errLeftToFenced
 	case queryCanceled, idleTimeout, transactionTimeout:
 		if late {
-			return nil, c.timedOut(c.limit, err)
+			err = c.timedOut(c.limit, err)
 		}
+	}
+	if isNew {
+		// The statement's own error is more useful.
+		_, _ = execPgx(ctx, conn.conn, Statement{SQL: flushQuery})
 	}
 	return nil, err
 }

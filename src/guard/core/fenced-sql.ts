@@ -28,8 +28,8 @@ export interface Report {
 /** One transaction of a driver or library. */
 export interface Session<Tx> {
   readonly tx: Tx;
-  /** `leases` is the JSON for the server. */
-  start(limitMs: number, leases: string): Promise<Report>;
+  /** `leases` is the JSON for the server. With `raise`, the driver may first commit a `start` of that JSON. */
+  start(limitMs: number, leases: string, raise: string | undefined): Promise<Report>;
   /** Throws if the work has left the transaction. Resolves to whether it has also committed. */
   finish(report: Report): Promise<boolean>;
   /** Ends the transaction at its limit. Returns whether `tx` is revoked, so that the work may be abandoned. */
@@ -69,12 +69,18 @@ export function checkAwaited(pending: number): void {
 }
 
 /** Returns the leases in the form that the server takes. */
-export function leasesJson(leases: readonly FencedLease[]): string {
+export function leasesJson(leases: readonly FencedLease[], raise?: true): string {
   const list = leases.map((lease) => {
     const { domain, token, incarnation, shared = false } = lease;
-    return { domain, token: String(token), issuer: issuerOf(lease), incarnation, shared };
+    return { domain, token: String(token), issuer: issuerOf(lease), incarnation, shared, raise };
   });
   return JSON.stringify(list);
+}
+
+/** Returns the JSON for an early raise, if the call has one exclusive lease whose token is new to the guard. */
+export function raiseJson({ leases, reached, readOnly }: FencedCall): string | undefined {
+  const isNew = leases.length === 1 && readOnly !== true && leases.every((lease) => reached(lease) === 0n);
+  return isNew ? leasesJson(leases, true) : undefined;
 }
 
 /** Returns the error for work that was rolled back at its limit. */
@@ -157,7 +163,7 @@ class Operation<Tx, T> {
   async #body(session: Session<Tx>, progress: Progress<T>): Promise<void> {
     const { leases, reached, remember } = this.#call;
     const sent = performance.now();
-    const report = await session.start(this.#limitMs, leasesJson(leases));
+    const report = await session.start(this.#limitMs, leasesJson(leases), raiseJson(this.#call));
     const { status, fences, message } = report;
     if (status !== 'ready' && status !== 'raised') {
       progress.rejection =

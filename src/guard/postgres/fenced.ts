@@ -11,6 +11,7 @@ import {
   IN_FAILED_TRANSACTION,
   literal,
   MultiStatementError,
+  type PostgresConnection,
   type PostgresPool,
   type PostgresResult,
   TransactionHandle,
@@ -23,6 +24,15 @@ export const RETRYABLE = [...CONTENTION, 'P2034'];
 
 const startCall = (limitMs: number, leases: string): string => `fencing.start(${limitMs}, ${literal(leases)})`;
 const finishCall = ({ transaction }: Report): string => `fencing.finish(${literal(transaction)})`;
+
+export function reportOf(result: PostgresResult | undefined): Report {
+  return JSON.parse(String(result?.rows[0]?.['report'])) as Report;
+}
+
+/** Makes an early raise durable after failed work. An older schema lacks the function, but has already done so. */
+export async function flush(connection: PostgresConnection): Promise<void> {
+  await connection.query('select fencing.flush()').catch(() => undefined);
+}
 
 function isContention(error: unknown, worked: Report | undefined): boolean {
   const codes = codesOf(error);
@@ -45,15 +55,21 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
         handle.failure ??= error;
       };
       connection.on('error', lost);
-      const state = { reusable: true };
+      const state = { reusable: true, mustFlush: false };
       try {
         await body({
           tx: handle.tx,
-          async start(limitMs, leases) {
-            const sql = `begin isolation level ${isolation}; select ${startCall(limitMs, leases)} as report`;
+          async start(limitMs, leases, raise) {
+            const starts = [...(raise === undefined ? [] : [raise]), leases].map(
+              (json) => `select ${startCall(limitMs, json)} as report`,
+            );
+            const sql = `begin isolation level ${isolation}; ${starts.join('; commit and chain; ')}`;
             // The driver returns an array of results for a multi-statement query.
             const results = (await withSetupAdvice(connection.query(sql))) as unknown as readonly PostgresResult[];
-            return JSON.parse(String(results.at(-1)?.rows[0]?.['report'])) as Report;
+            const report = reportOf(results.at(-1));
+            if (raise === undefined) return report;
+            state.mustFlush = report.status === 'ready';
+            return { ...report, earlier: reportOf(results[1]).earlier ?? report.earlier };
           },
           async finish(report) {
             handle.close();
@@ -73,6 +89,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
       } catch (error) {
         handle.close();
         if (state.reusable) await connection.query('rollback').catch(() => (state.reusable = false));
+        if (state.reusable && state.mustFlush) await flush(connection);
         throw error;
       } finally {
         if (state.reusable) {

@@ -110,7 +110,7 @@ export interface PostgresFence {
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<T>;
   /**
    * Commits the statements in one transaction, and returns their results. A row count of 0 does not roll back. With `pg`
-   * the call takes one round trip, once this guard has used the token.
+   * the call takes one round trip.
    *
    * It has the guarantees and the errors of {@link PostgresFence.fenced}, and throws a TypeError for an invalid
    * statement. A lost connection, or an error of the driver such as its `query_timeout`, leaves the result unknown.
@@ -184,9 +184,8 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
       const statements = checkStatements(given);
       checkNotNested(pool);
       const settings = { limitMs: options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS, isolation };
-      const value = await writeBatch(pool, call, settings, statements);
-      if (value !== undefined)
-        return valueOf(call, observe(call.leases, { status: 'applied', value, earlierIncarnation: undefined }));
+      const applied = await writeBatch(pool, call, settings, statements);
+      if (applied !== undefined) return valueOf(call, observe(call.leases, applied));
       return fenced(lease, async (tx) => {
         const results: PostgresResult[] = [];
         for (const { text, values } of statements) results.push(await tx.query(text, values));

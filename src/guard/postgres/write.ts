@@ -1,18 +1,13 @@
 /** The batch of `write`, as `docs/internals/fenced.md` specifies it. */
 import type { FencedCall } from '../core/fenced.js';
-import { leasesJson, limitError } from '../core/fenced-sql.js';
+import { leasesJson, limitError, raiseJson } from '../core/fenced-sql.js';
+import type { Applied } from '../core/types.js';
 import { destroy } from './attempt.js';
 import { sendBatch } from './batch.js';
 import { borrow } from './borrow.js';
 import { LOCK_TIMEOUT } from './enter.js';
+import { flush, reportOf } from './fenced.js';
 import { codeOf, CONTENTION, type PostgresPool, type PostgresResult, type PostgresStatement } from './transaction.js';
-
-const START = "select set_config('fencing.report', fencing.start($1, $2), true)";
-const REQUIRE_READY = `do $$ begin if current_setting('fencing.report')::json->>'status' <> 'ready' then
-  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch'; end if; end $$`;
-const REQUIRE_IN_TIME = `do $$ begin
-  if extract(epoch from clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::numeric then
-  raise query_canceled using message = 'the fenced batch has passed its limit'; end if; end $$`;
 
 /** After these errors the batch has written nothing, and `fenced` can repeat it or name the reason. */
 const LEFT_TO_FENCED = ['FT009', ...CONTENTION, LOCK_TIMEOUT, '3F000', '42883', '42501'];
@@ -41,17 +36,24 @@ export function checkStatements(statements: unknown): PostgresStatement[] {
 /** Commits the statements in one round trip. Returns undefined if nothing was written and `fenced` must run them. */
 export async function writeBatch(
   pool: PostgresPool,
-  { leases, reached, readOnly }: FencedCall,
+  call: FencedCall,
   { limitMs, isolation }: { readonly limitMs: number; readonly isolation: string },
   statements: readonly PostgresStatement[],
-): Promise<PostgresResult[] | undefined> {
-  if (readOnly === true || leases.some((lease) => reached(lease) !== lease.token)) return undefined;
+): Promise<Applied<PostgresResult[]> | undefined> {
+  const { leases, reached, readOnly } = call;
+  const raise = raiseJson(call);
+  if (readOnly === true || (raise === undefined && leases.some((lease) => reached(lease) !== lease.token)))
+    return undefined;
+  const early = [
+    { text: 'select fencing.start($1, $2) as report', values: [limitMs, raise] },
+    { text: 'commit and chain' },
+  ];
   const before = [
     { text: `begin isolation level ${isolation}` },
-    { text: START, values: [limitMs, leasesJson(leases)] },
-    { text: REQUIRE_READY },
+    ...(raise === undefined ? [] : early),
+    { text: 'select fencing.start_batch($1, $2) as report', values: [limitMs, leasesJson(leases)] },
   ];
-  const after = [{ text: REQUIRE_IN_TIME }, { text: 'commit' }];
+  const after = [{ text: 'select fencing.finish_batch()' }, { text: 'commit' }];
   const connection = await borrow(pool);
   const state = { reusable: true };
   const lost = (): void => {
@@ -60,12 +62,16 @@ export async function writeBatch(
   connection.on('error', lost);
   const sent = performance.now();
   try {
-    return (await sendBatch(connection, [...before, ...statements, ...after]))?.slice(before.length, -after.length);
+    const results = await sendBatch(connection, [...before, ...statements, ...after]);
+    if (results === undefined) return undefined;
+    const earlierIncarnation = reportOf(results[1]).earlier ?? undefined;
+    return { status: 'applied', value: results.slice(before.length, -after.length), earlierIncarnation };
   } catch (cause) {
     const late = performance.now() - sent >= limitMs;
     await connection.query('rollback').catch(lost);
     const code = codeOf(cause) ?? '';
     if (LEFT_TO_FENCED.includes(code)) return undefined;
+    if (raise !== undefined && state.reusable) await flush(connection);
     throw late && TIMEOUTS.includes(code) ? limitError(limitMs, { cause }) : cause;
   } finally {
     if (state.reusable) {

@@ -8,6 +8,15 @@ export const POSTGRES_MUTANTS: Mutants = {
     ['elsif old.token > try_advance.token then', 'elsif false then'],
     ['where f.token <= excluded.token and', 'where'],
   ],
+  'an early raise takes no lock': [['pg_try_advisory_xact_lock(1718969203, hashtext(name))', 'true']],
+  'an early raise lowers the fence': [['not between 1 and old.max_jump', '> old.max_jump']],
+  'an early raise ignores floors': [['then floor := fencing.floor_of(name);', 'then null;']],
+  'a batch ignores its rejection': [
+    [
+      "report::json ->> 'status' = 'ready'",
+      "fencing.set_claim(leases::json -> 0 ->> 'domain', '{\"status\": \"applied\"}') <> ''",
+    ],
+  ],
   'an old snapshot decides': [['where f.domain = try_advance.domain for share', 'where f.domain = try_advance.domain']],
   'the raise shares the transaction of the work': [["then status := 'raised'; end if;", 'then null; end if;']],
   'issuers are not compared': [['fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer)', 'false']],

@@ -23,11 +23,11 @@ guardSuite({
     redis: ['go-redis'],
   },
   roundTrips: {
-    pgx: { fenced: 4, write: 1 },
-    'pgx/simple': { fenced: 4, write: 1 },
-    'pgx/stdlib': { fenced: 5, write: 5 },
-    gorm: { fenced: 5, write: 5 },
-    'lib/pq': { fenced: 5, write: 6 },
+    pgx: { fenced: 4, write: 1, raisesEarly: true },
+    'pgx/simple': { fenced: 4, write: 1, raisesEarly: true },
+    'pgx/stdlib': { fenced: 5, write: 5, raisesEarly: true },
+    gorm: { fenced: 5, write: 5, raisesEarly: true },
+    'lib/pq': { fenced: 5, write: 6, raisesEarly: true },
   },
   mysqlWriter: 'go-sql-driver',
 });

@@ -12,7 +12,7 @@ guardSuite({
     redis: ['jedis', 'lettuce', ...inFullRun('jedis-pool')],
   },
   roundTrips: {
-    jdbc: { fenced: 3, write: 1 },
+    jdbc: { fenced: 3, write: 1, raisesEarly: true },
     'spring-jdbc': { fenced: 4 },
     'spring-data-jpa': { fenced: 4 },
   },

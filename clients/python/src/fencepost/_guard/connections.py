@@ -47,7 +47,12 @@ class Psycopg(Driver):
         return await self.column(cursor) if sql.startswith("select") else []
 
     async def column(self, cursor: Any) -> list[Any]:
+        while cursor.nextset():
+            pass
         return [row[0] for row in await settled(cursor.fetchall())]
+
+    def can_chain(self) -> bool:
+        return not self._in_pipeline()
 
     async def execute(self, sql: str, values: Values) -> int:
         cursor = await self.send(sql, values)
@@ -164,6 +169,9 @@ class Psycopg2(Driver):
     async def begin(self) -> None:
         self.db.autocommit = False
 
+    def can_chain(self) -> bool:
+        return True
+
     async def query(self, sql: str, *values: object) -> list[Any]:
         return first_column(self.db.cursor(cursor_factory=sys.modules["psycopg2.extensions"].cursor), sql, values)
 
@@ -201,6 +209,15 @@ class Asyncpg(Driver):
 
     async def first_query(self, sql: str, *values: object) -> list[Any]:
         return await self.query(sql, *values)
+
+    def can_chain(self) -> bool:
+        return True
+
+    async def chained_query(self, first: str, second: str) -> list[Any]:
+        # Only `execute` takes several statements, and it returns no rows. A new text would also fill the cache.
+        keep = f"select set_config('fencing.report', ({second}), true)"
+        await self.db.execute(f"{first}; commit and chain; {keep}")
+        return await self.query("select current_setting('fencing.report')")
 
     async def execute(self, sql: str, values: Values) -> int:
         if isinstance(values, Mapping):

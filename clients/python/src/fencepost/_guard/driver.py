@@ -54,6 +54,14 @@ class Driver(ABC):
             await self.query(f"set transaction isolation level {self.isolation}")
         return await self.query(sql, *values)
 
+    def can_chain(self) -> bool:
+        """Whether SQL may commit and go on in a new transaction. An ORM's hooks may have prepared the first one."""
+        return False
+
+    async def chained_query(self, first: str, second: str) -> list[Any]:
+        """Commits the query `first`, and then works like `first_query`. Neither has values."""
+        return await self.first_query(f"{first}; commit and chain; {second}")
+
     async def execute(self, sql: str, values: Values) -> int:
         """Runs a statement of the caller, and returns its row count."""
         with contextlib.closing(self.db.cursor()) as cursor:

@@ -29,6 +29,7 @@ from .support import T, run_now
 
 Isolation = Literal["read committed", "repeatable read", "serializable"]
 
+START = "select fencing.start(cast(%s as integer), cast(%s as text))"
 _ATTEMPTS = 5
 # In a test's transaction, these close the protected tables again, as a commit would.
 _DROP_CLAIMS = "set_config('fencing.claims', '', true)"
@@ -122,6 +123,7 @@ class Call:
         self._limit = limit
         driver.isolation = isolation
         self._report: dict[str, Any] = {}
+        self._raised_early = False
         self._deadline = 0.0
         self._stop_timer: Callable[[], object] | None = None
         self._claim = contextlib.ExitStack()
@@ -159,6 +161,7 @@ class Call:
                 await self._finish()
             except BaseException as failure:
                 await self.driver.abandon()
+                await self._flush(failure)
                 if left_transaction(failure):
                     raise LeftTransactionError from failure
                 raise
@@ -172,8 +175,26 @@ class Call:
         finally:
             del _running[id(self.driver.db)]
 
-    def _leases_json(self) -> str:
-        return json.dumps([{**vars(grant), "token": str(grant.token)} for grant in self._grants])
+    def _leases_json(self, *, only_raises: bool = False) -> str:
+        more = {"raise": True} if only_raises else {}
+        return json.dumps([{**vars(grant), "token": str(grant.token), **more} for grant in self._grants])
+
+    def _has_new_token(self) -> bool:
+        """Whether the call has one exclusive lease, whose token this process has not committed."""
+        first, *others = self._grants
+        return not (others or first.shared or committed.reached(first))
+
+    async def _flush(self, error: BaseException) -> None:
+        """Makes an early raise durable after a rollback. An older schema lacks the function, and needs none."""
+        if not self._raised_early or not isinstance(error, Exception):
+            return
+        try:
+            await self.driver.begin()
+            await self.driver.finish("select fencing.flush()")
+        except BaseException as failure:
+            await self.driver.abandon()
+            if not isinstance(failure, Exception):
+                raise
 
     async def _lock_fences(self) -> None:
         cause = None
@@ -229,7 +250,12 @@ class Call:
         if driver.in_test:
             # The server's limit would last until the end of the test.
             ms = milliseconds(DAY)
-        [report] = await driver.first_query("select fencing.start(cast(%s as integer), cast(%s as text))", ms, leases)
+        if driver.can_chain() and self._has_new_token():
+            self._raised_early = True
+            first = _literal_start(ms, self._leases_json(only_raises=True))
+            [report] = await driver.chained_query(first, _literal_start(ms, leases))
+        else:
+            [report] = await driver.first_query(START, ms, leases)
         return dict(json.loads(report))
 
     async def _start_in_mysql_test(self) -> dict[str, Any]:
@@ -263,9 +289,16 @@ class Call:
             with contextlib.suppress(Exception):
                 self.driver.disconnect()
         await self.driver.abandon()
+        await self._flush(error)
         if not isinstance(error, Exception) or isinstance(error, WorkTimeoutError):
             return
         if late:
             raise WorkTimeoutError(self._limit) from error
         if diagnosis(error)[0] == READ_ONLY and all(grant.shared for grant in self._grants):
             raise SharedLeaseError from error
+
+
+def _literal_start(ms: int, leases: str) -> str:
+    """A string of several statements takes no values. Hexadecimal digits are safe under every setting and encoding."""
+    text = f"pg_catalog.convert_from(pg_catalog.decode('{leases.encode().hex()}', 'hex'), 'UTF8')"
+    return f"select fencing.start({ms}, {text})"

@@ -11,7 +11,7 @@ from .._errors import InvalidOptionsError, WorkTimeoutError
 from .._options import milliseconds
 from .connections import Psycopg
 from .driver import Values
-from .fenced import Call, Isolation, checked_limit, committed
+from .fenced import START, Call, Isolation, checked_limit, committed
 from .grant import Leases
 from .libraries import driver_of
 from .sql_errors import CONTENTION, SETUP_STATES, diagnosis
@@ -19,12 +19,7 @@ from .support import run_now
 
 Statement = str | tuple[str, Values]
 
-_START = "select set_config('fencing.report', fencing.start(cast(%s as integer), cast(%s as text)), true)"
-_REQUIRE_READY = """do $$ begin if current_setting('fencing.report')::json->>'status' <> 'ready' then
-  raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch'; end if; end $$"""
-_REQUIRE_IN_TIME = """do $$ begin
-  if extract(epoch from clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::numeric then
-  raise query_canceled using message = 'the fenced batch has passed its limit'; end if; end $$"""
+_START_BATCH = "select fencing.start_batch(cast(%s as integer), cast(%s as text))"
 # After these errors the batch has written nothing, and the steps of `fenced` can repeat it or name the reason.
 _LEFT_TO_FENCED = {"FT009", *CONTENTION, *SETUP_STATES}
 # The server's timeouts for a statement, an idle period and a transaction.
@@ -44,8 +39,8 @@ def write(
     """Commits the statements in one transaction, and returns their row counts. A count of 0 does not roll back.
 
     The call has the other arguments, the guarantees and the errors of `fenced`. A lost connection or a cancellation
-    leaves the result unknown. A connection of psycopg 3 takes one round trip, once this process has used the token.
-    Other libraries send the statements in turn.
+    leaves the result unknown. A connection of psycopg 3 takes one round trip. Other libraries send the statements
+    in turn.
 
     Args:
         statements: Each is SQL, or a pair of SQL and its values. The SQL is one INSERT, UPDATE, DELETE, MERGE, SELECT
@@ -95,7 +90,7 @@ def _checked(statements: Iterable[Statement]) -> list[tuple[str, Values]]:
 class _Write(Call):
     async def run(self, statements: Sequence[tuple[str, Values]]) -> list[int]:
         driver = self.driver
-        if isinstance(driver, Psycopg) and driver.can_batch() and self._expects_ready():
+        if isinstance(driver, Psycopg) and driver.can_batch() and (self._has_new_token() or self._expects_ready()):
             with self._claimed():
                 await driver.take()
                 if (counts := await self._batch(driver, statements)) is not None:
@@ -120,14 +115,18 @@ class _Write(Call):
         ms, sent = milliseconds(self._limit), _clock.now()
         try:
             async with driver.batch():
-                start = await driver.queue(_START, ms, self._leases_json())
-                await driver.queue(_REQUIRE_READY)
+                if self._has_new_token():
+                    self._raised_early = True
+                    await driver.queue(START, ms, self._leases_json(only_raises=True))
+                    await driver.queue("commit and chain")
+                start = await driver.queue(_START_BATCH, ms, self._leases_json())
                 cursors = [await driver.send(sql, values) for sql, values in statements]
-                await driver.queue(_REQUIRE_IN_TIME)
+                await driver.queue("select fencing.finish_batch()")
         except Exception as error:
             state = diagnosis(error)[0]
             if state in _LEFT_TO_FENCED:
                 return None
+            await self._flush(error)
             if state in _TIMEOUTS and _clock.now() - sent >= ms / 1000:
                 raise WorkTimeoutError(self._limit) from error
             raise

@@ -24,9 +24,9 @@ public final class CommittedTokens {
     return store -> stores.getOrDefault(store, 0L) >= grant.token() ? stores.get(store) : 0;
   }
 
-  /** Returns whether a store has committed the grant's token, and none a higher one. */
-  public synchronized boolean isHighest(Grant grant) {
-    return tokens.getOrDefault(keyOf(grant), Map.of()).values().stream().reduce(0L, Math::max) == grant.token();
+  /** Returns the highest token of the grant's domain in any store, or 0. */
+  public synchronized long highest(Grant grant) {
+    return tokens.getOrDefault(keyOf(grant), Map.of()).values().stream().reduce(0L, Math::max);
   }
 
   public synchronized void remember(String store, Grant grant) {

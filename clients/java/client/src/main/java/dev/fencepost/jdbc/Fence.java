@@ -93,7 +93,7 @@ public final class Fence {
     try (var borrowed = new BorrowedConnection(connection)) {
       if (options.isolation != null) borrowed.setIsolation(options.isolation);
       while (true) {
-        var transaction = new FencedTransaction(call, connection);
+        var transaction = new FencedTransaction(call, connection, false);
         try {
           T value;
           try (var handle = new WorkConnection(connection)) {
@@ -121,8 +121,8 @@ public final class Fence {
    * has the guarantees and the exceptions of {@link #fenced(DataSource, List, FenceOptions, Work)}. A lost connection
    * leaves the result unknown.
    *
-   * <p>With pgjdbc it takes one round trip, once this process has used the token. The statements travel in turn with
-   * another driver, or if one has a question mark that is no placeholder.
+   * <p>With pgjdbc it takes one round trip. The statements travel in turn with another driver, or if one has a
+   * question mark that is no placeholder.
    */
   public static long[] write(
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)

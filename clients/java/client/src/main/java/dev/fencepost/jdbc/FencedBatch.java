@@ -12,27 +12,21 @@ import java.util.StringJoiner;
 
 /** The batch of {@code write}, as docs/internals/fenced.md specifies it. pgjdbc sends one string in one round trip. */
 final class FencedBatch {
-  private static final String START = "select set_config('fencing.report', fencing.start(?, ?), true)";
-  private static final String REQUIRE_READY = """
-      do $$ begin if current_setting('fencing.report')::json->>'status' <> 'ready' then
-        raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch'; end if; end $$""";
-  private static final String REQUIRE_IN_TIME = """
-      do $$ begin
-        if extract(epoch from clock_timestamp()) > nullif(current_setting('fencing.deadline', true), '')::numeric then
-        raise query_canceled using message = 'the fenced batch has passed its limit'; end if; end $$""";
   private static final Map<Integer, String> LEVELS = Map.of(Connection.TRANSACTION_READ_COMMITTED, "read committed",
       Connection.TRANSACTION_REPEATABLE_READ, "repeatable read", Connection.TRANSACTION_SERIALIZABLE, "serializable");
-  /** pgjdbc limits the values of a whole string. Its older versions take 32 767, of which the guard needs two. */
-  private static final int MAX_VALUES = 32_765;
+  /** pgjdbc limits the values of a whole string. Its older versions take 32 767, of which the guard needs four. */
+  private static final int MAX_VALUES = 32_763;
 
   private final FencedCall call;
   private final Connection connection;
   private final List<SqlStatement> statements;
+  private final boolean raises;
 
   FencedBatch(FencedCall call, Connection connection, List<SqlStatement> statements) {
     this.call = call;
     this.connection = connection;
     this.statements = statements;
+    raises = call.hasNewToken();
   }
 
   /** Returns the row counts. Without them nothing was written, and {@code fenced} must run the statements. */
@@ -56,8 +50,8 @@ final class FencedBatch {
   }
 
   private boolean isPossible() throws SQLException {
-    return !call.readOnly && call.grants.stream().allMatch(FencedTransaction.COMMITTED::isHighest)
-        && connection.getMetaData().getDriverName().equals("PostgreSQL JDBC Driver") && !connection.isReadOnly()
+    return !call.readOnly && EarlyRaise.canBatch(connection)
+        && (raises || call.grants.stream().allMatch(each -> FencedTransaction.COMMITTED.highest(each) == each.token()))
         && statements.stream().mapToLong(each -> each.values.size()).sum() <= MAX_VALUES
         // In one string, a statement with too few values could take those of the next.
         && statements.stream().allMatch(each -> each.sql.chars().filter(c -> c == '?').count() == each.values.size());
@@ -65,22 +59,24 @@ final class FencedBatch {
 
   private long[] send(String begin) throws SQLException {
     // The line break ends a statement's final comment.
-    var sql = new StringJoiner("\n;").add(begin).add(START).add(REQUIRE_READY);
-    var values = new ArrayList<Object>(List.of(call.limitMs, call.json));
+    var sql = new StringJoiner("\n;").add(begin);
+    var values = new ArrayList<Object>();
+    if (raises) {
+      sql.add(EarlyRaise.SQL);
+      values.addAll(List.of(call.limitMs, call.raiseJson()));
+    }
+    sql.add("select fencing.start_batch(?, ?)");
+    values.addAll(List.of(call.limitMs, call.json));
     for (var statement : statements) {
       sql.add(statement.sql);
       values.addAll(statement.values);
     }
-    try (var batch = connection.prepareStatement(sql.add(REQUIRE_IN_TIME).add("commit").toString())) {
+    try (var batch = connection.prepareStatement(sql.add("select fencing.finish_batch()").add("commit").toString())) {
       Sql.bind(batch, values);
       batch.execute();
-      batch.getMoreResults();
-      try (var report = batch.getResultSet()) {
-        report.next();
-        String database = Json.fields(report.getString(1)).get("database");
-        for (var grant : call.grants) FencedTransaction.COMMITTED.remember(database, grant);
-      }
-      batch.getMoreResults();
+      String database = EarlyRaise.nextReport(batch).get("database");
+      for (var grant : call.grants) FencedTransaction.COMMITTED.remember(database, grant);
+      for (int skipped = 0; raises && skipped < 2; skipped++) batch.getMoreResults();
       var counts = new long[statements.size()];
       for (int at = 0; at < counts.length; at++) counts[at] = Sql.rowCount(batch, batch.getMoreResults());
       return counts;
@@ -91,6 +87,7 @@ final class FencedBatch {
     try {
       connection.setAutoCommit(false);
       connection.rollback();
+      if (raises) EarlyRaise.flush(connection);
     } catch (SQLException failed) {
       cause.addSuppressed(failed);
       Sql.abort(connection, cause);

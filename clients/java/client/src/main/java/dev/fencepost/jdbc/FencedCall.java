@@ -35,6 +35,16 @@ final class FencedCall implements AutoCloseable {
     CURRENT.set(this);
   }
 
+  /** Returns whether the call has one exclusive lease, whose token this process has not committed. */
+  boolean hasNewToken() {
+    return grants.size() == 1 && !readOnly && FencedTransaction.COMMITTED.highest(grants.get(0)) < grants.get(0).token();
+  }
+
+  /** Returns the JSON for a transaction that only raises the fence. */
+  String raiseJson() {
+    return "[{\"raise\":true," + json.substring("[{".length());
+  }
+
   /** Counts a failed attempt, and returns whether another may follow. */
   boolean backOff() {
     return Guards.backOff(++failures);

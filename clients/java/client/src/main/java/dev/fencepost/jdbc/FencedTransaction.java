@@ -21,6 +21,7 @@ final class FencedTransaction {
   final boolean postgres;
   private final FencedCall call;
   private final Connection connection;
+  private final boolean raisesEarly;
   private Map<String, String> report;
   /** Whether the transaction, or MySQL's changed settings, still need {@link #leave}. */
   private boolean open = true;
@@ -32,10 +33,12 @@ final class FencedTransaction {
     void run(String kill) throws SQLException;
   }
 
-  FencedTransaction(FencedCall call, Connection connection) throws SQLException {
+  /** A {@code managed} transaction belongs to a library, which may have prepared it. */
+  FencedTransaction(FencedCall call, Connection connection, boolean managed) throws SQLException {
     this.call = call;
     this.connection = connection;
     postgres = Sql.isPostgres(connection);
+    raisesEarly = !managed && call.hasNewToken() && EarlyRaise.canBatch(connection);
   }
 
   /** Returns whether the work may run. Otherwise this transaction has ended, and the caller begins another. */
@@ -66,7 +69,8 @@ final class FencedTransaction {
   private boolean lock() throws SQLException {
     var known = call.grants.stream().map(COMMITTED::reached).toList();
     String sql = postgres ? "select fencing.start(?, ?)" : "call fencing_start(?, ?, null, false)";
-    report = Json.fields(Sql.column(connection, sql, call.limitMs, call.json).get(0));
+    report = raisesEarly ? EarlyRaise.start(call, connection)
+        : Json.fields(Sql.column(connection, sql, call.limitMs, call.json).get(0));
     String status = report.get("status");
     if (!status.equals("ready") && !status.equals("raised")) {
       Rejections.report(call.grants, status);
@@ -121,6 +125,7 @@ final class FencedTransaction {
     try {
       if (postgres) connection.rollback();
       else Sql.execute(connection, "call fencing_leave(false)");
+      if (raisesEarly && report != null && report.get("status").equals("ready")) EarlyRaise.flush(connection);
     } catch (SQLException error) {
       Sql.abort(connection, error);
     }
