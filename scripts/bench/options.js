@@ -55,7 +55,8 @@ heap, and the two fleets of idle clients, fleet (holders and waiters) and fleet-
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
                          fencepost is the TypeScript client; go, python and java run in jobs, cycles, contended,
-                         outage and the fleets, and unary (stock gRPC) only in cycles
+                         outage and the fleets, and unary (stock gRPC) only in cycles;
+                         kazoo (ZooKeeper from Python) runs in cycles and contended, and only if it is named
   --settings NAME,…      for jobs, cycles, open-loop and contended: local, which is plain loopback, and network, with
                          mutual TLS and a round trip of 2 ms (default: both); follower needs network;
                          in the fleets, network has TLS but no delay
@@ -144,7 +145,7 @@ export function optionsOrExit() {
  * @param {string | undefined} against
  */
 function chooseSystems(names, against) {
-  const known = [...TWINS, PEERS].flat();
+  const known = [...TWINS, PEERS, 'kazoo'].flat();
   const namedTwin = [...TWINS.values()].find((twin) => names.includes(twin));
   if (namedTwin !== undefined && against === undefined) throw new Error(`the system ${namedTwin} needs --against`);
   if (namedTwin !== undefined || against === undefined) return choose('system', names, known);

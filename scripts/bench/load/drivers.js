@@ -71,17 +71,17 @@ function hasCode(folder, code) {
 }
 
 /**
- * Uses the cached environment of the tests, so every build gets the same grpcio. Throws if Python is missing.
+ * Uses the cached environment of the tests, so every build gets the same libraries. Throws if Python is missing.
  * @param {string} build the package whose Python client runs
  * @returns {Promise<Driver>}
  */
-export async function pythonDriver(build) {
+export async function pythonDriver(build, program = 'child.py') {
   const source = clientFolder(build, 'clients/python/src');
   const { output, pythonMissing, pythonWith } = await importTestModule('process/python/environment.ts');
   if (pythonMissing !== undefined) throw new Error(`the client ${pythonMissing}`);
   const python = await pythonWith();
   return {
-    command: ['env', `PYTHONPATH=${source}`, python, '-B', join(import.meta.dirname, 'child.py')],
+    command: ['env', `PYTHONPATH=${source}`, python, '-B', join(import.meta.dirname, program)],
     version: (await output([python, '--version'], root)).trim(),
   };
 }

@@ -12,7 +12,7 @@ import { zookeeper } from './zookeeper.js';
 /**
  * @typedef {object} Systems
  * @property {Fencepost[]} builds this build and the one to compare with, through their TypeScript clients
- * @property {System[]} clients the same builds through their other clients
+ * @property {System[]} clients the same builds through their other clients, and ZooKeeper through kazoo
  * @property {System[]} fleets the client libraries of both builds, each with the nodes of this build
  * @property {System[]} peers the installed ones of etcd, ZooKeeper and Redis
  * @property {import('../options.js').Options['settings']} settings those that this machine can provide
@@ -88,6 +88,13 @@ export async function findSystems({ systems, against, workloads, settings }) {
     if (peer === undefined) continue;
     console.log(`${name}: ${peer.version}, driven from ${peer.driver.version}`);
     found.peers.push({ name, driver: peer.driver, start });
+  }
+  if (systems.includes('kazoo')) {
+    await orSkip('kazoo', async () => {
+      const driver = { ...(await pythonDriver(root, 'kazoo_child.py')), recipe: 'kazoo' };
+      console.log(`kazoo: ${zookeeper.version()}, driven from ${driver.version}`);
+      found.clients.push({ name: 'kazoo', driver, primer: goDriver('zookeeper'), start: zookeeper.start });
+    });
   }
   return found;
 }
