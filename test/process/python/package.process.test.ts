@@ -140,7 +140,7 @@ describe.concurrent('the installed wheel', () => {
 });
 
 describe('the source', () => {
-  const BENCH = '../../scripts/bench/load/child.py';
+  const BENCH = '../../scripts/bench/load';
   const DRILL = '../../test/process/drill/mistakes';
   const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../cluster/examples/python', BENCH, DRILL];
 
