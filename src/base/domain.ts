@@ -11,6 +11,9 @@ export const MAX_SEMAPHORE_NAME_BYTES = MAX_DOMAIN_BYTES - 8;
 /** The next step for a caller of the client or the command line whose domain is invalid. */
 export const ENCODE_HINT = 'encodeDomain(text), or --encode on the command line, makes a domain of any text';
 
+/** A backup reads this domain to learn the current revision. The leader checks that read if it is forwarded. */
+export const BACKUP_DOMAIN = 'fencepost/backup';
+
 const SLOT = /^([^#]*)#(0|[1-9][0-9]{0,2})$/;
 const SEGMENTS = /^[A-Za-z0-9._~:@+=-]+(?:\/[A-Za-z0-9._~:@+=-]+)*$/;
 

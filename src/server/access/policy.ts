@@ -1,5 +1,6 @@
 /** The roles, and the role that each call needs. `docs/operations/access.md` summarizes them. */
 import { createHash } from 'node:crypto';
+import { BACKUP_DOMAIN } from '../../base/domain.js';
 import type { Call } from '../../base/api.js';
 
 /** The roles of one principal. Prefixes are compared as bytes, and '' matches every domain. */
@@ -33,9 +34,6 @@ export interface Issuer {
   /** The bearer token with which a node reads `jwksUrl`. */
   readonly tokenFile?: string | undefined;
 }
-
-/** A backup reads this domain to learn the current revision. The leader checks that read if it is forwarded. */
-export const BACKUP_DOMAIN = 'fencepost/backup';
 
 /** The validated contents of an access file. */
 export interface Policy {

@@ -9,7 +9,7 @@ import type { Revision } from '../../base/revision.js';
 import type { CallResult, Principal } from '../../replica/types.js';
 import type { SaveSnapshotRequest, SaveSnapshotResponse } from '../../wire/generated/v1.js';
 import { SAVE_SNAPSHOT_METHOD } from '../../wire/public/methods.js';
-import { BACKUP_DOMAIN } from '../access/policy.js';
+import { BACKUP_DOMAIN } from '../../base/domain.js';
 import type { Admission } from './admission.js';
 import { type StreamCall, type StreamMethod, UNEXPECTED } from './call.js';
 import { type HandlerContext, notFormed, type Session } from './session.js';

@@ -87,7 +87,10 @@ describe('usage', () => {
     ],
     [
       'fence shwo --at',
-      ['the subcommand must be one of migrate, show, reset, doctor, prune, allow-issuer, not "shwo"', '--at needs a value'],
+      [
+        'the subcommand must be one of migrate, show, reset, doctor, prune, allow-issuer, not "shwo"',
+        '--at needs a value',
+      ],
     ],
     ['fence show a b --at sqlite:x', ['unexpected argument "b"']],
     [

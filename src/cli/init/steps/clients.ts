@@ -1,6 +1,6 @@
 /** The steps that give the clients, and the host of the backups, their new files. */
 import { isLoopback } from '../../../base/address.js';
-import { BACKUP_DOMAIN } from '../../../server/access/policy.js';
+import { BACKUP_DOMAIN } from '../../../base/domain.js';
 import { ADMIN, BACKUP, type Schedule } from '../deployment.js';
 import type { Plan } from '../plan.js';
 import { install, ssh } from './systemd.js';
