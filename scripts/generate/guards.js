@@ -30,14 +30,14 @@ export async function guardFiles() {
   );
   /**
    * With each delimiter on its own line, a client needs no parser to split the script.
-   * @param {string} script
+   * @param {string[]} statements
    */
-  const split = (script) => `${NOTICE}delimiter //\n${statementsOf(script).join('\n//\n')}\n//\n`;
+  const delimited = (statements) => `${NOTICE}delimiter //\n${statements.join('\n//\n')}\n//\n`;
   const contents = {
     'postgres.sql': NOTICE + sqlFilesOf('postgres').join('\n'),
-    'mysql.sql': split(sqlFilesOf('mysql').join('\n')),
-    'mysql-grant.sql': split(grantSql('ACCOUNT')),
-    'mysql-installed.sql': split(installedQueries().join(';')),
+    'mysql.sql': delimited(statementsOf(sqlFilesOf('mysql').join('\n'))),
+    'mysql-grant.sql': delimited(statementsOf(grantSql('ACCOUNT'))),
+    'mysql-installed.sql': delimited(installedQueries()),
     'redis.lua': `${preparedCommands([]).script.lua}\n${NOTICE}`,
   };
   return Object.fromEntries(

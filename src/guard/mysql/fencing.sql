@@ -96,6 +96,14 @@ begin
     where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
     alter table fencing_settings add id char(36) character set ascii;
   end if;
+  -- The trigger for floors follows the procedures to a new owner.
+  /*M!
+  if exists (select 1 from information_schema.triggers t where t.event_object_schema = database()
+    and t.trigger_name = 'fencepost_floors' and hex(t.definer) <> hex(current_user())) then
+    execute immediate concat('create or replace trigger fencepost_floors before insert on fencing_fence for each row',
+      ' call fencing_apply_floors(new.domain, new.token, new.issuer)');
+  end if;
+  */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
   if not exists (select 1 from fencing_settings s where s.version = 5 and s.id is not null) then

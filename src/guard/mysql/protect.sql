@@ -167,8 +167,12 @@ begin
   declare v_call text character set utf8mb4 default concat('call fencing_check(', quote(p_table), ', ');
   declare v_wanted, v_found longtext character set utf8mb4;
   declare v_drops longtext character set utf8mb4 default '[]';
+  -- On MariaDB the owner replaces the triggers of other accounts, because it cannot see whether those still exist.
+  declare v_adopts boolean default false /*M! or hex(trim(trailing substring_index(user(), '@', -1) from user()))
+    = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) */;
   declare c_triggers cursor for
-    select t.trigger_name, t.action_statement from information_schema.triggers t
+    select t.trigger_name, if(v_adopts and hex(t.definer) <> hex(current_user()), null, t.action_statement)
+    from information_schema.triggers t
     where t.event_object_schema = database() and t.event_object_table = p_table
       and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table))
       and left(t.trigger_name, 8) = 'fencing_' and hex(lower(t.event_manipulation)) = hex(v_operation);

@@ -153,6 +153,23 @@ describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
       expect(() => as('worker', `${advanced}; ${insert}`)).toThrow(/FT002/);
     });
 
+    if (kind.product === 'MariaDB')
+      it('takes over the procedures and triggers of a dropped owner, but not of another', async () => {
+        server.apply(`create database heirs; create user gone, heir; grant all on heirs.* to gone, heir;
+          create table heirs.stock (qty int)`);
+        const definersAfter = async (user: string) => {
+          expect(await fence(`migrate --protect stock=${D} --at ${at('heirs', user)}`)).toMatchObject({ code: 0 });
+          return server.apply(`select definer from information_schema.routines where routine_schema = 'heirs'
+            union select definer from information_schema.triggers where trigger_schema = 'heirs'`);
+        };
+        const before = await definersAfter('gone');
+        server.apply(server.apply('call fencing_enable_floors_sql()', 'heirs'), 'heirs');
+        expect(await definersAfter('heir')).toBe(before);
+        server.apply('drop user gone');
+        expect(await definersAfter('heir')).toBe(before.replace('gone', 'heir'));
+        server.apply(`begin; call fencing_advance('${D}', 5, null, null); insert into stock values (1)`, 'heirs');
+      });
+
     it('changes nothing for an unknown account, and never creates it', async () => {
       // In this mode, a plain grant on MariaDB creates the account.
       server.apply("create database unknown; set global sql_mode = ''");

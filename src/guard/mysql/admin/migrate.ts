@@ -25,6 +25,17 @@ export function installedQueries(): readonly string[] {
   union all select table_name from information_schema.tables where table_schema = database()
 ) o where cast(o.name as binary) in (${names.join(', ')}) having count(*) = ${names.length}`,
     `select version from fencing_settings where version = ${version}`,
+    // On MariaDB the files repair the procedures of a dropped account, which only a call reveals to an ordinary owner.
+    // An interrupted repair leaves two definers.
+    `/*M! begin not atomic
+  declare v_plan longtext default '[]';
+  declare v_orphaned boolean default false;
+  declare continue handler for 1449 set v_orphaned = true;
+  call fencing_plan_locks('', v_plan);
+*/ select count(*) /*M! from information_schema.routines
+  where routine_schema = database() and routine_name in (${names.join(', ')}) and not v_orphaned
+  having count(distinct definer) = 1;
+end */`,
   ];
 }
 

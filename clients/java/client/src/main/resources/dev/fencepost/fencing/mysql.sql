@@ -57,6 +57,14 @@ begin
     where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
     alter table fencing_settings add id char(36) character set ascii;
   end if;
+  -- The trigger for floors follows the procedures to a new owner.
+  /*M!
+  if exists (select 1 from information_schema.triggers t where t.event_object_schema = database()
+    and t.trigger_name = 'fencepost_floors' and hex(t.definer) <> hex(current_user())) then
+    execute immediate concat('create or replace trigger fencepost_floors before insert on fencing_fence for each row',
+      ' call fencing_apply_floors(new.domain, new.token, new.issuer)');
+  end if;
+  */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
   if not exists (select 1 from fencing_settings s where s.version = 5 and s.id is not null) then
@@ -1024,8 +1032,12 @@ begin
   declare v_call text character set utf8mb4 default concat('call fencing_check(', quote(p_table), ', ');
   declare v_wanted, v_found longtext character set utf8mb4;
   declare v_drops longtext character set utf8mb4 default '[]';
+  -- On MariaDB the owner replaces the triggers of other accounts, because it cannot see whether those still exist.
+  declare v_adopts boolean default false /*M! or hex(trim(trailing substring_index(user(), '@', -1) from user()))
+    = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) */;
   declare c_triggers cursor for
-    select t.trigger_name, t.action_statement from information_schema.triggers t
+    select t.trigger_name, if(v_adopts and hex(t.definer) <> hex(current_user()), null, t.action_statement)
+    from information_schema.triggers t
     where t.event_object_schema = database() and t.event_object_table = p_table
       and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table))
       and left(t.trigger_name, 8) = 'fencing_' and hex(lower(t.event_manipulation)) = hex(v_operation);
