@@ -25,6 +25,9 @@ class Node(orm.declarative_base()):
     parent = sqlalchemy.Column(sqlalchemy.ForeignKey("nodes.id"))
     children = orm.relationship("Node", lazy="raise")
     above = orm.relationship("Node", remote_side=id, viewonly=True, lazy="raise")
+    idle_above = orm.relationship(
+        "Node", primaryjoin=(orm.remote(id) == orm.foreign(parent)) & (orm.remote(n) == 0), viewonly=True
+    )
     computed = orm.query_expression()
 
 
@@ -112,6 +115,39 @@ def test_an_older_collection_keeps_its_filter(block, expire, session, lease, war
     with block(session, lease):
         assert ([(child.id, child.n) for child in root.children], root.computed) == ([(2, 1)], 5)
     assert (warned("Node.children was"), warned("Node.computed was"), session.expire_on_commit) == (1, 1, expire)
+
+
+@both_calls
+def test_a_write_is_followed_by_one_reload(block, session, lease):
+    with block(session, lease):
+        root = session.get(Node, 1)
+    for _ in range(2):
+        fencepost.write(session, lease, ["update nodes set n = n + 10"])
+    assert root.n == 0
+    with block(session, lease):
+        assert root.n == 20
+
+
+@both_calls
+@pytest.mark.parametrize("expire", [False, True])
+def test_later_chunks_of_an_older_query_are_reloaded(block, expire, session, lease):
+    session.expire_on_commit = expire
+    elsewhere("insert into nodes select generate_series(4, 9), 0")
+    for token in 5, 6:
+        session.expunge_all()
+        nodes = session.scalars(sqlalchemy.select(Node)).yield_per(3)
+        elsewhere(f"update nodes set n = {token}")
+        for node in nodes:
+            with block(session, replace(lease, token=token)):
+                assert node.n == token
+                node.n += 10
+
+
+def test_a_reference_with_further_conditions_gets_a_warning(session, lease, warned):
+    child = session.get(Node, 2)
+    assert child.idle_above
+    with fencepost.fenced(session, lease):
+        assert warned("Node.idle_above was")
 
 
 def test_a_repeated_attempt_expires_nothing(session, lease):

@@ -86,6 +86,26 @@ async def test_a_transaction_behind_the_library_is_kept(library, url, lease):
         assert stored(url, "notes", row) == 0
 
 
+@in_loop
+async def test_django_asks_the_server_if_the_driver_has_no_status(lease, monkeypatch):
+    """PyMySQL stands in for mysqlclient, which has no wheel for Linux."""
+    monkeypatch.setattr("fencepost._guard.django.in_transaction", lambda _: None)
+    async with opened("django", MARIADB) as db:
+        await db.write(lease, [])
+        await db.sql("begin")
+        await db.sql(f"insert into notes values ({(row := next(ROWS))})")
+        await assert_rejected(db, lease)
+        assert stored(MARIADB, "notes", row) == 0
+
+
+def test_migrate_warns_if_no_block_or_write_promises_a_commit(warned):
+    for start, warnings in (engine(POSTGRES, False).begin, 0), (engine(POSTGRES, False).connect, 1):
+        with start() as db:
+            db.exec_driver_sql("select pg_advisory_xact_lock(9)")
+            fencepost.migrate(db)
+        assert warned("Commit after migrate") == warnings
+
+
 def test_an_explicit_begin_is_kept(lease, warned):
     with psycopg.connect(POSTGRES) as db, db.transaction(), pytest.raises(fencepost.OpenTransactionError):
         fencepost.write(db, lease, [])

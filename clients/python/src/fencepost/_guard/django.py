@@ -9,7 +9,7 @@ from .._errors import LeftTransactionError, OpenTransactionError
 from .django_instances import checking_instances
 from .driver import MYSQL_ROLLBACK, Driver, first_column, is_mysql, killer, start_timer
 from .grant import Grant
-from .open_transaction import in_transaction, reject_locked_tables
+from .open_transaction import in_transaction, reject_locked_tables, reject_mysql_transaction
 from .support import is_a
 
 
@@ -40,6 +40,8 @@ class Django(Driver):
         if not self.db.get_autocommit() or in_transaction(self.db.connection):
             raise OpenTransactionError
         if self.mysql:
+            if in_transaction(self.db.connection) is None:
+                await reject_mysql_transaction(self)
             await reject_locked_tables(self)
 
     async def begin(self) -> None:

@@ -27,6 +27,8 @@ class Driver(ABC):
     """Whether the transactions are savepoints in the transaction of a test, which is never committed."""
     isolation: str | None = None
     """The isolation level of the transactions, unless it is the connection's own."""
+    only_statements = False
+    """Whether the work is that of `write`, which neither uses nor updates an ORM's entities."""
     must_leave = False
     """Whether `fencing_start` has changed the settings of a MySQL session."""
 

@@ -3,6 +3,7 @@
 Expiring them would not do: an expired attribute raises in an `AsyncSession`, with `lazy="raise"`, and after `close()`.
 """
 
+import operator
 import sys
 from collections import defaultdict
 from collections.abc import Iterable
@@ -79,6 +80,16 @@ def _foreign_key(loaded: Loaded, relationship: Any) -> list[str]:
     return names if all(name in loaded.values for name in names) else []
 
 
+def _follows_key(loaded: Loaded, relationship: Any) -> bool:
+    """Whether a reference can change only with its reloaded foreign key, because its join has no further condition."""
+    join, column = relationship.primaryjoin, sys.modules["sqlalchemy"].Column
+    terms = join.clauses if getattr(join, "operator", None) is operator.and_ else [join]
+    return len(terms) == len(_foreign_key(loaded, relationship)) and all(
+        getattr(term, "operator", None) is operator.eq and all(isinstance(side, column) for side in term.get_children())
+        for term in terms
+    )
+
+
 def _moved_references(loaded: Loaded) -> list[str]:
     _, state, before = loaded
     return [
@@ -95,7 +106,7 @@ def _warn_of_the_rest(loaded: Loaded) -> None:
     _, state, values = loaded
     columns, relationships = state.mapper.column_attrs, state.mapper.relationships
     kept = [each for each in columns if each.key not in values and state.dict.get(each.key) is not None]
-    kept += [each for each in relationships if each.key in state.dict and not _foreign_key(loaded, each)]
+    kept += [each for each in relationships if each.key in state.dict and not _follows_key(loaded, each)]
     for each in kept:
         warn_once(
             f"{each} was loaded or changed before the fence, and cannot be reloaded exactly, so it may miss a write of "

@@ -41,7 +41,8 @@ def refresh_entities(session: Any, domain: object, token: object) -> None:
     connection, seen = session.connection(), tokens_of(session)
     tokens = [(connection.engine, domain, token)]
     first = not seen.knows(tokens)
-    older = loaded_entities(session, connection.engine, seen.older(session, everything=first))
+    older = loaded_entities(session, connection.engine, seen.older(session, everything=first or seen.written))
+    seen.written = False
     # A savepoint's raise can be rolled back although the transaction commits.
     seen.remember([] if session.in_nested_transaction() else tokens, committed=False)
     # A reloaded version would hide the conflict that the caller expects it to report.

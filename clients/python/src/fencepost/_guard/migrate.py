@@ -9,13 +9,14 @@ from typing import Any, NamedTuple
 
 from .._errors import FenceSetupError, InvalidOptionsError, OpenTransactionError
 from .._options import valid_domain
+from .django import Django
 from .driver import Driver
 from .joined import NO_BOUNDARIES, TRANSACTION, Joined
 from .libraries import driver_of
 from .open_transaction import in_transaction
 from .sql_errors import CONTENTION, diagnosis
-from .sqlalchemy import SqlAlchemyConnection, autocommits
-from .support import run_now, shipped
+from .sqlalchemy import SqlAlchemyConnection, autocommits, in_block
+from .support import run_now, shipped, warn_once
 
 _MYSQL_ATTEMPTS = 4
 
@@ -136,6 +137,7 @@ async def _take_or_join(driver: Driver) -> Driver:
         except OpenTransactionError:
             if driver.mysql:
                 raise
+            await _warn_if_commit_is_unlikely(driver)
         else:
             # DDL would commit the test's transaction.
             if driver.mysql and driver.in_test:
@@ -149,6 +151,20 @@ async def _take_or_join(driver: Driver) -> Driver:
         if autocommits(connection) and not in_transaction(connection.connection.driver_connection):
             return Joined(driver, TRANSACTION)
     return Joined(driver)
+
+
+async def _warn_if_commit_is_unlikely(driver: Driver) -> None:
+    """A caller with neither a block nor writes may just close the connection. A commit here would release its locks."""
+    if isinstance(driver, SqlAlchemyConnection):
+        connection = driver.join()
+        implicit = not in_block(driver.db) and not in_block(connection) and not autocommits(connection)
+    else:
+        implicit = not isinstance(driver, Django) and not getattr(driver.db, "autocommit", True)
+    if implicit and await driver.query("select 1 where pg_current_xact_id_if_assigned() is null"):
+        warn_once(
+            "migrate has joined the connection's open transaction, and does not commit it. "
+            "Commit after migrate, or the schema and the protection are rolled back."
+        )
 
 
 def _belongs_to_alembic(db: object) -> bool:

@@ -10,6 +10,7 @@ from .support import is_a, warn_once
 _NO_TRANSACTION = (0, 4)
 _MYSQL_IN_TRANSACTION, _MYSQL_AUTOCOMMIT = 1, 2
 _TABLE_NOT_LOCKED, _TABLE_DENIED, _NO_TABLE = 1100, 1142, 1146
+_TRANSACTION_IN_PROGRESS = 1568
 
 # A write or a row lock gives the transaction an id, on which it holds a lock too.
 _LOCKS = """select distinct case when locktype = 'advisory' then 'advisory'
@@ -81,6 +82,16 @@ async def _check_mysql(driver: Driver, raw: Any) -> None:
     await driver.query("do 0")
     if in_transaction(raw):
         warn_of_commit("MySQL and MariaDB cannot tell a read from SELECT ... FOR UPDATE or INSERT ... RETURNING.")
+
+
+async def reject_mysql_transaction(driver: Driver) -> None:
+    """Serves mysqlclient, which records no status. The statement fails in a transaction, and leaves it intact."""
+    try:
+        await driver.query("set transaction read write")
+    except Exception as error:
+        if error.args[:1] == (_TRANSACTION_IN_PROGRESS,):
+            raise OpenTransactionError from None
+        raise
 
 
 async def reject_locked_tables(driver: Driver) -> None:

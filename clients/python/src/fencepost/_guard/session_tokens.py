@@ -1,11 +1,12 @@
 """Finds the entities that a SQLAlchemy session has loaded before a token.
 
 While a fence accepts a token, no other holder has written since that token's first commit. Whatever the session has
-loaded since then is therefore current, and only its first call with a token needs to look at its entities.
+queried since then is therefore current, and only its first call with a token needs to look at all its entities.
 """
 
 import sys
 from collections.abc import Hashable, Sequence
+from itertools import islice
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
@@ -19,10 +20,15 @@ class SessionTokens:
         """The states of the entities that may be older than the known tokens."""
         self.incomplete = False
         """Whether `fence` has skipped entities that `fenced` can reload."""
+        self.written = False
+        """Whether `write` has changed rows since the last reload."""
+        self._visited: WeakKeyDictionary[Any, Hashable] = WeakKeyDictionary()
+        self._last_older_query = 0
         self._known: dict[Hashable, None] = {}
         self._uncommitted: list[Hashable] = []
         listen = sys.modules["sqlalchemy.event"].listen
         listen(session, "detached_to_persistent", self._on_attach)
+        listen(session, "deleted_to_persistent", self._on_attach)
         listen(session, "after_commit", self._on_commit)
         listen(session, "after_transaction_end", self._on_end)
 
@@ -31,8 +37,29 @@ class SessionTokens:
 
     def older(self, session: Any, *, everything: bool) -> list[Any]:
         if everything:
+            states = session.identity_map.all_states()
+            self._last_older_query = max([self._last_older_query, *(_query_of(state) or 0 for state in states)])
+            self._visited.update({state: state.identity_key for state in states})
             return list(session.identity_map.values())
+        for state in self._newcomers(session.identity_map):
+            self._visited[state] = state.identity_key
+            if (query := _query_of(state)) is not None and query <= self._last_older_query:
+                self.suspects.add(state)
         return [state.object for state in self.suspects if state.persistent and state.session is session]
+
+    def _newcomers(self, identity_map: Any) -> list[Any]:
+        """`yield_per` builds entities long after their query, and tells only the listeners from before that query.
+
+        The map keeps the order of insertion. Its end is copied, because the garbage collector removes entries.
+        """
+        inspect, count = sys.modules["sqlalchemy"].inspect, 1
+        while True:
+            keys = list(islice(reversed(identity_map.keys()), count))
+            states = [inspect(entity) for entity in map(identity_map.get, keys) if entity is not None]
+            new = [state for state in states if self._visited.get(state) != state.identity_key]
+            if len(new) < len(states) or len(keys) < count:
+                return new
+            count *= 2
 
     def remember(self, tokens: Sequence[Hashable], *, committed: bool) -> None:
         self.suspects.clear()
@@ -44,7 +71,9 @@ class SessionTokens:
             del self._known[next(iter(self._known))]
 
     def _on_attach(self, session: Any, entity: Any) -> None:
-        self.suspects.add(sys.modules["sqlalchemy"].inspect(entity))
+        state = sys.modules["sqlalchemy"].inspect(entity)
+        self.suspects.add(state)
+        self._visited.pop(state, None)
 
     def _on_commit(self, session: Any) -> None:
         if not session.in_nested_transaction():
@@ -54,6 +83,11 @@ class SessionTokens:
         # After the rollback of a raise, the previous holder can write again.
         while transaction.parent is None and self._uncommitted:
             self._known.pop(self._uncommitted.pop(), None)
+
+
+def _query_of(state: Any) -> int | None:
+    """SQLAlchemy numbers its queries in order, but does not document it. Without a number, a query counts as older."""
+    return getattr(state, "runid", 0)
 
 
 _sessions: WeakKeyDictionary[Any, SessionTokens] = WeakKeyDictionary()

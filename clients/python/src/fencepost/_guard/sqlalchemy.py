@@ -66,7 +66,7 @@ class SqlAlchemyConnection(Driver):
         db = self.join()
         # A legacy connection of SQLAlchemy 1.4 has no `commit`, and records only explicit transactions.
         begun, legacy = db.in_transaction(), not hasattr(db, "commit")
-        if begun and (legacy or _in_block(db)):
+        if begun and (legacy or in_block(db)):
             raise OpenTransactionError
         on_server = in_transaction(db.connection.driver_connection)
         # On PostgreSQL, the statement that begins an implicit transaction also begins the server's.
@@ -215,7 +215,7 @@ class SqlAlchemySession(SqlAlchemyConnection):
     async def _end_reads(self, transaction: Any) -> None:
         # SQLAlchemy 1.4 has no `origin`.
         origin, connections = getattr(transaction, "origin", None), connections_of(self.db)
-        explicit = origin.name != "AUTOBEGIN" or self.db.in_nested_transaction() if origin else _in_block(self.db)
+        explicit = origin.name != "AUTOBEGIN" or self.db.in_nested_transaction() if origin else in_block(self.db)
         # On MariaDB, a flush may use INSERT … RETURNING, which looks like a read, and would only cause a warning.
         if explicit or connections is None or getattr(transaction, "_new", None):
             raise OpenTransactionError
@@ -256,10 +256,11 @@ class SqlAlchemySession(SqlAlchemyConnection):
         self._worked = True
         self._listen(session, "after_begin", self._reject_other_bind)
         tokens = [(engine, grant.domain, grant.token) for grant in grants]
-        older = seen.older(session, everything=seen.incomplete or not seen.knows(tokens))
+        written = seen.written and not self.only_statements
+        older = seen.older(session, everything=written or seen.incomplete or not seen.knows(tokens))
         reload(session, loaded_entities(session, engine, older))
         seen.remember(tokens, committed=True)
-        seen.incomplete = False
+        seen.incomplete, seen.written = False, self.only_statements
 
     def _reject_other_bind(self, session: Any, transaction: Any, connection: Any) -> None:
         if connection is not self._connection:
@@ -311,7 +312,7 @@ def autocommits(connection: Any) -> bool:
     return bool(getattr(connection.connection.dbapi_connection, "autocommit", False))
 
 
-def _in_block(db: Any) -> bool:
+def in_block(db: Any) -> bool:
     """SQLAlchemy has no public sign of `with db.begin()`. Without the private one, every transaction counts."""
     return getattr(db, "_trans_context_manager", True) is not None or bool(db.in_nested_transaction())
 

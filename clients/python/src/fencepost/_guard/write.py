@@ -90,6 +90,7 @@ def _checked(statements: Iterable[Statement]) -> list[tuple[str, Values]]:
 class _Write(Call):
     async def run(self, statements: Sequence[tuple[str, Values]]) -> list[int]:
         driver = self.driver
+        driver.only_statements = True
         if isinstance(driver, Psycopg) and driver.can_batch() and (self._has_new_token() or self._expects_ready()):
             with self._claimed():
                 await driver.take()
