@@ -202,6 +202,7 @@ final class LoadedEntities {
     void refresh(LockModeType lock) {
       if (ownersOfLoadedCollections.contains(entity) || (persister.hasCascades() && !ownersOfLoadedCollections.isEmpty())) {
         refreshColumns(lock);
+        session.getFactory().getEventEngine().getCallbackRegistry().postLoad(entity);
       } else if (lock == LockModeType.NONE) {
         session.refresh(entity);
       } else {
