@@ -4,7 +4,7 @@ import type { PostgresConnection, PostgresPool } from './transaction.js';
 /** Returns a row in a transaction with writes or locks. The two times are equal only in a transaction's first query. */
 const HOLDS_ANYTHING = `select where statement_timestamp() <> transaction_timestamp() and (
   pg_current_xact_id_if_assigned() is not null or exists (select from pg_locks
-    where pid = pg_backend_pid() and locktype in ('advisory', 'relation') and mode <> 'AccessShareLock'))`;
+    where pid = pg_backend_pid() and locktype in ('advisory', 'relation') and mode not in ('AccessShareLock', 'SIReadLock')))`;
 
 const ignore = (): undefined => undefined;
 

@@ -1,5 +1,6 @@
 /** Tests the PostgreSQL guard with one fence per domain. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { borrow } from '../../../src/guard/postgres/borrow.js';
 import {
   type FencedTransaction,
   postgresFence,
@@ -52,6 +53,14 @@ describe.each(POSTGRES)('$name', (kind) => {
     beforeEach(() => db.clear());
 
     const qty = (id = 1) => db.one('select qty from stock where id = $1', [id]);
+
+    it('accepts a connection whose serializable transaction has only read', async () => {
+      const connection = await pool.connect();
+      await connection.query('begin isolation level serializable; select from stock');
+      const wrapper: PostgresPool = { connect: () => Promise.resolve(connection), query: pool.query.bind(pool) };
+      await expect(borrow(wrapper)).resolves.toBe(connection);
+      connection.release(true);
+    });
 
     it('fenced commits nothing of work that forgot an await', async () => {
       const call = postgresFence(pool, { limitMs: 60_000 }).fenced(lease(5), async (tx) => {

@@ -36,7 +36,7 @@ func TestAWrapperWorksAfterAPlainRead(t *testing.T) {
 		conn, err := pgx.Connect(ctx, d.App)
 		d.is(err, nil)
 		defer conn.Close(ctx)
-		for _, before := range []string{"begin; select from ledger", "select pg_advisory_lock(2)"} {
+		for _, before := range []string{"begin isolation level serializable; select from ledger", "select pg_advisory_lock(2)"} {
 			_, err = conn.Exec(ctx, before)
 			d.is(err, nil)
 			_, err = sqlfence.Pgx(tenant{conn}).Write(ctx, d.lease(1), sqlfence.Statement{
@@ -45,6 +45,44 @@ func TestAWrapperWorksAfterAPlainRead(t *testing.T) {
 			d.is(err, nil)
 		}
 		d.expectLedger("repeatable read repeatable read")
+	})
+}
+
+// setsLevel sends a statement that cannot follow a query, and counts its failures.
+type setsLevel struct {
+	conn     *pgx.Conn
+	failures *int
+}
+
+func (s setsLevel) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+	tx, err := s.conn.BeginTx(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	if _, err = tx.Exec(ctx, "set transaction isolation level repeatable read"); err != nil {
+		*s.failures++
+		_ = tx.Rollback(ctx)
+	}
+	return tx, err
+}
+
+func TestAWrapperThatSetsTheLevelIsProbedOnce(t *testing.T) {
+	onEachServer(t, func(d *database) {
+		if d.Driver == "mysql" {
+			return
+		}
+		ctx := context.Background()
+		conn, err := pgx.Connect(ctx, d.App)
+		d.is(err, nil)
+		defer conn.Close(ctx)
+		failures := 0
+		for range 2 {
+			_, err = sqlfence.Pgx(setsLevel{conn, &failures}).Write(ctx, d.lease(1), sqlfence.Statement{SQL: "select 1"})
+			d.is(err, nil)
+		}
+		if failures > 1 {
+			d.Fatalf("BeginTx failed %d times", failures)
+		}
 	})
 }
 

@@ -10,7 +10,7 @@ final class OpenTransaction {
   private static final String HELD = """
       select 'transaction' where pg_current_xact_id_if_assigned() is not null union all
       select case locktype when 'advisory' then 'unknown' else 'transaction' end from pg_locks
-      where pid = pg_backend_pid() and locktype in ('advisory', 'relation') and mode <> 'AccessShareLock'""";
+      where pid = pg_backend_pid() and locktype in ('advisory', 'relation') and mode not in ('AccessShareLock', 'SIReadLock')""";
   /** It is null without pgjdbc. */
   private static final Class<?> PGJDBC = findPgjdbc();
 

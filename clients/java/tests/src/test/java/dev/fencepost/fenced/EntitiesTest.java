@@ -17,7 +17,9 @@ import jakarta.persistence.Id;
 import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.PostLoad;
 import jakarta.persistence.Version;
+import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,7 +35,9 @@ import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.dao.OptimisticLockingFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Entities that Hibernate loaded before the fence, on each JDBC URL in TEST_DATABASES. */
@@ -85,6 +89,12 @@ final class EntitiesTest {
     @ManyToOne Item favourite;
     @OneToMany(mappedBy = "customer", cascade = CascadeType.ALL)
     List<Invoice> invoices = new ArrayList<>();
+    transient int doubled;
+
+    @PostLoad
+    void derive() {
+      doubled = 2 * n;
+    }
   }
 
   @Entity(name = "invoice")
@@ -155,6 +165,19 @@ final class EntitiesTest {
     assertEquals(12, stored("select n from part"));
   }
 
+  @Test
+  void fencedFollowsASerializableRead() throws Exception {
+    try (var connection = source.getConnection()) {
+      connection.setTransactionIsolation(Connection.TRANSACTION_SERIALIZABLE);
+      connection.setAutoCommit(false);
+      var shared = new SingleConnectionDataSource(connection, true);
+      new JdbcTemplate(shared).queryForList("select n from item");
+      var manager = new DataSourceTransactionManager(shared);
+      int result = SpringFence.fenced(manager, FencedLease.of(grant), new FenceOptions().withLimit(LIMIT), () -> 1);
+      assertEquals(1, result);
+    }
+  }
+
   private Customer withUnpaidInvoices() {
     other.update("insert into customer (id, version, n, city) values ('c', 0, 0, 'old')");
     other.update("insert into invoice (id, customer_id, charges) values ('paid', 'c', 1), ('unpaid', 'c', 0)");
@@ -184,6 +207,7 @@ final class EntitiesTest {
         var held = withUnpaidInvoices();
         other.update("update customer set n = 10, version = 1, city = 'new', favourite_id = ?", item.id);
         return fenced(() -> {
+          assertEquals(20, held.doubled);
           assertSame(findItem(), held.favourite);
           for (var invoice : held.invoices) invoice.charges++;
           return held.n++;
