@@ -1,16 +1,14 @@
 """The adapter of test/process/conformance/README.md. It uses the synchronous API, or asyncio with that argument."""
 
+import _socket
 import asyncio
 import contextlib
 import json
 import os
-import re
 import signal
 import socket
 import sys
 import threading
-
-import grpc
 
 import fencepost
 
@@ -24,12 +22,13 @@ output_lock = threading.Lock()
 leases = {}
 
 
-def with_test_name(target, options, connect=grpc.insecure_channel):
+def with_test_name(host, *rest, look_up=_socket.getaddrinfo):
     """Gives nodes.test two addresses, for the scenario with a silent one."""
-    return connect(re.sub(r"dns:///nodes\.test(:\d+)", r"ipv4:127.0.0.1\1,127.0.0.2\1", target), options)
+    hosts = ["127.0.0.1", "127.0.0.2"] if host == "nodes.test" else [host]
+    return [address for each in hosts for address in look_up(each, *rest)]
 
 
-grpc.insecure_channel = with_test_name
+_socket.getaddrinfo = with_test_name
 
 
 def fetch_token():

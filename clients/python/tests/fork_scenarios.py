@@ -9,6 +9,7 @@ import signal
 import socket
 import sys
 import threading
+import time
 from pathlib import Path
 
 import grpc
@@ -16,9 +17,9 @@ import pytest
 from support import ENDPOINTS, LIMIT, SERVERS, await_renewal, until
 
 import fencepost
-from fencepost import _fork, _pipeline_channel, _pipeline_stream
+from fencepost import _pipeline_channel, _pipeline_stream
 
-# Each fork then meets an open stream, and each child sends one through its helper.
+# Each fork then meets an open stream.
 _pipeline_channel._LONE_CALLS = 0
 DOMAIN = sys.argv[2]
 client = fencepost.Client(ENDPOINTS)
@@ -121,14 +122,13 @@ def fork_with_a_silent_node():
 
 
 def child_keeps_its_lease():
-    """The child holds a lease over TLS while its helper process dies, and while it forks a grandchild."""
+    """The child holds a lease over TLS while it forks a grandchild."""
     client.get(DOMAIN)
     if (pid := fork()) == 0:
         home = Path(SERVERS["secrets"])
         tls = fencepost.Tls(ca_file=home / "certs/app/ca.pem")
         secure = fencepost.Client(SERVERS["tls"], tls=tls, bearer_token_file=home / "holder.token")
         with secure.lease(DOMAIN) as lease:
-            os.kill(_fork._process._relay._pid, signal.SIGKILL)
             if (grandchild := fork()) == 0:
                 assert not lease.is_held()
                 assert secure.verify(DOMAIN, lease.token)
@@ -141,14 +141,22 @@ def child_keeps_its_lease():
     join(pid)
 
 
-def no_interpreter_for_the_helper():
-    client.get(DOMAIN)
-    multiprocessing.set_executable(f"{__file__}.missing")
-    if (pid := fork()) == 0:
-        with pytest.raises(fencepost.ForkError, match="set_executable"):
-            client.acquire(DOMAIN, wait=LIMIT)
-        os._exit(0)
-    join(pid)
+def sockets():
+    return {each.stat().st_ino for each in Path("/dev/fd").iterdir() if each.is_socket()}
+
+
+def child_has_no_socket_of_its_parent():
+    """The parent keeps its connection. A copy in the child would hide the parent's death from the node."""
+    others = sockets()
+    with fencepost.Client(ENDPOINTS.split(",")[0]) as single, single.lease(DOMAIN):
+        before = sockets()
+        if (pid := fork()) == 0:
+            assert sockets() == others
+            sys.exit(0)
+        join(pid)
+        single.get(DOMAIN)
+        assert sockets() == before != others
+    assert sockets() == others
 
 
 def process_pools():
@@ -164,7 +172,11 @@ def process_pools():
 
 
 def is_asleep(engine):
-    return sys._current_frames()[engine.ident].f_code.co_name == "select"
+    return sys._current_frames()[engine.ident].f_code.co_name == "wait"
+
+
+def is_distant(timer):
+    return timer.when() > time.monotonic() + 1
 
 
 def fork_without_handlers():
@@ -174,7 +186,7 @@ def fork_without_handlers():
     until(lambda: len(sys._current_frames()) == 2)
     [engine] = set(threading.enumerate()) - {threading.current_thread()}
     loop = client._engine()._loop
-    until(lambda: not loop._scheduled and loop._wake_ups.empty() and is_asleep(engine))
+    until(lambda: is_asleep(engine) and not loop.poller._woken and all(map(is_distant, list(loop._scheduled))))
     if (pid := ctypes.PyDLL(None).fork()) == 0:
         signal.alarm(LIMIT)
         hold_briefly("child")

@@ -13,7 +13,7 @@ from support import LIMIT
         "child_outlives_its_parent",
         "fork_with_a_silent_node",
         "child_keeps_its_lease",
-        "no_interpreter_for_the_helper",
+        "child_has_no_socket_of_its_parent",
         "process_pools",
         "fork_without_handlers",
         "foreign_channel",
@@ -24,14 +24,8 @@ def test_fork(scenario, domain):
     run(scenario, domain)
 
 
-def test_fork_with_the_fork_support_of_grpc(domain, monkeypatch):
-    monkeypatch.setenv("GRPC_ENABLE_FORK_SUPPORT", "1")
-    run("forks_during_calls", domain)
-
-
 @pytest.mark.parametrize("scenario", ["fork_with_an_idle_stream", "forks_during_calls"])
-def test_a_fork_meets_no_thread_inside_grpc(scenario, domain):
-    # gRPC reports each such fork, and aborts about one child in a hundred.
+def test_a_fork_beside_open_streams_prints_nothing(scenario, domain):
     assert run(scenario, domain) == ""
 
 

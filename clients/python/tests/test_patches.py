@@ -8,7 +8,7 @@ import sys
 import freezegun
 import pytest
 import time_machine
-from support import ENDPOINTS, LIMIT
+from support import ENDPOINTS, LIMIT, SERVERS
 
 import fencepost
 from fencepost.v1 import lease_pb2 as pb
@@ -89,6 +89,19 @@ def test_gevent(domain):
     done = run(f"from gevent import monkey; monkey.patch_all(); import fencepost{GEVENT}", ENDPOINTS, domain)
     assert done.returncode == 0, done.stderr
     assert "Traceback" not in done.stderr
+
+
+@pytest.mark.parametrize("first", ["pass", "import fencepost"])
+def test_gevent_with_tls_and_a_name(first, domain):
+    program = f"""{first}
+from gevent import monkey; monkey.patch_all()
+import fencepost, os
+os.chdir({SERVERS["secrets"]!r})
+tls = fencepost.Tls(ca_file="certs/app/ca.pem")
+fencepost.Client({SERVERS["tls"]!r}, tls=tls, bearer_token_file="holder.token").get({domain!r})
+fencepost.Client({ENDPOINTS.replace("127.0.0.1", "localhost")!r}).get({domain!r})"""
+    done = run(program)
+    assert (done.returncode, done.stderr) == (0, "")
 
 
 def test_eventlet_is_rejected():

@@ -1,10 +1,12 @@
 """TLS, mutual TLS and bearer tokens against real nodes."""
 
+import _socket
 import shutil
 from pathlib import Path
 
 import pytest
 from support import SERVERS
+from test_messages import error_of
 
 import fencepost
 
@@ -59,3 +61,16 @@ def test_a_failed_handshake_is_unreachable(domain, server, tls):
     client = fencepost.Client(SERVERS[server], tls=tls, call_timeout=0.5)
     with client, pytest.raises(fencepost.UnreachableError):
         client.get(domain)
+
+
+def test_a_certificate_for_another_host_is_rejected(monkeypatch):
+    real = _socket.getaddrinfo
+    monkeypatch.setattr(_socket, "getaddrinfo", lambda _, *rest: real("127.0.0.1", *rest))
+    client = fencepost.Client(SERVERS["tls"].replace("127.0.0.1", "nodes.test"), tls=CA, call_timeout=0.3)
+    assert "not valid for 'nodes.test'" in error_of(client)
+
+
+def test_the_variable_of_grpc_replaces_the_public_cas(domain, monkeypatch):
+    monkeypatch.setenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", str(CA.ca_file))
+    with fencepost.Client(f"grpcs://{SERVERS['tls']}", bearer_token_file=HOME / "holder.token") as client:
+        assert client.get(domain).lease is None

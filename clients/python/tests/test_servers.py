@@ -46,7 +46,6 @@ def test_a_worker_keeps_its_lease_while_it_waits_and_while_it_is_idle(client, do
             until(lambda: client.get(f"{domain}/done").lease)
             assert client.try_acquire(f"{domain}/kept", wait=5) is None
             if not name.startswith("celery"):
-                # The response ends only if the helper process has not inherited its socket.
                 request.settimeout(LIMIT)
                 assert request.makefile().read().endswith("done")
         finally:

@@ -15,7 +15,7 @@ from ._listener import LeaseListener, valid_listener
 from ._settings import FilePath, Tls, resolve_settings
 from ._threads import check_server
 
-# The engines that are not closed. A child keeps those of its parent, because gRPC's finalizers must not run there.
+# The engines that are not closed. A child keeps those of its parent, so that their tasks are not finalized there.
 _open_engines: set[Engine] = set()
 
 

@@ -4,14 +4,15 @@ import math
 import re
 from collections import Counter
 from collections.abc import Callable
-from pathlib import Path
 
 from google.protobuf.message import Message
 
 from . import _clock
-from ._channel import DENIED, TIMED_OUT, Failure, Target
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError, UnreachableError
-from ._fork import open_channel
+from ._grpc.call import DENIED, TIMED_OUT, Failure
+from ._grpc.channel import Channel
+from ._grpc.link import Target
+from ._grpc.tls import context_for
 from ._pipeline_channel import M, PipelineChannel
 from ._settings import Settings
 from ._token_callback import TokenCallback
@@ -25,11 +26,11 @@ _AVOID_UNAVAILABLE = 0.1
 # doubles with each replacement, so that a slow link gets the time to complete its handshake.
 _SILENCE = 0.9
 _MAX_SILENCE = 8.0
-# gRPC prints a line for each failed handshake. A channel with an untrusted node is kept for this many seconds, during
-# which gRPC's own backoff applies.
+# Handshakes are costly for a node. A channel with an untrusted node is kept for this many seconds, during which its
+# backoff applies.
 _UNTRUSTED_PAUSE = 10.0
-_UNTRUSTED = re.compile(r"certificate.verify.failed|handshake failed$", re.IGNORECASE)
-_CLOSED_BY_PEER = re.compile(r"socket closed|connection reset|broken pipe|end of tcp stream", re.IGNORECASE)
+_UNTRUSTED = "CERTIFICATE_VERIFY_FAILED"
+_CLOSED_BY_PEER = re.compile(r"socket closed|connection reset", re.IGNORECASE)
 _SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
 _MOVED = Failure("UNAVAILABLE", "the node is silent or has no leader, and another node has one")
 _CANNOT_SERVE = {
@@ -156,15 +157,12 @@ class Endpoint:
         return self._tokens.replace(denied) if self._tokens else self._token(reread=True) != denied
 
     def _connect(self) -> PipelineChannel:
-        pems = None
-        if tls := self._settings.tls:
-            paths = (tls.ca_file, tls.key_file, tls.cert_file)
-            try:
-                pems = tuple(None if path is None else Path(path).read_bytes() for path in paths)
-            except OSError as error:
-                self.avoid(_AVOID)
-                raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
-        self._channel = PipelineChannel(open_channel(Target(self.address, pems)))
+        try:
+            context = context_for(self._settings.tls) if self._settings.tls else None
+        except OSError as error:
+            self.avoid(_AVOID)
+            raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
+        self._channel = PipelineChannel(Channel(Target(self.address, context)))
         self._connected_at = _clock.now()
         return self._channel
 
@@ -191,15 +189,15 @@ class Endpoint:
         if failure.status == "DEADLINE_EXCEEDED":
             return self._silent_too_long(sent_at)
         # A node that has responded may be changing its certificates, so the CA file is read again without a pause.
-        if self._responded_at == -math.inf and _UNTRUSTED.search(failure.details):
+        if self._responded_at == -math.inf and _UNTRUSTED in failure.details:
             return _clock.now() - self._connected_at >= _UNTRUSTED_PAUSE
         return True
 
     def _next_step(self, failure: Failure) -> str:
-        """Returns a suffix for the message, if gRPC's description points to a wrong setting."""
-        if "http1.x server" in failure.details:
+        """Returns a suffix for the message, if the description points to a wrong setting."""
+        if "only HTTP/1" in failure.details:
             return ". The endpoint is an HTTP port. This client needs the node's clientAddress (port 7101 by default)."
-        if _UNTRUSTED.search(failure.details):
+        if _UNTRUSTED in failure.details:
             return f". If a private CA signs the node's certificate, {_SET_CA}"
         if self._responded_at > -math.inf:
             return ""

@@ -18,6 +18,7 @@ from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsEr
 from ._holding import Holding
 from ._listener import Dispatcher, LeaseListener
 from ._options import LeaseRequest, valid_domain
+from ._poller import Poller
 from ._renewer import Renewer
 from ._retry import Transport
 from ._settings import Settings
@@ -73,7 +74,7 @@ class Engine:
         self._cleaned = 0
         """Counts the releases and withdrawals that the cluster has confirmed."""
         self._renewer = Renewer(self.transport, self.spawn)
-        self._loop = Loop()
+        self._loop = Loop(Poller())
         self._lock = native("_thread", "RLock")()
         self._pid = os.getpid()
         self._closing = False
@@ -185,10 +186,13 @@ class Engine:
 
     def while_running(self, interval: float) -> Iterator[float]:
         """Yields the steps of a wait. It counts steps instead of time, so a pause of the whole process is no stall."""
-        stalled, limit = 0.0, self._stall_limit()
+        stalled, limit, is_first = 0.0, self._stall_limit(), True
         while stalled < limit:
             turns, started_at = self._loop.turns, self._loop.time()
-            self._loop.wake()
+            # Most waits end in their first step, and a second wake-up would cost them a switch of threads.
+            if not is_first:
+                self._loop.wake()
+            is_first = False
             yield interval
             # A test's event loop may skip time.
             waited = min(interval, self._loop.time() - started_at)
@@ -348,6 +352,7 @@ class Engine:
             self.transport.close()
             self._loop.close()
         finally:
+            self._loop.poller.close()
             self.closed.set()
 
     async def _shut_down(self) -> None:

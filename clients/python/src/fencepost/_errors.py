@@ -43,13 +43,10 @@ class AbortedError(FencepostError):
 
 
 class ForkError(FencepostError):
-    """This process cannot use gRPC after a fork or under gevent, and the helper process for its calls did not start."""
+    """Deprecated: the client no longer raises this error, because a fork needs no helper process."""
 
     def __init__(self, cause: str) -> None:
-        super().__init__(
-            f"After a fork and under gevent, gRPC calls need a helper process, which did not start: {cause}. "
-            "Name an interpreter with multiprocessing.set_executable(), or do not use gRPC before the fork."
-        )
+        super().__init__(cause)
 
 
 class UnreachableError(FencepostError):

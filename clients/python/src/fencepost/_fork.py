@@ -1,65 +1,64 @@
-"""Opens channels in this process, or through a relay if a fork or gevent makes gRPC unusable here."""
+"""The state that a fork invalidates. A child closes its copies of the parent's sockets, and never uses them."""
 
+import _socket
 import contextlib
 import os
-from pathlib import Path
+import socket
 
-from ._channel import Channel, GrpcChannel, GrpcChannels, Target
-from ._relay import Relay
-from ._threads import native, under_gevent
+from ._threads import native
 
-# The prefixes of the names of gRPC's native threads.
-_GRPC_THREADS = (b"grpc", b"event_engine")
-# A fork waits at most this many seconds for short calls, so that frequent forks cannot prevent all renewals.
+# The unpatched class. gevent's sockets belong to a hub, and the engine's thread has none.
+Socket = _socket.socket
+
+# A program may have restored the default action of SIGPIPE, which ends the process.
+NO_SIGPIPE = getattr(_socket, "MSG_NOSIGNAL", 0)
+# A fork waits at most this many seconds for `no_fork`, because a finalizer may block the thread that holds it.
 _MAX_DELAY = 1.0
 
 
 class Process:
-    """The state that a fork invalidates."""
-
-    def __init__(self, needs_relay: bool) -> None:
+    def __init__(self) -> None:
         self.pid = os.getpid()
         self.lock = native("_thread", "RLock")()
-        self._needs_relay = needs_relay
-        self._grpc_started = False
-        self._channels = GrpcChannels()
-        self._relay_lock = native("_thread", "RLock")()
-        self._relay: Relay | None = None
+        self.no_fork = native("_thread", "RLock")()
+        """Delays a fork while a socket is open but unlisted, or while OpenSSL may hold one of its global locks."""
+        self._sockets: dict[Socket, object] = {}
         self._successors: dict[int, Process] = {}
 
-    def open_channel(self, target: Target) -> Channel:
-        # Under gevent, gRPC's Python threads would be greenlets that block in native code.
-        if not self._needs_relay and not under_gevent():
-            self._grpc_started = True
-            return GrpcChannel(target, self._channels)
-        with self._relay_lock:
-            if self._relay is None or self._relay.exited:
-                self._relay = Relay()
-            return self._relay.open(target)
+    def open_socket(self, family: int) -> Socket:
+        with self.no_fork:
+            return self._own(Socket(family))
 
-    def detect_grpc(self) -> None:
-        self._grpc_started = self._grpc_started or _has_grpc_thread(self.pid)
+    def open_pair(self) -> list[Socket]:
+        with self.no_fork:
+            return [self._own(each) for each in getattr(_socket, "socketpair", socket.socketpair)()]
 
-    def before_fork(self) -> None:
-        """Ends the calls, which the client then repeats.
-
-        gRPC starts threads in the child that fail each inherited call. They abort the child if they try to wake the
-        thread that polled for that call, because its stack has been reused.
-        """
-        self._channels.lock.acquire()
-        self.detect_grpc()
-        self._channels.end_calls(_MAX_DELAY)
-
-    def resume_parent(self) -> None:
-        self._channels.lock.release()
+    def close_socket(self, sock: Socket) -> None:
+        with self.no_fork:
+            if sock in self._sockets:
+                del self._sockets[sock]
+                # The child of a fork from C keeps its copy until it uses a client, so a close alone ends nothing.
+                with contextlib.suppress(OSError):
+                    sock.shutdown(_socket.SHUT_RDWR)
+                with contextlib.suppress(OSError):
+                    sock.close()
 
     def after_fork(self) -> "Process":
         """Returns the state of the child. Threads that race get the same one."""
-        self.detect_grpc()
-        created = Process(self._needs_relay or self._grpc_started)
-        if self._successors.setdefault(created.pid, created) is created and self._relay is not None:
-            self._relay.disown()
+        created = Process()
+        if self._successors.setdefault(created.pid, created) is created:
+            for sock, identity in self._sockets.items():
+                # After a fork from C, the child may already have reused the descriptor's number.
+                if _identity(sock) == identity:
+                    sock.close()
+                else:
+                    sock.detach()
         return self._successors[created.pid]
+
+    def _own(self, sock: Socket) -> Socket:
+        self._sockets[sock] = _identity(sock)
+        sock.setblocking(False)
+        return sock
 
 
 def this_process() -> Process:
@@ -70,29 +69,24 @@ def this_process() -> Process:
     return _process
 
 
-def open_channel(target: Target) -> Channel:
-    """Raises `ForkError` if the relay is needed and cannot start."""
-    return this_process().open_channel(target)
+def _identity(sock: Socket) -> object:
+    try:
+        status = os.fstat(sock.fileno())
+    except OSError:
+        return None
+    return status.st_dev, status.st_ino
 
 
-def _has_grpc_thread(pid: int) -> bool:
-    """Whether other code has started gRPC. Only Linux lists the threads."""
-    with contextlib.suppress(OSError):
-        for task in Path(f"/proc/{pid}/task").iterdir():
-            # A thread may exit at any time.
-            with contextlib.suppress(OSError):
-                if (task / "comm").read_bytes().startswith(_GRPC_THREADS):
-                    return True
-    return False
+def _resume_parent() -> None:
+    with contextlib.suppress(RuntimeError):
+        _process.no_fork.release()
 
 
-# With this setting, gRPC ends or hangs the child of a process that has a channel open.
-_process = Process(needs_relay=os.environ.get("GRPC_ENABLE_FORK_SUPPORT", "").lower() in ("1", "true", "yes"))
+_process = Process()
 
-# The parent may have exited by the child's first call.
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(
-        before=lambda: this_process().before_fork(),
-        after_in_parent=lambda: this_process().resume_parent(),
+        before=lambda: this_process().no_fork.acquire(timeout=_MAX_DELAY),
+        after_in_parent=_resume_parent,
         after_in_child=this_process,
     )

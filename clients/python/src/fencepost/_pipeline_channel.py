@@ -6,9 +6,10 @@ from typing import Any, TypeVar
 
 from google.protobuf.message import DecodeError, Message
 
-from ._channel import TIMED_OUT, UNREADABLE, Call, Channel, Failure
+from ._grpc.call import TIMED_OUT, UNREADABLE, Failure
+from ._grpc.channel import Channel
 from ._pipeline_stream import FIELDS, PipelineStream
-from ._threads import on_this_loop, resolve
+from ._threads import resolve
 from .v1 import lease_pb2 as pb
 
 M = TypeVar("M", bound=Message)
@@ -21,8 +22,6 @@ _MAX_PER_NAME = 8
 # They stay on the stream while this many unary calls are open. A node limits the calls of a connection, and a renewal
 # must never wait for one of them to end.
 _MAX_UNARY = 2_048
-# The channel enforces the timeout of a unary call. If it fails to, the call ends this many seconds later.
-_BACKSTOP = 1.0
 # A node sends a message on each watch at least every ten seconds. A watch fails after this many without one.
 _WATCH_SILENCE = 15.0
 # Every release has Pipeline, but a proxy may forward only the methods on its list.
@@ -58,7 +57,7 @@ class PipelineChannel:
         """Reads a watch until it fails or `receive` returns False."""
         loop = asyncio.get_running_loop()
         inbox: asyncio.Queue[bytes | Failure] = asyncio.Queue()
-        write = self._channel.open_stream(token, on_this_loop(inbox.put_nowait), request.SerializeToString())
+        call = self._channel.start("Watch", token, inbox.put_nowait, request.SerializeToString())
         self._watches.add(inbox)
         try:
             while True:
@@ -75,7 +74,7 @@ class PipelineChannel:
             return UNREADABLE
         finally:
             self._watches.remove(inbox)
-            write(None)
+            call.cancel()
 
     def fail_all(self, failure: Failure) -> None:
         for stream in self._streams:
@@ -105,9 +104,8 @@ class PipelineChannel:
     async def _send_unary(self, request: Message, kind: type[M], timeout: float, token: str | None) -> M | Failure:
         loop = asyncio.get_running_loop()
         reply: asyncio.Future[bytes | Failure] = loop.create_future()
-        call = Call(kind.__name__.removesuffix("Response"), request.SerializeToString(), timeout, token)
-        cancel = self._channel.start(call, on_this_loop(lambda result: resolve(reply, result)))
-        backstop = loop.call_later(timeout + _BACKSTOP, resolve, reply, TIMED_OUT)
+        method, data = kind.__name__.removesuffix("Response"), request.SerializeToString()
+        call = self._channel.start(method, token, lambda result: resolve(reply, result), data, timeout)
         self._unary.add(reply)
         try:
             result = await reply
@@ -117,8 +115,7 @@ class PipelineChannel:
             return kind()
         finally:
             self._unary.remove(reply)
-            backstop.cancel()
-            cancel()
+            call.cancel()
 
 
 def _name_of(request: Any) -> str | None:

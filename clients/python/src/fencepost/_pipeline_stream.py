@@ -8,9 +8,10 @@ from typing import Any
 
 from google.protobuf.message import DecodeError, Message
 
-from ._channel import DENIED, TIMED_OUT, UNREADABLE, Channel, Failure
 from ._errors import Outcome
-from ._threads import on_this_loop, resolve
+from ._grpc.call import DENIED, TIMED_OUT, UNREADABLE, Failure
+from ._grpc.channel import Channel
+from ._threads import resolve
 from .v1 import lease_pb2 as pb
 
 FIELDS: dict[type[Message], str] = {
@@ -26,7 +27,7 @@ _MAX_OPEN = 10_000
 _MAX_BATCH = 1_000
 _BATCH_BYTES = 256 * 1024
 _MAX_ID = 2**32 - 1
-# A stream has two threads, so it ends after this many idle seconds.
+# A stream has a timer, so it ends after this many idle seconds.
 _IDLE = 1.0
 # One timer checks all deadlines, at intervals between these two, in seconds. A gRPC deadline would end the stream.
 _MIN_CHECK = 0.025
@@ -61,7 +62,7 @@ class PipelineStream:
         self._busy_at = -math.inf
         self._responded = False
         self._retired = False
-        self._write = channel.open_stream(token, on_this_loop(self._receive))
+        self._call = channel.start("Pipeline", token, self._receive)
         self._loop.call_later(_MAX_CHECK, self._check)
 
     def accepts(self, token: str | None) -> bool:
@@ -92,10 +93,10 @@ class PipelineStream:
                 added.unordered = True
             size += added.ByteSize()
             if size >= _BATCH_BYTES or len(batch.operations) == _MAX_BATCH:
-                self._write(batch.SerializeToString())
+                self._call.write(batch.SerializeToString())
                 batch, size = pb.PipelineRequest(), 0
         if size:
-            self._write(batch.SerializeToString())
+            self._call.write(batch.SerializeToString())
         self._flushed_id = self._last_id
 
     def _receive(self, data: bytes | Failure) -> None:
@@ -138,10 +139,6 @@ class PipelineStream:
                 self.names[operation.name] = others
             resolve(operation.result, result)
 
-    def _end(self) -> None:
-        write, self._write, self._retired = self._write, lambda _: None, True
-        write(None)
-
     def _check(self) -> None:
         now = self._loop.time()
         if now - self._checked_at > _QUIET:
@@ -153,7 +150,8 @@ class PipelineStream:
             self._retired = True
             self._finish(number, TIMED_OUT)
         if not self._open and (self._retired or now - self._used_at >= _IDLE):
-            self._end()
+            self._retired = True
+            self._call.cancel()
             return
         due_at = min((each.deadline for each in self._open.values()), default=math.inf)
         self._loop.call_later(min(max(due_at - now, _MIN_CHECK), _MAX_CHECK), self._check)

@@ -171,7 +171,7 @@ def _loopback_only(address: str) -> str:
 
 
 def _validate_tls(tls: object) -> None:
-    """Loads the files once, because gRPC reports an invalid one only as a failed connection."""
+    """Loads the files once, so that an invalid one fails now instead of at each connection."""
     if not isinstance(tls, Tls):
         raise InvalidOptionsError("tls must be a fencepost.Tls, such as Tls(ca_file='ca.pem').")
     if (tls.cert_file is None) != (tls.key_file is None):

@@ -14,10 +14,13 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from . import _clock
 from ._errors import InvalidOptionsError
+
+if TYPE_CHECKING:
+    from ._poller import Poller
 
 _log = logging.getLogger("fencepost")
 
@@ -66,20 +69,21 @@ def start_thread(name: str, work: Callable[[], object]) -> None:
 
 
 class Loop(asyncio.BaseEventLoop):
-    """An event loop with only callbacks and timers. It has no descriptor that gevent could patch or a fork share.
+    """An event loop with callbacks, timers and the sockets of its `poller`.
 
-    A burst of calls must not delay a renewal. So a turn runs all due timers and urgent tasks, but only a few steps of
-    the other tasks.
+    A burst of calls must not delay a renewal. So a turn runs all ready sockets, due timers and urgent tasks, but only a
+    few steps of the other tasks.
     """
 
     _ready: deque[asyncio.Handle]
 
-    def __init__(self) -> None:
+    def __init__(self, poller: "Poller") -> None:
         super().__init__()
+        self.poller = poller
         self.hub = sys.modules["gevent"].get_hub() if under_gevent() else None
         self.turns = 0
         """Counts the iterations, so that other threads can tell whether the loop runs."""
-        self._wake_ups: _queue.SimpleQueue[None] = _queue.SimpleQueue()
+        self._own_context = contextvars.Context()
         self._posts: deque[asyncio.Handle] = deque()
         self._posts_scheduled = False
         self._backlog: deque[asyncio.Handle] = deque()
@@ -95,6 +99,10 @@ class Loop(asyncio.BaseEventLoop):
         handle = asyncio.Handle(callback, arguments, self, context)
         (self._ready if context and context.get(_URGENT) else self._backlog).append(handle)
         return handle
+
+    def call_next(self, callback: Callable[..., object], *arguments: object) -> None:
+        """Runs `callback` ahead of the backlog. Every step of a connection does, because a renewal may need it."""
+        self._ready.append(asyncio.Handle(callback, arguments, self, self._own_context))
 
     def post(self, action: Callable[..., object], *arguments: object) -> None:
         """Works like `call_soon_threadsafe`, but a burst takes turns with the tasks that have already started."""
@@ -113,8 +121,7 @@ class Loop(asyncio.BaseEventLoop):
         self._outgoing[loop].append(woken)
 
     def wake(self) -> None:
-        if self._wake_ups.empty():
-            self._wake_ups.put(None)
+        self.poller.wake()
 
     def _posts_done(self) -> None:
         self._posts_scheduled = False
@@ -122,13 +129,13 @@ class Loop(asyncio.BaseEventLoop):
     # The base class calls the remaining members.
     _write_to_self = wake
 
-    def select(self, timeout: float | None) -> None:
-        if timeout != 0 and not self._posts and not self._backlog:
-            with contextlib.suppress(_queue.Empty):
-                self._wake_ups.get(timeout=timeout)
+    def select(self, timeout: float | None) -> list[Callable[[], object]]:
+        return self.poller.wait(0 if self._posts or self._backlog else timeout)
 
-    def _process_events(self, _: None) -> None:
+    def _process_events(self, callbacks: list[Callable[[], object]]) -> None:
         self.turns += 1
+        for callback in callbacks:
+            self.call_next(callback)
         if self._posts and not self._posts_scheduled:
             self._posts_scheduled = True
             _move(self._posts, self._backlog, max(len(self._backlog), _MIN_POSTS))

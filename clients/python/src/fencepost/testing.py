@@ -1,6 +1,6 @@
 """A real, temporary cluster for your tests. Add `pytest_plugins = ["fencepost.testing"]` to the top `conftest.py`.
 
-The package has no pytest entry point, so other test runs never load gRPC. The mark PYTEST_DONT_REWRITE lets a
+The package has no pytest entry point, so other test runs never load it. The mark PYTEST_DONT_REWRITE lets a
 `conftest.py` also import this module without a warning.
 """
 

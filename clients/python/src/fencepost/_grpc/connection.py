@@ -1,0 +1,202 @@
+"""One HTTP/2 connection: its streams, flow control, keepalive and graceful end."""
+
+import asyncio
+import contextlib
+import logging
+from collections import OrderedDict
+from collections.abc import Callable
+from typing import Any
+
+from h2 import events
+from h2.config import H2Configuration
+from h2.connection import H2Connection
+from h2.errors import ErrorCodes
+from h2.exceptions import H2Error, NoSuchStreamError
+from h2.settings import SettingCodes
+
+from .._threads import Loop
+from .call import MAX_MESSAGE, Call, Failure
+from .link import Address, Link, Target
+
+# All times are in seconds. Only a silent connection with open calls gets a ping.
+_CONNECT_TIMEOUT = 20.0
+_KEEPALIVE = 20.0
+_PING_TIMEOUT = 5.0
+_LAST_STREAM_ID = 2**31 - 1
+_SWEEP_INTERVAL = 64
+_TLS_ALERT = b"\x15\x03"
+_RESETS: dict[int, str] = {
+    ErrorCodes.REFUSED_STREAM: "UNAVAILABLE",
+    ErrorCodes.CANCEL: "CANCELLED",
+    ErrorCodes.ENHANCE_YOUR_CALM: "RESOURCE_EXHAUSTED",
+    ErrorCodes.INADEQUATE_SECURITY: "PERMISSION_DENIED",
+}
+_CONFIGURATION = H2Configuration(
+    validate_outbound_headers=False,
+    normalize_outbound_headers=False,
+    validate_inbound_headers=False,
+    normalize_inbound_headers=False,
+)
+
+# At the level DEBUG, hpack logs every header, including the bearer token. Its other users keep their records.
+for _name in ("hpack.hpack", "hpack.table"):
+    logging.getLogger(_name).addFilter(lambda _: not isinstance(asyncio._get_running_loop(), Loop))
+
+
+class _Http2(H2Connection):
+    # The default keeps several megabytes for each long-lived connection.
+    MAX_CLOSED_STREAMS = 4_096
+
+    @property
+    def open_outbound_streams(self) -> int:
+        """h2 visits all streams for each new one. `Connection` keeps the limit, so a visit only frees closed ones."""
+        return 0 if self.highest_outbound_stream_id // 2 % _SWEEP_INTERVAL else super().open_outbound_streams
+
+    def _receive_goaway_frame(self, frame: Any) -> tuple[list[Any], list[Any]]:
+        """h2 would reject all later frames, but the accepted streams may finish (RFC 9113 §6.8)."""
+        event = events.ConnectionTerminated()
+        event.error_code, event.last_stream_id = frame.error_code, frame.last_stream_id
+        return [], [event]
+
+
+class Connection:
+    """Calls `on_change` in a later turn when it is ready, has room again, is draining or has ended."""
+
+    def __init__(self, loop: Loop, target: Target, to: Address, on_change: Callable[["Connection"], None]) -> None:
+        self.ready = False
+        """Whether the peer's settings have arrived."""
+        self.closed = False
+        self.failure: Failure | None = None
+        """Why the connection takes no more calls."""
+        self._loop = loop
+        self._on_change = on_change
+        self._origin = (b"https" if target.tls else b"http", target.address.encode())
+        self._calls: dict[int, Call] = {}
+        self._writers: OrderedDict[int, Call] = OrderedDict()
+        self._flush_due = False
+        self._heard_at = loop.time()
+        self._pinged = False
+        self._link = Link(loop, target, to, self._receive, self._fail)
+        self._timer = loop.call_later(_CONNECT_TIMEOUT, self._fail, f"no connection within {_CONNECT_TIMEOUT:g} s")
+        self._http = _Http2(_CONFIGURATION)
+        self._http.initiate_connection()
+        self._http.update_settings({SettingCodes.ENABLE_PUSH: 0, SettingCodes.INITIAL_WINDOW_SIZE: MAX_MESSAGE})
+        self._http.increment_flow_control_window(MAX_MESSAGE)
+        self._flush()
+
+    def has_room(self) -> bool:
+        return self.failure is None and len(self._calls) < self._http.remote_settings.max_concurrent_streams
+
+    def start(self, call: Call) -> None:
+        call.stream_id, call.on_change = self._http.get_next_available_stream_id(), self._on_call_change
+        self._http.send_headers(call.stream_id, call.headers(*self._origin))
+        self._calls[call.stream_id] = call
+        self._on_call_change(call)
+        if call.stream_id >= _LAST_STREAM_ID:
+            self._drain(call.stream_id, "the connection has used all stream ids")
+
+    def close(self, failure: Failure) -> None:
+        if not self.closed:
+            self.closed, self.failure = True, failure
+            self._timer.cancel()
+            self._link.close()
+            for call in self._calls.values():
+                call.end(failure)
+            self._report()
+
+    def _fail(self, details: str) -> None:
+        self.close(self.failure or Failure("UNAVAILABLE", details))
+
+    def _report(self) -> None:
+        self._loop.call_next(self._on_change, self)
+
+    def _on_call_change(self, call: Call) -> None:
+        if self.closed:
+            return
+        if call.ended:
+            if not self.has_room():
+                self._report()
+            del self._calls[call.stream_id]
+            self._writers.pop(call.stream_id, None)
+            # A stream that has ended in both directions needs no reset.
+            with contextlib.suppress(NoSuchStreamError):
+                self._http.reset_stream(call.stream_id, ErrorCodes.CANCEL)
+        elif call.unsent:
+            self._writers[call.stream_id] = call
+        if not self._flush_due:
+            self._flush_due = True
+            self._loop.call_next(self._flush)
+
+    def _flush(self) -> None:
+        """The streams take turns frame by frame, so that a renewal does not wait behind a burst."""
+        self._flush_due = False
+        if self.closed:
+            return
+        http, stalled = self._http, {}
+        while self._writers and http.outbound_flow_control_window > 0:
+            number, call = self._writers.popitem(last=False)
+            size = min(http.local_flow_control_window(number), http.max_outbound_frame_size)
+            if size <= 0:
+                stalled[number] = call
+                continue
+            data = bytes(call.unsent[:size])
+            del call.unsent[:size]
+            http.send_data(number, data, end_stream=call.has_one_request and not call.unsent)
+            if call.unsent:
+                self._writers[number] = call
+        if stalled:
+            self._writers.update(stalled)
+        self._link.send(http.data_to_send())
+        if self.failure and not self._calls:
+            self.close(self.failure)
+
+    def _receive(self, data: bytes) -> None:
+        self._heard_at, self._pinged = self._loop.time(), False
+        if not self.ready and data.startswith((b"HTTP/1", _TLS_ALERT)):
+            self._fail("Socket closed" if data.startswith(_TLS_ALERT) else "the peer speaks only HTTP/1")
+            return
+        try:
+            for event in self._http.receive_data(data):
+                self._handle(event)
+        except H2Error as error:
+            self._fail(f"the peer violated HTTP/2: {error!r}")
+        self._flush()
+
+    def _handle(self, event: Any) -> None:
+        call = self._calls.get(getattr(event, "stream_id", 0))
+        match event:
+            case events.DataReceived():
+                self._http.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+                if call:
+                    call.on_data(event.data)
+            case events.ResponseReceived() | events.TrailersReceived() if call:
+                call.on_headers(dict(event.headers))
+            case events.StreamEnded() if call:
+                call.on_stream_end()
+            case events.StreamReset() if call:
+                details = f"the peer reset the stream with HTTP/2 code {event.error_code:d}"
+                call.end(Failure(_RESETS.get(event.error_code, "INTERNAL"), details))
+            case events.RemoteSettingsChanged():
+                self.ready = True
+                self._timer.cancel()
+                self._keep_alive()
+                self._report()
+            case events.ConnectionTerminated():
+                self._drain(event.last_stream_id or 0, f"the peer sent GOAWAY with HTTP/2 code {event.error_code}")
+
+    def _drain(self, last_accepted: int, details: str) -> None:
+        self.failure = Failure("UNAVAILABLE", details)
+        for call in [call for number, call in self._calls.items() if number > last_accepted]:
+            call.end(self.failure)
+        self._report()
+
+    def _keep_alive(self) -> None:
+        left = self._heard_at + _KEEPALIVE - self._loop.time()
+        if self._pinged:
+            self._fail(f"no response to a ping within {_PING_TIMEOUT:g} s")
+        elif left > 0 or not self._calls:
+            self._timer = self._loop.call_later(left if left > 0 else _KEEPALIVE, self._keep_alive)
+        else:
+            self._pinged, self._timer = True, self._loop.call_later(_PING_TIMEOUT, self._keep_alive)
+            self._http.ping(bytes(8))
+            self._flush()

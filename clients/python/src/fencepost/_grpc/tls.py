@@ -1,0 +1,91 @@
+"""TLS on buffers. An `SSLSocket` would derive from the socket class that gevent replaces."""
+
+import contextlib
+import functools
+import hashlib
+import os
+import ssl
+from pathlib import Path
+
+import certifi
+
+from .._fork import this_process
+from .._settings import Tls
+
+# These are OpenSSL's codes for a certificate of another host name or IP address.
+_WRONG_NAME = (62, 64)
+_RECORD_BYTES = 16 * 1024
+
+
+def context_for(tls: Tls) -> ssl.SSLContext:
+    """Returns a context with the current content of the files, or raises `OSError`."""
+    ca_file = tls.ca_file or _default_roots()
+    paths = tuple(os.fspath(each) for each in (ca_file, tls.cert_file, tls.key_file) if each is not None)
+    contents = b"".join(Path(path).read_bytes() for path in paths)
+    with this_process().no_fork:
+        return _load(paths, hashlib.sha256(contents).digest())
+
+
+def _default_roots() -> str:
+    path = os.environ.get("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", "")
+    return path if os.path.isfile(path) else certifi.where()
+
+
+@functools.lru_cache(maxsize=16)
+def _load(paths: tuple[str, ...], _digest: bytes) -> ssl.SSLContext:
+    """The public CAs take too long to parse for each connection."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.set_alpn_protocols(["h2"])
+    context.load_verify_locations(paths[0])
+    if len(paths) > 1:
+        context.load_cert_chain(paths[1], paths[2], password="")
+    return context
+
+
+class TlsSession:
+    """Its methods raise `OSError` if the session fails."""
+
+    def __init__(self, context: ssl.SSLContext, host: str) -> None:
+        self.closed_by_peer = False
+        self._has_read = self._shook_hands = False
+        self._unsent = b""
+        with this_process().no_fork:
+            self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+            name = host.partition("%")[0].removesuffix(".")
+            self._ssl = context.wrap_bio(self._incoming, self._outgoing, server_hostname=name)
+        self.decrypt(b"")
+
+    def encrypt(self, data: bytes) -> bytes:
+        """Returns all records that are ready, including those of the handshake. `data` waits for the handshake."""
+        self._unsent += data
+        if self._unsent and self._shook_hands:
+            self._ssl.write(self._unsent)
+            self._unsent = b""
+        return self._outgoing.read()
+
+    def decrypt(self, records: bytes) -> bytes:
+        self._incoming.write(records)
+        if self._has_read:
+            return self._read()
+        try:
+            with this_process().no_fork:
+                self._ssl.do_handshake()
+                self._shook_hands = True
+                data = self._read()
+        except ssl.SSLWantReadError:
+            return b""
+        except ssl.SSLCertVerificationError as error:
+            cause = "" if error.verify_code in _WRONG_NAME else "CERTIFICATE_VERIFY_FAILED: "
+            raise OSError(f"the TLS handshake failed: {cause}{error.verify_message}") from None
+        except ssl.SSLError as error:
+            raise OSError(f"the TLS handshake failed: {error.reason or error}") from None
+        self._has_read = bool(data)
+        return data
+
+    def _read(self) -> bytes:
+        parts = []
+        with contextlib.suppress(ssl.SSLWantReadError):
+            while self._incoming.pending and not self.closed_by_peer:
+                parts.append(self._ssl.read(_RECORD_BYTES))
+                self.closed_by_peer = not parts[-1]
+        return b"".join(parts)
