@@ -7,21 +7,25 @@ import contextlib
 import sys
 import time
 
+_MONOTONIC = getattr(time, "CLOCK_MONOTONIC", None)
+_BOOTTIME = getattr(time, "CLOCK_BOOTTIME", None) if sys.platform == "linux" else _MONOTONIC
+_REALTIME = getattr(time, "CLOCK_REALTIME", None)
 
-def _read(clock: str, fallback: str) -> float:
-    if hasattr(time, clock):
-        return time.clock_gettime(getattr(time, clock))
+
+def _read(clock: int | None, fallback: str) -> float:
+    if clock is not None:
+        return time.clock_gettime(clock)
     return float(getattr(sys.modules.get("freezegun.api"), f"real_{fallback}", getattr(time, fallback))())
 
 
 def now() -> float:
     """Returns seconds on a clock that runs during a suspend, which `time.monotonic` does not on Linux and macOS."""
-    return _read("CLOCK_BOOTTIME" if sys.platform == "linux" else "CLOCK_MONOTONIC", "monotonic")
+    return _read(_BOOTTIME, "monotonic")
 
 
 def monotonic() -> float:
     """Returns seconds on the clock for timers."""
-    return _read("CLOCK_MONOTONIC", "monotonic")
+    return _read(_MONOTONIC, "monotonic")
 
 
 def unix_time() -> float:
@@ -29,7 +33,7 @@ def unix_time() -> float:
         # The call fails while the time is real.
         with contextlib.suppress(ValueError):
             return float(escape_hatch.time.time())
-    return _read("CLOCK_REALTIME", "time")
+    return _read(_REALTIME, "time")
 
 
 def skew() -> float:

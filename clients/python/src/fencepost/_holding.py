@@ -9,7 +9,7 @@ from typing import Literal
 from . import _clock
 from ._errors import FencepostError, LeaseLostError
 from ._listener import Reporter
-from ._threads import Latch, log
+from ._threads import Latch, is_logged, log
 from ._views import lease_info, reason_of, ref_of
 from .v1 import lease_pb2 as pb
 
@@ -173,5 +173,7 @@ class Holding:
             self.reporter.post("released")
         elif self.reporter:
             self.reporter.post("lost", end[0])
-        log(logging.DEBUG if self.state() == "released" else logging.WARNING, "%s", self.error())
+        level = logging.DEBUG if self.state() == "released" else logging.WARNING
+        if is_logged(level):
+            log(level, "%s", self.error())
         return True

@@ -8,12 +8,13 @@ import _queue
 import asyncio
 import contextlib
 import contextvars
+import functools
 import importlib
 import logging
 import sys
 import threading
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from . import _clock
@@ -49,6 +50,11 @@ def check_server() -> None:
         _log.warning(
             "uWSGI pauses threads between requests, so a lease that outlasts its request is lost. Set enable-threads."
         )
+
+
+def is_logged(level: int) -> bool:
+    """Unlike `isEnabledFor`, it never takes the lock of the module `logging`."""
+    return level >= _log.getEffectiveLevel()
 
 
 def log(level: int, message: str, *arguments: object) -> None:
@@ -88,6 +94,7 @@ class Loop(asyncio.BaseEventLoop):
         self._posts_scheduled = False
         self._backlog: deque[asyncio.Handle] = deque()
         self._outgoing: dict[asyncio.AbstractEventLoop, list[asyncio.Future[None]]] = {}
+        self._steps = asyncio.Handle(self._run_steps, (), self, self._own_context)
         self._selector = self
 
     def time(self) -> float:
@@ -138,14 +145,19 @@ class Loop(asyncio.BaseEventLoop):
             self.call_next(callback)
         if self._posts and not self._posts_scheduled:
             self._posts_scheduled = True
-            _move(self._posts, self._backlog, max(len(self._backlog), _MIN_POSTS))
+            for _ in range(min(len(self._posts), max(len(self._backlog), _MIN_POSTS))):
+                self._backlog.append(self._posts.popleft())
             self.call_soon(self._posts_done)
-        _move(self._backlog, self._ready, _STEPS_PER_TURN)
+        if callbacks or self._backlog:
+            self._ready.append(self._steps)
 
-
-def _move(source: deque[asyncio.Handle], target: deque[asyncio.Handle], limit: int) -> None:
-    for _ in range(min(len(source), limit)):
-        target.append(source.popleft())
+    def _run_steps(self) -> None:
+        """A step that an earlier one schedules runs in the same turn, because a turn costs more than most steps."""
+        for _ in range(_STEPS_PER_TURN):
+            if not self._backlog:
+                return
+            if not (step := self._backlog.popleft()).cancelled():
+                step._run()
 
 
 def urgent_context() -> contextvars.Context:
@@ -182,12 +194,17 @@ class Latch:
         # A signal handler may run in the hub, which cannot switch to itself.
         if gevent and (hub := gevent.get_hub()) is not gevent.getcurrent():
             event = importlib.import_module("gevent.event").Event()
-            with self._listening(lambda: hub.loop.run_callback_threadsafe(event.set)):
-                event.wait(timeout)
+            wake, block = functools.partial(hub.loop.run_callback_threadsafe, event.set), event.wait
         else:
             wake_ups: _queue.SimpleQueue[None] = _queue.SimpleQueue()
-            with self._listening(lambda: wake_ups.put(None)), contextlib.suppress(_queue.Empty):
-                wake_ups.get(timeout=timeout)
+            wake, block = functools.partial(wake_ups.put, None), wake_ups.get
+        try:
+            self.listen(wake)
+            block(timeout=timeout)
+        except _queue.Empty:
+            pass
+        finally:
+            self._listeners.pop(wake, False)
         return self.is_set
 
     async def wait_async(self, timeout: float) -> bool:
@@ -209,14 +226,6 @@ class Latch:
             timer.cancel()
             self._listeners.pop(wake, False)
         return self.is_set
-
-    @contextlib.contextmanager
-    def _listening(self, listener: Callable[[], object]) -> Iterator[None]:
-        try:
-            self.listen(listener)
-            yield
-        finally:
-            self._listeners.pop(listener, False)
 
     def _notify(self, listener: Callable[[], object]) -> None:
         if self._listeners.pop(listener, False):

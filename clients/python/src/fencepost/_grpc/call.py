@@ -6,8 +6,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from urllib.parse import unquote_to_bytes
 
-from hpack import NeverIndexedHeaderTuple
-
 from .._errors import Outcome
 from .._threads import Loop
 
@@ -118,8 +116,7 @@ class Call:
         ]
         if self._deadline:
             left = max(1, math.ceil(1000 * (self._deadline.when() - self._loop.time())))
-            # Ever new values would push the other headers out of the compression table.
-            headers.append(NeverIndexedHeaderTuple(b"grpc-timeout", b"%dm" % left))
+            headers.append((b"grpc-timeout", b"%dm" % left))
         if self._token is not None:
             headers.append((b"authorization", f"Bearer {self._token}".encode()))
         return headers

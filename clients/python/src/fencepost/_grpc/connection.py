@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import logging
 from collections import OrderedDict
 from collections.abc import Callable
@@ -13,6 +14,7 @@ from h2.connection import H2Connection
 from h2.errors import ErrorCodes
 from h2.exceptions import H2Error, NoSuchStreamError
 from h2.settings import SettingCodes
+from hpack import Encoder, NeverIndexedHeaderTuple
 
 from .._threads import Loop
 from .call import MAX_MESSAGE, Call, Failure
@@ -41,6 +43,19 @@ _CONFIGURATION = H2Configuration(
 # At the level DEBUG, hpack logs every header, including the bearer token. Its other users keep their records.
 for _name in ("hpack.hpack", "hpack.table"):
     logging.getLogger(_name).addFilter(lambda _: not isinstance(asyncio._get_running_loop(), Loop))
+
+
+@functools.lru_cache(maxsize=256)
+def _literal(header: tuple[bytes, bytes]) -> bytes:
+    return Encoder().encode([NeverIndexedHeaderTuple(*header)], huffman=False)
+
+
+class _Encoder(Encoder):
+    """Uncompressed headers depend on no state, so each is encoded only once."""
+
+    def encode(self, headers: Any, huffman: bool = True) -> bytes:
+        # The base class confirms a new size of the compression table.
+        return super().encode([]) + b"".join(map(_literal, headers))
 
 
 class _Http2(H2Connection):
@@ -79,6 +94,7 @@ class Connection:
         self._link = Link(loop, target, to, self._receive, self._fail)
         self._timer = loop.call_later(_CONNECT_TIMEOUT, self._fail, f"no connection within {_CONNECT_TIMEOUT:g} s")
         self._http = _Http2(_CONFIGURATION)
+        self._http.encoder = _Encoder()
         self._http.initiate_connection()
         self._http.update_settings({SettingCodes.ENABLE_PUSH: 0, SettingCodes.INITIAL_WINDOW_SIZE: MAX_MESSAGE})
         self._http.increment_flow_control_window(MAX_MESSAGE)
