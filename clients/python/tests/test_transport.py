@@ -16,7 +16,7 @@ from hyperframe.frame import GoAwayFrame
 from support import LIMIT
 
 import fencepost
-from fencepost._grpc import channel, connection
+from fencepost._grpc import channel, connection, http2
 from fencepost._grpc.call import MAX_MESSAGE, TIMED_OUT
 from fencepost._grpc.link import Target
 
@@ -55,9 +55,9 @@ class Peer:
     def request(self):
         return self.next(events.StreamEnded).stream_id
 
-    def respond(self, stream, message):
+    def respond(self, stream, *messages):
         self.http.send_headers(stream, GRPC)
-        data = framed(message)
+        data = b"".join(map(framed, messages))
         for part in (data[at : at + 16384] for at in range(0, len(data), 16384)):
             while self.http.local_flow_control_window(stream) < len(part):
                 self.next(events.WindowUpdated)
@@ -110,6 +110,14 @@ def test_large_messages_pass_in_both_directions(rig, window):
     assert (peer.data, result()) == (framed(2 * message), message)
 
 
+def test_a_stream_outlasts_its_window(rig):
+    messages = [b"", b"a", *[bytes(MAX_MESSAGE)] * 3]
+    result, peer = rig.call(timeout=None), rig.accept()
+    peer.respond(peer.request(), *messages)
+    assert [result() for _ in messages] == messages
+    assert result().details == "the node ended the stream"
+
+
 def test_a_small_call_overtakes_a_large_one(rig):
     rig.call(bytes(MAX_MESSAGE))
     rig.call()
@@ -122,7 +130,7 @@ def test_calls_wait_for_the_limit_of_streams(rig):
     for result in results:
         peer.respond(peer.request(), b"a")
         assert result() == b"a"
-    assert len(rig.channel._current._http.streams) <= connection._SWEEP_INTERVAL
+    assert len(rig.channel._current._http.streams) <= http2._SWEEP_INTERVAL
 
 
 def test_goaway_lets_accepted_calls_finish_and_moves_waiting_ones(rig):
@@ -138,7 +146,7 @@ def test_goaway_lets_accepted_calls_finish_and_moves_waiting_ones(rig):
 
 
 def test_a_connection_is_replaced_after_its_last_stream_id(rig, monkeypatch):
-    monkeypatch.setattr(connection, "_LAST_STREAM_ID", 1)
+    monkeypatch.setattr(connection, "LAST_STREAM_ID", 1)
     for result in [rig.call(), rig.call()]:
         peer = rig.accept()
         peer.respond(peer.request(), b"a")

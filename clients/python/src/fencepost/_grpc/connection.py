@@ -1,31 +1,22 @@
 """One HTTP/2 connection: its streams, flow control, keepalive and graceful end."""
 
-import asyncio
 import contextlib
-import functools
-import logging
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import Any
 
 from h2 import events
-from h2.config import H2Configuration
-from h2.connection import H2Connection
 from h2.errors import ErrorCodes
 from h2.exceptions import H2Error, NoSuchStreamError
-from h2.settings import SettingCodes
-from hpack import Encoder, NeverIndexedHeaderTuple
 
 from .._threads import Loop
-from .call import MAX_MESSAGE, Call, Failure
+from .call import Call, Failure
+from .http2 import LAST_STREAM_ID, Data, GoAway, Http2
 from .link import Address, Link, Target
 
 # All times are in seconds. Only a silent connection with open calls gets a ping.
 _CONNECT_TIMEOUT = 20.0
 _KEEPALIVE = 20.0
 _PING_TIMEOUT = 5.0
-_LAST_STREAM_ID = 2**31 - 1
-_SWEEP_INTERVAL = 64
 _TLS_ALERT = b"\x15\x03"
 _RESETS: dict[int, str] = {
     ErrorCodes.REFUSED_STREAM: "UNAVAILABLE",
@@ -33,45 +24,6 @@ _RESETS: dict[int, str] = {
     ErrorCodes.ENHANCE_YOUR_CALM: "RESOURCE_EXHAUSTED",
     ErrorCodes.INADEQUATE_SECURITY: "PERMISSION_DENIED",
 }
-_CONFIGURATION = H2Configuration(
-    validate_outbound_headers=False,
-    normalize_outbound_headers=False,
-    validate_inbound_headers=False,
-    normalize_inbound_headers=False,
-)
-
-# At the level DEBUG, hpack logs every header, including the bearer token. Its other users keep their records.
-for _name in ("hpack.hpack", "hpack.table"):
-    logging.getLogger(_name).addFilter(lambda _: not isinstance(asyncio._get_running_loop(), Loop))
-
-
-@functools.lru_cache(maxsize=256)
-def _literal(header: tuple[bytes, bytes]) -> bytes:
-    return Encoder().encode([NeverIndexedHeaderTuple(*header)], huffman=False)
-
-
-class _Encoder(Encoder):
-    """Uncompressed headers depend on no state, so each is encoded only once."""
-
-    def encode(self, headers: Any, huffman: bool = True) -> bytes:
-        # The base class confirms a new size of the compression table.
-        return super().encode([]) + b"".join(map(_literal, headers))
-
-
-class _Http2(H2Connection):
-    # The default keeps several megabytes for each long-lived connection.
-    MAX_CLOSED_STREAMS = 4_096
-
-    @property
-    def open_outbound_streams(self) -> int:
-        """h2 visits all streams for each new one. `Connection` keeps the limit, so a visit only frees closed ones."""
-        return 0 if self.highest_outbound_stream_id // 2 % _SWEEP_INTERVAL else super().open_outbound_streams
-
-    def _receive_goaway_frame(self, frame: Any) -> tuple[list[Any], list[Any]]:
-        """h2 would reject all later frames, but the accepted streams may finish (RFC 9113 §6.8)."""
-        event = events.ConnectionTerminated()
-        event.error_code, event.last_stream_id = frame.error_code, frame.last_stream_id
-        return [], [event]
 
 
 class Connection:
@@ -93,11 +45,7 @@ class Connection:
         self._pinged = False
         self._link = Link(loop, target, to, self._receive, self._fail)
         self._timer = loop.call_later(_CONNECT_TIMEOUT, self._fail, f"no connection within {_CONNECT_TIMEOUT:g} s")
-        self._http = _Http2(_CONFIGURATION)
-        self._http.encoder = _Encoder()
-        self._http.initiate_connection()
-        self._http.update_settings({SettingCodes.ENABLE_PUSH: 0, SettingCodes.INITIAL_WINDOW_SIZE: MAX_MESSAGE})
-        self._http.increment_flow_control_window(MAX_MESSAGE)
+        self._http = Http2()
         self._flush()
 
     def has_room(self) -> bool:
@@ -107,8 +55,11 @@ class Connection:
         call.stream_id, call.on_change = self._http.get_next_available_stream_id(), self._on_call_change
         self._http.send_headers(call.stream_id, call.headers(*self._origin))
         self._calls[call.stream_id] = call
+        # A proxy may give a unary response a content-length, which h2 compares with the frames that it has seen.
+        if not call.is_unary:
+            self._http.direct[call.stream_id] = 0
         self._on_call_change(call)
-        if call.stream_id >= _LAST_STREAM_ID:
+        if call.stream_id >= LAST_STREAM_ID:
             self._drain(call.stream_id, "the connection has used all stream ids")
 
     def close(self, failure: Failure) -> None:
@@ -134,6 +85,7 @@ class Connection:
                 self._report()
             del self._calls[call.stream_id]
             self._writers.pop(call.stream_id, None)
+            self._http.direct.pop(call.stream_id, None)
             # A stream that has ended in both directions needs no reset.
             with contextlib.suppress(NoSuchStreamError):
                 self._http.reset_stream(call.stream_id, ErrorCodes.CANCEL)
@@ -151,18 +103,14 @@ class Connection:
         http, stalled = self._http, {}
         while self._writers and http.outbound_flow_control_window > 0:
             number, call = self._writers.popitem(last=False)
-            size = min(http.local_flow_control_window(number), http.max_outbound_frame_size)
-            if size <= 0:
+            if not http.write(number, call.unsent, call.has_one_request):
                 stalled[number] = call
-                continue
-            data = bytes(call.unsent[:size])
-            del call.unsent[:size]
-            http.send_data(number, data, end_stream=call.has_one_request and not call.unsent)
-            if call.unsent:
+            elif call.unsent:
                 self._writers[number] = call
         if stalled:
             self._writers.update(stalled)
-        self._link.send(http.data_to_send())
+        if output := http.take_output():
+            self._link.send(output)
         if self.failure and not self._calls:
             self.close(self.failure)
 
@@ -172,19 +120,17 @@ class Connection:
             self._fail("Socket closed" if data.startswith(_TLS_ALERT) else "the peer speaks only HTTP/1")
             return
         try:
-            for event in self._http.receive_data(data):
+            for event in self._http.read(data):
                 self._handle(event)
         except H2Error as error:
             self._fail(f"the peer violated HTTP/2: {error!r}")
         self._flush()
 
-    def _handle(self, event: Any) -> None:
+    def _handle(self, event: object) -> None:
         call = self._calls.get(getattr(event, "stream_id", 0))
         match event:
-            case events.DataReceived():
-                self._http.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
-                if call:
-                    call.on_data(event.data)
+            case Data() if call:
+                call.on_data(event.data)
             case events.ResponseReceived() | events.TrailersReceived() if call:
                 call.on_headers(dict(event.headers))
             case events.StreamEnded() if call:
@@ -197,8 +143,8 @@ class Connection:
                 self._timer.cancel()
                 self._keep_alive()
                 self._report()
-            case events.ConnectionTerminated():
-                self._drain(event.last_stream_id or 0, f"the peer sent GOAWAY with HTTP/2 code {event.error_code}")
+            case GoAway():
+                self._drain(event.last_stream_id, f"the peer sent GOAWAY with HTTP/2 code {event.code}")
 
     def _drain(self, last_accepted: int, details: str) -> None:
         self.failure = Failure("UNAVAILABLE", details)
