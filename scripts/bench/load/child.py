@@ -7,8 +7,9 @@ import sys
 import time
 from typing import Any
 
-import fencepost
 import psycopg
+
+import fencepost
 
 RETRY_SECONDS = 1
 
