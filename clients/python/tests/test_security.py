@@ -2,6 +2,7 @@
 
 import _socket
 import shutil
+import ssl
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from support import SERVERS
 from test_messages import error_of
 
 import fencepost
+from fencepost._grpc.tls import context_for
 
 HOME = Path(SERVERS["secrets"])
 CA = fencepost.Tls(ca_file=HOME / "certs/app/ca.pem")
@@ -68,6 +70,19 @@ def test_a_certificate_for_another_host_is_rejected(monkeypatch):
     monkeypatch.setattr(_socket, "getaddrinfo", lambda _, *rest: real("127.0.0.1", *rest))
     client = fencepost.Client(SERVERS["tls"].replace("127.0.0.1", "nodes.test"), tls=CA, call_timeout=0.3)
     assert "not valid for 'nodes.test'" in error_of(client)
+
+
+def test_a_common_name_does_not_count_beside_alternative_names(monkeypatch):
+    real = _socket.getaddrinfo
+    monkeypatch.setattr(_socket, "getaddrinfo", lambda _, *rest: real("127.0.0.1", *rest))
+    client = fencepost.Client(SERVERS["tls"].replace("127.0.0.1", "n1"), tls=CA, call_timeout=0.5)
+    assert "needs the DNS name 'n1'" in error_of(client)
+
+
+def test_a_replaced_context_class_is_not_used(monkeypatch, tmp_path):
+    original = ssl.SSLContext
+    monkeypatch.setattr(ssl, "SSLContext", type("Injected", (original,), {}))
+    assert type(context_for(fencepost.Tls(ca_file=shutil.copy(CA.ca_file, tmp_path)))) is original
 
 
 def test_the_variable_of_grpc_replaces_the_public_cas(domain, monkeypatch):

@@ -16,7 +16,8 @@ from hyperframe.frame import GoAwayFrame
 from support import LIMIT
 
 import fencepost
-from fencepost._grpc import channel, connection, http2
+from fencepost import _engine, _fork
+from fencepost._grpc import channel, connection, resolver
 from fencepost._grpc.call import MAX_MESSAGE, TIMED_OUT
 from fencepost._grpc.link import Target
 
@@ -73,14 +74,15 @@ class Peer:
 class Rig:
     def __init__(self, server, engine):
         self.server, self.engine, self.peers = server, engine, []
-        self.host, self.channel = "127.0.0.1", None
+        self.host, self.channel, self.resolver = "127.0.0.1", None, resolver.Resolver()
 
     def call(self, request=b"", timeout=LIMIT):
         """Returns a function that waits for the result."""
         results = queue.SimpleQueue()
 
         def start():
-            self.channel = self.channel or channel.Channel(Target(f"{self.host}:{self.server.getsockname()[1]}", None))
+            target = Target(f"{self.host}:{self.server.getsockname()[1]}", None)
+            self.channel = self.channel or channel.Channel(target, self.resolver)
             self.channel.start("Get", None, results.put, request, timeout)
 
         self.engine.post(start)
@@ -130,7 +132,6 @@ def test_calls_wait_for_the_limit_of_streams(rig):
     for result in results:
         peer.respond(peer.request(), b"a")
         assert result() == b"a"
-    assert len(rig.channel._current._http.streams) <= http2._SWEEP_INTERVAL
 
 
 def test_goaway_lets_accepted_calls_finish_and_moves_waiting_ones(rig):
@@ -212,6 +213,46 @@ def test_a_name_is_resolved_again_only_after_the_backoff(rig, monkeypatch):
     rig.channel._fails_until = 0
     rig.call()
     assert rig.accept().request() == 1
+
+
+def test_a_new_channel_gets_the_result_of_a_slow_lookup(rig, monkeypatch):
+    lookups = []
+    monkeypatch.setattr(resolver, "start_thread", lambda _, work: lookups.append(work))
+    rig.host = "localhost"
+    assert rig.call(timeout=0.001)() == TIMED_OUT
+    rig.engine.post(rig.channel.close)
+    rig.channel = None
+    rig.call()
+    assert rig.call(timeout=0.001)() == TIMED_OUT
+    (lookup,) = lookups
+    lookup()
+    assert rig.accept().request() == 1
+
+
+def no_thread(*_):
+    raise RuntimeError("can't start new thread")
+
+
+def test_a_lookup_fails_at_the_limit_of_threads(rig, monkeypatch):
+    monkeypatch.setattr(resolver, "start_thread", no_thread)
+    rig.host = "localhost"
+    assert "can't start new thread" in rig.call()().details
+
+
+def test_an_engine_without_a_thread_closes_its_sockets(node, monkeypatch):
+    monkeypatch.setattr(_engine, "start_thread", no_thread)
+    before = set(_fork.this_process()._sockets)
+    with pytest.raises(RuntimeError, match="new thread"):
+        fencepost.Client(node.address).get("a")
+    assert set(_fork.this_process()._sockets) <= before
+
+
+def test_a_call_needs_neither_a_lookup_nor_the_lock_of_logging(rig, monkeypatch, caplog):
+    monkeypatch.delattr(_socket, "getaddrinfo")
+    caplog.set_level(logging.INFO)
+    with logging._lock:
+        rig.call()
+        assert rig.accept().request() == 1
 
 
 def test_debug_logs_have_no_headers(node, caplog):

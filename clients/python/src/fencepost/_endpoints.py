@@ -12,6 +12,7 @@ from ._errors import ClusterError, FencepostError, UnexpectedResponseError, Unre
 from ._grpc.call import DENIED, TIMED_OUT, Failure
 from ._grpc.channel import Channel
 from ._grpc.link import Target
+from ._grpc.resolver import Resolver
 from ._grpc.tls import context_for
 from ._pipeline_channel import M, PipelineChannel
 from ._settings import Settings
@@ -59,6 +60,7 @@ class Endpoint:
         self._settings = settings
         self._tokens = tokens
         self._has_met_node = has_met_node
+        self._resolver = Resolver()
         self._channel: PipelineChannel | None = None
         self._calls: Counter[PipelineChannel] = Counter()
         """The number of calls in flight on each open channel, including replaced ones."""
@@ -162,7 +164,7 @@ class Endpoint:
         except OSError as error:
             self.avoid(_AVOID)
             raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
-        self._channel = PipelineChannel(Channel(Target(self.address, context)))
+        self._channel = PipelineChannel(Channel(Target(self.address, context), self._resolver))
         self._connected_at = _clock.now()
         return self._channel
 

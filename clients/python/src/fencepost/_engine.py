@@ -15,6 +15,7 @@ from typing import Any, Generic, TypeVar
 from . import _clock
 from ._acquire import Acquisition
 from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
+from ._grpc.tls import public_roots
 from ._holding import Holding
 from ._listener import Dispatcher, LeaseListener
 from ._options import LeaseRequest, valid_domain
@@ -63,6 +64,8 @@ class Engine:
     """
 
     def __init__(self, settings: Settings, listener: LeaseListener | None) -> None:
+        if settings.tls and settings.tls.ca_file is None:
+            public_roots()
         self.closed = Latch()
         self.call_timeout = settings.call_timeout
         self._holder = settings.holder or f"{socket.gethostname()[:200]}/pid-{os.getpid()}"
@@ -80,8 +83,17 @@ class Engine:
         self._closing = False
         self._closer: object = None
         self._dropped = False
-        self._dispatcher = None if listener is None else Dispatcher(listener)
-        start_thread("fencepost", self._serve)
+        self._dispatcher: Dispatcher | None = None
+        try:
+            if listener is not None:
+                self._dispatcher = Dispatcher(listener)
+            start_thread("fencepost", self._serve)
+        except RuntimeError:
+            if self._dispatcher:
+                self._dispatcher.stop()
+            self._loop.close()
+            self._loop.poller.close()
+            raise
 
     def run(self, job: Job[T], abort: threading.Event | None = None) -> T:
         """Blocks until the job ends. `abort`, or an interrupt such as Ctrl-C, abandons it."""

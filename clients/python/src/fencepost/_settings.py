@@ -14,6 +14,7 @@ from pathlib import Path
 from . import _clock
 from ._errors import InvalidOptionsError
 from ._folder import FOLDER_VARIABLE, ClientFolder
+from ._fork import this_process
 from ._options import seconds, utf8_length
 
 FilePath = str | os.PathLike[str]
@@ -97,7 +98,8 @@ def resolve_settings(
                 token_file = folder.token_file(isinstance(tls, Tls) and tls.cert_file is not None)
     addresses, secure = _parse_endpoints(source, endpoints)
     if tls is not None:
-        _validate_tls(tls)
+        with this_process().no_fork:
+            _validate_tls(tls)
     elif secure:
         tls = Tls()
     bearer = None if token is None and token_file is None else BearerToken(token, token_file)

@@ -74,7 +74,7 @@ class Call:
         self.stream_id = 0
         self.ended = False
         self.unsent = bytearray()
-        self.is_unary = timeout is not None
+        self._is_unary = timeout is not None
         self.has_one_request = request is not None
         self.on_change: Callable[[Call], object] = lambda _: None
         """Tells the channel or connection that has the call about a write or the end."""
@@ -143,7 +143,7 @@ class Call:
             else:
                 message = bytes(partial[_PREFIX.size : end])
                 del partial[:end]
-                if self.is_unary:
+                if self._is_unary:
                     self._response = message
                 else:
                     self._receive(message)
@@ -157,7 +157,7 @@ class Call:
         elif (status := _STATUSES.get(code, "UNKNOWN")) != "OK":
             self.end(self._failure(status))
         else:
-            self.end(self._response if self.is_unary else Failure("UNAVAILABLE", "the node ended the stream"))
+            self.end(self._response if self._is_unary else Failure("UNAVAILABLE", "the node ended the stream"))
 
     def _failure(self, status: str) -> Failure:
         delay = self._number(b"retry-delay-ms")

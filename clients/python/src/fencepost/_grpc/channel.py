@@ -10,7 +10,7 @@ from .._threads import Loop
 from .call import CANCELLED, Call, Failure, Receive
 from .connection import Connection
 from .link import Address, Target, describe
-from .resolver import look_up
+from .resolver import Found, Resolver
 
 # All times are in seconds. The next address of a name is tried after this time, while earlier attempts continue.
 _STAGGER = 0.25
@@ -22,9 +22,10 @@ _MAX_BACKOFF = 8.0
 class Channel:
     """Only the engine's thread uses a channel."""
 
-    def __init__(self, target: Target) -> None:
+    def __init__(self, target: Target, resolver: Resolver) -> None:
         self._loop = cast(Loop, asyncio.get_running_loop())
         self._target = target
+        self._resolver = resolver
         self._waiting: OrderedDict[Call, None] = OrderedDict()
         """The calls that wait for a connection, or for room under its limit of streams."""
         self._current: Connection | None = None
@@ -76,15 +77,15 @@ class Channel:
                 call.end(self._failure)
         else:
             self._dialing, self._problems = True, []
-            look_up(self._target, self._on_addresses)
+            self._resolver.look_up(self._target, self._on_addresses)
 
-    def _on_addresses(self, found: list[Address] | Failure) -> None:
+    def _on_addresses(self, found: Found) -> None:
         if not self._dialing:
             return
         if isinstance(found, Failure):
             self._problems.append(found.details)
         else:
-            self._untried = found
+            self._untried = list(found)
         self._try_next()
 
     def _try_next(self) -> None:

@@ -7,10 +7,11 @@ from collections.abc import Callable
 from h2 import events
 from h2.errors import ErrorCodes
 from h2.exceptions import H2Error, NoSuchStreamError
+from h2.settings import SettingCodes
 
 from .._threads import Loop
 from .call import Call, Failure
-from .http2 import LAST_STREAM_ID, Data, GoAway, Http2
+from .http2 import LAST_STREAM_ID, FrameReader, GoAway, start_http2
 from .link import Address, Link, Target
 
 # All times are in seconds. Only a silent connection with open calls gets a ping.
@@ -39,25 +40,24 @@ class Connection:
         self._on_change = on_change
         self._origin = (b"https" if target.tls else b"http", target.address.encode())
         self._calls: dict[int, Call] = {}
+        self._max_calls = LAST_STREAM_ID
         self._writers: OrderedDict[int, Call] = OrderedDict()
         self._flush_due = False
         self._heard_at = loop.time()
         self._pinged = False
         self._link = Link(loop, target, to, self._receive, self._fail)
         self._timer = loop.call_later(_CONNECT_TIMEOUT, self._fail, f"no connection within {_CONNECT_TIMEOUT:g} s")
-        self._http = Http2()
+        self._http = start_http2()
+        self._reader = FrameReader(self._http)
         self._flush()
 
     def has_room(self) -> bool:
-        return self.failure is None and len(self._calls) < self._http.remote_settings.max_concurrent_streams
+        return self.failure is None and len(self._calls) < self._max_calls
 
     def start(self, call: Call) -> None:
         call.stream_id, call.on_change = self._http.get_next_available_stream_id(), self._on_call_change
         self._http.send_headers(call.stream_id, call.headers(*self._origin))
         self._calls[call.stream_id] = call
-        # A proxy may give a unary response a content-length, which h2 compares with the frames that it has seen.
-        if not call.is_unary:
-            self._http.direct[call.stream_id] = 0
         self._on_call_change(call)
         if call.stream_id >= LAST_STREAM_ID:
             self._drain(call.stream_id, "the connection has used all stream ids")
@@ -85,7 +85,6 @@ class Connection:
                 self._report()
             del self._calls[call.stream_id]
             self._writers.pop(call.stream_id, None)
-            self._http.direct.pop(call.stream_id, None)
             # A stream that has ended in both directions needs no reset.
             with contextlib.suppress(NoSuchStreamError):
                 self._http.reset_stream(call.stream_id, ErrorCodes.CANCEL)
@@ -101,15 +100,20 @@ class Connection:
         if self.closed:
             return
         http, stalled = self._http, {}
-        while self._writers and http.outbound_flow_control_window > 0:
+        while self._writers:
             number, call = self._writers.popitem(last=False)
-            if not http.write(number, call.unsent, call.has_one_request):
+            size = min(http.local_flow_control_window(number), http.max_outbound_frame_size)
+            if size <= 0:
                 stalled[number] = call
-            elif call.unsent:
+                continue
+            data = bytes(call.unsent[:size])
+            del call.unsent[:size]
+            http.send_data(number, data, end_stream=call.has_one_request and not call.unsent)
+            if call.unsent:
                 self._writers[number] = call
         if stalled:
             self._writers.update(stalled)
-        if output := http.take_output():
+        if output := http.data_to_send():
             self._link.send(output)
         if self.failure and not self._calls:
             self.close(self.failure)
@@ -120,7 +124,7 @@ class Connection:
             self._fail("Socket closed" if data.startswith(_TLS_ALERT) else "the peer speaks only HTTP/1")
             return
         try:
-            for event in self._http.read(data):
+            for event in self._reader.read(data):
                 self._handle(event)
         except H2Error as error:
             self._fail(f"the peer violated HTTP/2: {error!r}")
@@ -129,8 +133,10 @@ class Connection:
     def _handle(self, event: object) -> None:
         call = self._calls.get(getattr(event, "stream_id", 0))
         match event:
-            case Data() if call:
-                call.on_data(event.data)
+            case events.DataReceived():
+                self._http.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+                if call:
+                    call.on_data(event.data)
             case events.ResponseReceived() | events.TrailersReceived() if call:
                 call.on_headers(dict(event.headers))
             case events.StreamEnded() if call:
@@ -139,6 +145,8 @@ class Connection:
                 details = f"the peer reset the stream with HTTP/2 code {event.error_code:d}"
                 call.end(Failure(_RESETS.get(event.error_code, "INTERNAL"), details))
             case events.RemoteSettingsChanged():
+                if limit := event.changed_settings.get(SettingCodes.MAX_CONCURRENT_STREAMS):
+                    self._max_calls = limit.new_value
                 self.ready = True
                 self._timer.cancel()
                 self._keep_alive()

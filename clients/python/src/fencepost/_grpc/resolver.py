@@ -1,7 +1,6 @@
 """Finds the addresses of an endpoint without blocking the renewals."""
 
 import _socket
-import contextlib
 import encodings.idna  # noqa: F401 (A fork during a lazy import would leave that module locked in the child.)
 import ipaddress
 import itertools
@@ -11,32 +10,55 @@ from .._threads import on_this_loop, start_thread
 from .call import Failure
 from .link import Address, Target, describe
 
+Found = list[Address] | Failure
 
-def look_up(target: Target, done: Callable[[list[Address] | Failure], None]) -> None:
-    """Calls `done` in a later turn of the running loop. Nothing is cached, because a name's addresses may change."""
-    report = on_this_loop(done)
-    if not _is_numeric(target.host):
-        # No thread can start while the interpreter exits, but a release may still need a connection.
-        with contextlib.suppress(RuntimeError):
-            start_thread("fencepost-resolver", lambda: report(_addresses(target)))
+
+class Resolver:
+    """The channels of one endpoint share the lookup in flight, because a slow one outlasts several of them."""
+
+    def __init__(self) -> None:
+        self._waiting: list[Callable[[Found], None]] = []
+
+    def look_up(self, target: Target, done: Callable[[Found], None]) -> None:
+        """Calls `done` in a later turn of the running loop. Nothing is cached, because addresses may change."""
+        self._waiting.append(done)
+        if len(self._waiting) > 1:
             return
-    report(_addresses(target))
+        report = on_this_loop(self._report)
+        if literal := _literal(target):
+            report([literal])
+            return
+        try:
+            start_thread("fencepost-resolver", lambda: report(_addresses(target)))
+        except RuntimeError as error:
+            # No thread can start while the interpreter exits, but a release may still need a connection.
+            report(_addresses(target) if "interpreter shutdown" in str(error) else _failure(target, error))
+
+    def _report(self, found: Found) -> None:
+        waiting, self._waiting = self._waiting, []
+        for done in waiting:
+            done(found)
 
 
-def _is_numeric(host: str) -> bool:
+def _literal(target: Target) -> Address | None:
     try:
-        ipaddress.ip_address(host)
+        family = _socket.AF_INET if ipaddress.ip_address(target.host).version == 4 else _socket.AF_INET6
     except ValueError:
-        return False
-    return True
+        return None
+    # The zone of an IPv6 address needs a lookup.
+    return None if "%" in target.host else (family, (target.host, target.port))
 
 
-def _addresses(target: Target) -> list[Address] | Failure:
+def _failure(target: Target, error: Exception) -> Failure:
+    return Failure("UNAVAILABLE", f"DNS resolution failed for {target.host}: {describe(error)}")
+
+
+def _addresses(target: Target) -> Found:
     """Alternates between IPv6 and IPv4, because one of them may have no route (RFC 8305 §4)."""
     families: dict[int, list[Address]] = {}
     try:
         for family, *_, address in _socket.getaddrinfo(target.host, target.port, 0, _socket.SOCK_STREAM):
             families.setdefault(family, []).append((family, address))
     except (OSError, ValueError) as error:
-        return Failure("UNAVAILABLE", f"DNS resolution failed for {target.host}: {describe(error)}")
+        return _failure(target, error)
     return [each for row in itertools.zip_longest(*families.values()) for each in row if each]

@@ -3,11 +3,10 @@
 import contextlib
 import functools
 import hashlib
+import ipaddress
 import os
 import ssl
 from pathlib import Path
-
-import certifi
 
 from .._fork import this_process
 from .._settings import Tls
@@ -26,15 +25,26 @@ def context_for(tls: Tls) -> ssl.SSLContext:
         return _load(paths, hashlib.sha256(contents).digest())
 
 
+@functools.cache
+def public_roots() -> str:
+    """The first call imports modules, so the caller's thread makes it. A fork would leave them locked in the child."""
+    with this_process().no_fork:
+        import certifi
+
+        return certifi.where()
+
+
 def _default_roots() -> str:
     path = os.environ.get("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", "")
-    return path if os.path.isfile(path) else certifi.where()
+    return path if os.path.isfile(path) else public_roots()
 
 
 @functools.lru_cache(maxsize=16)
 def _load(paths: tuple[str, ...], _digest: bytes) -> ssl.SSLContext:
     """The public CAs take too long to parse for each connection."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    # truststore replaces the class with a subclass that also trusts the system's CAs.
+    original = next(each for each in ssl.SSLContext.__mro__ if each.__module__ == "ssl")
+    context: ssl.SSLContext = original(ssl.PROTOCOL_TLS_CLIENT)
     context.set_alpn_protocols(["h2"])
     context.load_verify_locations(paths[0])
     if len(paths) > 1:
@@ -70,6 +80,7 @@ class TlsSession:
         try:
             with this_process().no_fork:
                 self._ssl.do_handshake()
+                self._reject_common_name()
                 self._shook_hands = True
                 data = self._read()
         except ssl.SSLWantReadError:
@@ -81,6 +92,16 @@ class TlsSession:
             raise OSError(f"the TLS handshake failed: {error.reason or error}") from None
         self._has_read = bool(data)
         return data
+
+    def _reject_common_name(self) -> None:
+        """OpenSSL uses the common name if no alternative name is a DNS name. gRPC uses it only without any."""
+        host = self._ssl.server_hostname or ""
+        try:
+            ipaddress.ip_address(host)
+        except ValueError:
+            kinds = {each[0] for each in (self._ssl.getpeercert() or {}).get("subjectAltName", ())}
+            if kinds and "DNS" not in kinds:
+                raise OSError(f"the TLS handshake failed: the certificate needs the DNS name '{host}'") from None
 
     def _read(self) -> bytes:
         parts = []
