@@ -60,7 +60,8 @@ const WORKLOADS = {
 
 const LEGEND = `Each figure is the median of alternating runs, and each ratio is the median of the ratios within a run.
 Expensive workloads have fewer runs unless --runs is given; see the column "runs". Latencies are those of acquires.
-A job is a cycle with a transaction that reads and updates one row; advisory is PostgreSQL's own lock, from Go.
+A job is a cycle with a transaction that reads and updates one row. etcd and go-column check a token column by hand,
+and advisory is PostgreSQL's own lock, from Go.
 Columns in µs are the CPU time of all threads per cycle (per renewal in renewals, per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
 The workloads group, million and growth measure one build only.`;

@@ -73,7 +73,7 @@ console.log((await restarted.open({ ...lease, token: 1n })).status);`,
     prints: /^40\nstale$/,
   },
   {
-    block: "'select qty from stock where sku = $1'",
+    block: "'select qty from stock where sku = $1",
     given: SKU,
     show: "console.log((await new pg.Pool().query('select qty from stock')).rows[0].qty);",
     prints: /^9$/,

@@ -2,7 +2,7 @@
 import { cpuMeter } from '../usage.js';
 
 /**
- * Returns the measurements of one system. Go also measures the advisory lock, which needs no cluster.
+ * Returns the measurements of one system. Go also measures its lock with etcd's check, and the advisory lock.
  * @param {import('../systems/cluster.js').System} system
  * @param {import('../systems/orders.js').Orders} orders
  * @returns {Promise<import('./steady.js').Measurement[]>}
@@ -11,13 +11,14 @@ export async function jobsOf({ name, driver }, orders) {
   if (![undefined, 'go', 'etcd'].includes(driver.recipe)) return [];
   const { url, pids, total } = await orders.create(name);
   return [1, 16].flatMap((inFlight) =>
-    (name === 'go' ? [name, 'advisory'] : [name]).map((system) => ({
+    (name === 'go' ? [name, 'go-column', 'advisory'] : [name]).map((system) => ({
       table: 'jobs',
       load: `1 × ${inFlight}`,
       system,
       async measure(rig, windowMs) {
-        const load = { inFlight, database: url, advisory: system === 'advisory' };
-        await rig.load.run('closedLoop', { ...load, ms: windowMs / 10 });
+        const load = { inFlight, database: url, variant: system };
+        // These rows follow the cluster's pause, after which a node compiles code again.
+        await rig.load.run('closedLoop', { ...load, ms: windowMs / 2 });
         const before = await total();
         const [backends, cpu] = [(await pids()).map(cpuMeter), rig.cpuMeter()];
         const { cycles, ms } = await rig.load.run('closedLoop', { ...load, ms: windowMs });

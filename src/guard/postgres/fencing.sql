@@ -253,7 +253,7 @@ begin
 end
 $$;
 
--- A raise by fencing.try_start is visible before it is durable. A transaction that relies on a raise must therefore
+-- A raise by fencing.try_raise is visible before it is durable. A transaction that relies on a raise must therefore
 -- flush it, even if it only reads. The setting spares later readers on this connection that wait: it holds the id below
 -- which all commits are durable, and a rollback undoes it.
 create or replace function fencing.rely_on(raised_by xid) returns boolean language plpgsql as $$
@@ -434,7 +434,8 @@ begin
 end
 $$;
 
--- Left over from version 1.
+-- Left over from earlier versions.
+drop function if exists fencing.try_start(integer, jsonb);
 drop function if exists fencing.note_claim(text, jsonb);
 
 -- A claim is the result of try_advance for a domain. Settings hold the claims until the transaction ends. Each is tagged
@@ -537,71 +538,64 @@ begin
 end
 $$;
 
--- The short path of fencing.start: one exclusive lease at read committed, and no competitor at its fence. Returns null in
--- any other case, and for every rejection. The attempt to lock fails while a raise holds the lock or waits for it.
-create or replace function fencing.try_start(ms integer, lease jsonb) returns text
+-- The two short paths of fencing.start, for one exclusive lease at read committed without a competitor at its fence. They
+-- return null in any other case, and for every rejection. Each statement and expression costs time in every transaction.
+--
+-- This one is for a transaction that only raises the fence.
+create or replace function fencing.try_raise(ms integer, name text, presented bigint, lease jsonb) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-  name text := lease ->> 'domain';
-  presented bigint := lease ->> 'token';
-  status text := 'ready';
-  old record;
   floor fencing.fence;
-  was text;
 begin
-  -- Early raises take turns. A second one would otherwise queue for the fence just after the first has committed, and
-  -- so wait for all the work of its peer.
-  if (case when lease -> 'raise' = 'true' then not pg_try_advisory_xact_lock(1718969205, hashtext(name)) end) then
-    if fencing.highest(name) >= presented then return null; end if;
-    perform pg_advisory_xact_lock(1718969205, hashtext(name));
-    if current_setting('transaction_isolation') <> 'read committed' then
-      raise serialization_failure using message = format('the fence of %s was raised concurrently', name);
-    end if;
-  end if;
-  if (current_setting('transaction_isolation') = 'read committed' and coalesce(lease ->> 'shared', 'false') = 'false'
-    and presented > 0 and octet_length(name) between 1 and 255) is not true then
+  if not (pg_try_advisory_xact_lock(1718969205, hashtext(name)) and pg_try_advisory_xact_lock(1718969203, hashtext(name))) then
     return null;
-  elsif lease -> 'raise' = 'true' then
-    if not pg_try_advisory_xact_lock(1718969203, hashtext(name)) then return null; end if;
-    status := 'raised';
-  else
-    -- Two transactions that took the shared lock and then had to change the fence would deadlock.
-    perform from fencing.fence f where f.domain = name and f.token = presented
-      and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation';
-    if not found then return null; end if;
-    if not pg_try_advisory_xact_lock_shared(1718969203, hashtext(name)) then return null; end if;
   end if;
+  update fencing.fence f set token = presented, raised_at = clock_timestamp()
+    where f.domain = name and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation'
+      and f.token < presented and presented - f.token <= (select s.max_jump from fencing.settings s);
+  if not found then
+    perform from fencing.fence f where f.domain = name;
+    if found or (presented > 0 and octet_length(name) between 1 and 255) is not true then return null; end if;
+    floor := fencing.floor_of(name);
+    insert into fencing.fence (domain, token, issuer, incarnation)
+      select name, presented, lease ->> 'issuer', lease ->> 'incarnation' from fencing.settings s
+      where floor.token is null or presented - floor.token between 0 and s.max_jump and floor.issuer = lease ->> 'issuer';
+    if not found then return null; end if;
+  end if;
+  -- The commit of the work flushes this one: see fencing.rely_on.
+  return case when fencing.limit_work(ms) and set_config('synchronous_commit', 'off', true) = 'off'
+    then '{"status":"raised", "earlier": null, "waited": 0}' end;
+end
+$$;
 
-  select f.token, f.issuer, f.incarnation, f.raised_at, f.xmin, s.id, s.max_jump into old
-    from fencing.settings s left join fencing.fence f on f.domain = name;
-  if not found or old.token is not null
-    and (old.issuer = lease ->> 'issuer' and old.incarnation = lease ->> 'incarnation') is not true then
+-- This one is for a token that the fence already has. The attempt to lock fails while a raise holds or awaits the lock.
+create or replace function fencing.try_resume(ms integer, name text, presented bigint, lease jsonb) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  began timestamptz := clock_timestamp();
+  raised_by xid;
+  raised timestamptz;
+  id uuid;
+begin
+  begin
+    if current_setting('fencing.claims', true) <> '' or not pg_try_advisory_xact_lock_shared(1718969203, hashtext(name)) then
+      return null;
+    end if;
+    select f.xmin, f.raised_at, (select s.id from fencing.settings s) into strict raised_by, raised, id from fencing.fence f
+      where f.domain = name and f.token = presented and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation';
+  exception when no_data_found then
+    -- The error frees the lock. Two transactions that kept it and then had to raise the fence would deadlock.
     return null;
-  elsif status = 'ready' then
-    if old.token is distinct from presented
-      or fencing.tenure_id(name, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure') then
-      return null;
-    end if;
-    was := fencing.rely_on(old.xmin) || fencing.set_claim(name,
-      jsonb_build_object('status', 'applied', 'presented', presented, 'highest', presented, 'message', null));
-  else
-    if old.token is null then floor := fencing.floor_of(name); end if;
-    if presented - coalesce(old.token, floor.token) not between 1 and old.max_jump or floor.issuer <> lease ->> 'issuer' then
-      return null;
-    end if;
-    insert into fencing.fence as f (domain, token, issuer, incarnation)
-      values (name, presented, lease ->> 'issuer', lease ->> 'incarnation')
-      on conflict on constraint fence_pkey do update set token = excluded.token, raised_at = excluded.raised_at
-      where f.token = old.token and f.issuer = old.issuer;
-    if not found then return null; end if;
-    -- The commit of the work flushes this one: see fencing.rely_on.
-    was := set_config('synchronous_commit', 'off', true);
+  end;
+  if pg_sequence_last_value('fencing.ended_tenure') is not null then
+    if fencing.tenure_id(name, raised) = pg_sequence_last_value('fencing.ended_tenure') then return null; end if;
   end if;
-  was := floor(date_part('epoch', clock_timestamp() - statement_timestamp()) * 1000);
-  return case when fencing.limit_work(ms) then
-    format('{"status":"%s","fences":["%s"],"message": null,"earlier": null,"waited":%s,"database":"%s/%s","transaction":"%s"}',
-      status, coalesce(old.token, 0), was, old.id, encode(convert_to(current_database(), 'UTF8'), 'hex'),
-      set_config('fencing.started', pg_current_xact_id()::text, true)) end;
+  return case when fencing.rely_on(raised_by) is not null and fencing.limit_work(ms) and set_config('fencing.claims',
+    format('%s {%s: {"status": "applied", "presented": %s, "highest": %3$s, "message": null}}',
+      pg_current_xact_id(), to_json(name), presented), true) is not null
+  then format('{"status": "ready", "fences": ["%s"], "message": null, "earlier": null, "waited": %s, "database": "%s/%s", '
+    '"transaction": "%s"}', presented, floor(date_part('epoch', began - statement_timestamp()) * 1000), id,
+    encode(convert_to(current_database(), 'UTF8'), 'hex'), set_config('fencing.started', pg_current_xact_id()::text, true)) end;
 end
 $$;
 
@@ -613,22 +607,46 @@ declare
   list jsonb := leases;
   lease record;
   done record;
-  status text := 'ready';
+  status text;
   fences text[];
   earlier text;
-  writes boolean := false;
+  writes boolean;
   waited bigint;
-  was text := current_setting('lock_timeout');
+  was text;
 begin
   if ms is null or ms not between 1 and 86400000 or coalesce(jsonb_array_length(list), 0) = 0 then
     raise exception 'start: ms must be 1 to 86400000, and leases must not be empty' using errcode = '22023';
   end if;
-  if was = '0' or extract(epoch from was::interval) * 1000 > ms then was := set_config('lock_timeout', ms::text, true); end if;
-  was := case when jsonb_array_length(list) = 1 then fencing.try_start(ms, list -> 0) end;
-  if was is not null then return was; end if;
+  if current_setting('lock_timeout') = '0' then
+    was := set_config('lock_timeout', ms::text, true);
+  elsif extract(epoch from current_setting('lock_timeout')::interval) * 1000 > ms then
+    was := set_config('lock_timeout', ms::text, true);
+  end if;
+  if list -> 1 is null and coalesce(list #>> '{0,shared}', 'false') = 'false'
+    and current_setting('transaction_isolation') = 'read committed' then
+    if list @> '[{"raise": true}]' then
+      was := fencing.try_raise(ms, list #>> '{0,domain}', (list #>> '{0,token}')::bigint, list -> 0);
+    else
+      was := fencing.try_resume(ms, list #>> '{0,domain}', (list #>> '{0,token}')::bigint, list -> 0);
+    end if;
+    if was is not null then return was; end if;
+  end if;
+
+  status := 'ready';
+  writes := false;
   for lease in
-    select * from jsonb_to_recordset(list) as l(domain text, token bigint, issuer text, incarnation text, shared boolean)
+    select * from jsonb_to_recordset(list)
+      as l(domain text, token bigint, issuer text, incarnation text, shared boolean, raise boolean)
   loop
+    -- Early raises take turns. A second one would otherwise queue for the fence just after the first has committed, and
+    -- so wait for all the work of its peer.
+    if lease.raise is true and coalesce(fencing.highest(lease.domain), 0) < lease.token
+      and not pg_try_advisory_xact_lock(1718969205, hashtext(lease.domain)) then
+      perform pg_advisory_xact_lock(1718969205, hashtext(lease.domain));
+      if current_setting('transaction_isolation') <> 'read committed' then
+        raise serialization_failure using message = format('the fence of %s was raised concurrently', lease.domain);
+      end if;
+    end if;
     -- try_advance evicts with the rights of its owner, which the role of a stale holder need not have granted.
     if coalesce(fencing.highest(lease.domain), 0) < lease.token then
       begin
@@ -775,7 +793,7 @@ begin
     union all select 'execute on function ' || p.oid::regprocedure from pg_proc p
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
-        'limit_work', 'flush', 'claims_in', 'set_claim', 'try_start', 'start_batch', 'finish_batch')
+        'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -814,8 +832,8 @@ begin
     'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like');
   -- A role that was granted an older version may use `fenced` too.
   perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
-  perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_start',
-    'start_batch', 'finish_batch');
+  perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
+    'try_resume', 'start_batch', 'finish_batch');
 end
 $$;
 

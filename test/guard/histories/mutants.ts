@@ -9,8 +9,8 @@ export const POSTGRES_MUTANTS: Mutants = {
     ['where f.token <= excluded.token and', 'where'],
   ],
   'an early raise takes no lock': [['pg_try_advisory_xact_lock(1718969203, hashtext(name))', 'true']],
-  'an early raise lowers the fence': [['not between 1 and old.max_jump', '> old.max_jump']],
-  'an early raise ignores floors': [['then floor := fencing.floor_of(name);', 'then null;']],
+  'an early raise lowers the fence': [['f.token < presented and', 'f.token <> presented and']],
+  'an early raise ignores floors': [['floor := fencing.floor_of(name);', '']],
   'a batch ignores its rejection': [
     [
       "report::json ->> 'status' = 'ready'",

@@ -3,7 +3,6 @@ package main
 import (
 	"crypto/rand"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"time"
 
@@ -23,17 +22,24 @@ func openFencepost(endpoints []string, secure *tls.Config) (recipe, error) {
 			return func() error { return lease.Release(ctx) }, err
 		}
 	}
-	job := func(db *pgxpool.Pool, name string) (releaseFunc, error) {
-		if fencedUpdate == nil {
-			return nil, errors.New("the client of this build has no Fenced")
+	job := func(update func(*pgxpool.Pool, *fencepost.Lease) error) jobFunc {
+		return func(db *pgxpool.Pool, name string) (releaseFunc, error) {
+			lease, err := client.Acquire(ctx, name, fencepost.Options{})
+			if err != nil {
+				return nil, err
+			}
+			return func() error { return lease.Release(ctx) }, update(db, lease)
 		}
-		lease, err := client.Acquire(ctx, name, fencepost.Options{})
-		if err != nil {
-			return nil, err
-		}
-		return func() error { return lease.Release(ctx) }, fencedUpdate(db, lease)
 	}
-	return recipe{acquire: waiting(0), queue: waiting(10 * time.Minute), job: job, close: client.Close}, nil
+	return recipe{
+		acquire: waiting(0),
+		queue:   waiting(10 * time.Minute),
+		job:     job(fencedUpdate),
+		columnJob: job(func(db *pgxpool.Pool, lease *fencepost.Lease) error {
+			return checkedUpdate(db, lease.Info().Domain, lease.Info().Token)
+		}),
+		close: client.Close,
+	}, nil
 }
 
 // openUnary makes one unary gRPC call for each operation, as a generated stub does. It stays with its first endpoint,

@@ -3,6 +3,8 @@ package main
 // A job locks an order, reads and writes it in one transaction, and unlocks it.
 
 import (
+	"errors"
+
 	"fencepost.invalid/fencepost"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -11,8 +13,10 @@ import (
 // A jobFunc locks and does the work of a job, and leaves the release to its caller.
 type jobFunc func(db *pgxpool.Pool, name string) (releaseFunc, error)
 
-// fencedUpdate is nil for a client that lacks Fenced.
-var fencedUpdate func(*pgxpool.Pool, *fencepost.Lease) error
+// fencepost_job.go replaces fencedUpdate.
+var fencedUpdate = func(*pgxpool.Pool, *fencepost.Lease) error {
+	return errors.New("the client of this build has no Fenced")
+}
 
 // withJobs returns the clients of a load. With a database, their acquires also do the work of a job.
 func (p *process) withJobs(load argument) (clients []recipe, err error) {
@@ -23,8 +27,11 @@ func (p *process) withJobs(load argument) (clients []recipe, err error) {
 		p.db, err = pgxpool.New(ctx, load.Database+"&pool_max_conns=16")
 	}
 	for _, client := range p.clients {
-		if load.Advisory {
+		switch load.Variant {
+		case "advisory":
 			client.job = advisoryJob
+		case "go-column":
+			client.job = client.columnJob
 		}
 		clients = append(clients, recipe{acquire: func(name string) (releaseFunc, error) { return client.job(p.db, name) }})
 	}

@@ -38,8 +38,10 @@ type recipe struct {
 	// queue waits for a lock in order of arrival. The unary client lacks it.
 	queue acquireFunc
 	// Only the Go client and etcd have a job.
-	job   jobFunc
-	close func() error
+	job jobFunc
+	// columnJob is the job of etcd under the Go client's lock.
+	columnJob jobFunc
+	close     func() error
 }
 
 var recipes = map[string]func(endpoints []string, secure *tls.Config) (recipe, error){
@@ -60,7 +62,7 @@ type argument struct {
 	Ms        *float64
 	Contended bool
 	Database  string
-	Advisory  bool
+	Variant   string
 	PerSecond float64
 	LeaderPid int
 	Address   string

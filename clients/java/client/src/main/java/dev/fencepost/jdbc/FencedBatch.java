@@ -74,9 +74,9 @@ final class FencedBatch {
     try (var batch = connection.prepareStatement(sql.add("select fencing.finish_batch()").add("commit").toString())) {
       Sql.bind(batch, values);
       batch.execute();
+      for (int skipped = 0; raises && skipped < 2; skipped++) batch.getMoreResults();
       String database = EarlyRaise.nextReport(batch).get("database");
       for (var grant : call.grants) FencedTransaction.COMMITTED.remember(database, grant);
-      for (int skipped = 0; raises && skipped < 2; skipped++) batch.getMoreResults();
       var counts = new long[statements.size()];
       for (int at = 0; at < counts.length; at++) counts[at] = Sql.rowCount(batch, batch.getMoreResults());
       return counts;
