@@ -5,10 +5,7 @@ import { median } from './stats.js';
 
 const LATENCY = { figure: 'p50 ms', unit: 'median ms; less is better' };
 const RATE = { figure: 'cycles/s', unit: 'cycles/s; more is better' };
-const JOBS = { figure: 'jobs/s', unit: 'jobs/s; more is better' };
 const PANELS = [
-  { title: 'One whole job', table: 'jobs', load: '1 × 1', ...JOBS },
-  { title: '16 whole jobs', table: 'jobs', load: '1 × 16', ...JOBS },
   { title: 'One acquire', table: 'cycles', load: '1 × 1', ...LATENCY },
   { title: '64 clients', table: 'cycles', load: '64 × 1', ...RATE },
   { title: 'One client, 256 calls', table: 'cycles', load: '1 × 256', ...RATE },
@@ -22,13 +19,12 @@ const BARS = [
   { system: 'python', label: 'Fencepost, Python', colour: OURS },
   { system: 'etcd', label: 'etcd, Go', colour: THEIRS },
   { system: 'zookeeper', label: 'ZooKeeper, Go', colour: THEIRS },
-  { system: 'advisory', label: 'Advisory lock, Go', colour: THEIRS },
 ];
 
 const MARGIN = 12;
 const LABEL_WIDTH = 160;
-const PANEL_WIDTH = 160;
-const LONGEST_BAR = 100;
+const PANEL_WIDTH = 180;
+const LONGEST_BAR = 115;
 const LINE = 20;
 /** The setting, the panel's title and its unit stand above the bars. */
 const FIRST_BAR = 4;
@@ -68,13 +64,11 @@ export function chart(results, caption) {
  */
 function drawPanel(results, { title, unit, table, load, figure }, x) {
   const bars = BARS.map(({ system, colour }) => ({
-    system,
     colour,
     value: median([...results.series({ table, load, system }, figure).values()]),
   }));
   const largest = Math.max(...bars.map(({ value }) => value || 0));
-  const shapes = bars.flatMap(({ system, colour, value }, at) => {
-    if (system === (figure === JOBS.figure ? 'zookeeper' : 'advisory')) return [];
+  const shapes = bars.flatMap(({ colour, value }, at) => {
     const line = FIRST_BAR + at;
     if (Number.isNaN(value)) return text(x, line, 'not measured');
     const width = Math.round((LONGEST_BAR * value) / largest);

@@ -89,7 +89,7 @@ for (const failure of session.failures) console.log(`\nFailed: ${failure}`);
 const aims = aimCells(session.results, guardRows);
 if (aims.length > 1) printTable('aims (they apply to the full size, with etcd 3.7 and Node 24)', aims);
 if (options.chart !== undefined) {
-  const caption = `A cycle is an acquire and a release. A job adds a fenced read and write. All processes share ${machine}.`;
+  const caption = `A cycle is an acquire and a release. Three servers and the clients share ${machine}.`;
   writeFileSync(resolve(process.env['INIT_CWD'] ?? '.', options.chart), chart(session.results, caption));
 }
 process.exitCode = session.failures.length === 0 ? 0 : 1;

@@ -68,7 +68,7 @@ heap, and the two fleets of idle clients, fleet (holders and waiters) and fleet-
   --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
   --in-flight N,…        the same as --loads 1xN,…
   --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works
-  --chart FILE           draw jobs, cycles and contended into an SVG file
+  --chart FILE           draw cycles and contended into an SVG file
 
 ETCD_BIN names the etcd program (default: etcd on the path). The peers, go, unary, network and watchers need Go.
 The workload jobs needs PostgreSQL: Debian's, or the folder of binaries in FENCEPOST_POSTGRES_BIN.`;

@@ -75,7 +75,7 @@ test('figures keep three digits, and a table drops its empty columns', () => {
 test('the chart draws medians to scale, and names what was not measured', () => {
   const svg = chart(resultsOf({ go: [10, 20, 90], zookeeper: [100] }), 'a <b> & c');
   const bars = [...svg.matchAll(/<rect x.* width="(\d+)".*\n.*>(.*)<\/text>/g)];
-  expect(bars.map(([, width, label]) => `${label}: ${width}`)).toEqual(['20: 20', '100: 100']);
-  expect(svg.match(/not measured/g)).toHaveLength(70);
+  expect(bars.map(([, width, label]) => `${label}: ${width}`)).toEqual(['20: 23', '100: 115']);
+  expect(svg.match(/not measured/g)).toHaveLength(46);
   expect(svg).toContain('a &lt;b> &amp; c');
 });

@@ -62,7 +62,7 @@ test('the benchmark measures whole jobs in each language, beside etcd and the ad
 
   const output = await bench('jobs', {});
 
-  for (const system of ['fencepost', 'go', 'python', 'java', 'advisory'])
+  for (const system of ['fencepost', 'go', 'python', 'java', 'go-column', 'advisory'])
     expect(countRows(output, system), output).toBe(4);
   expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 4 : 0);
 });
