@@ -44,7 +44,7 @@ test('every earlier name is accepted, and each workload runs once', () => {
 });
 
 test.each([
-  ['cycle', 'unknown workload "cycle"; choose from machine, cycles'],
+  ['cycle', 'unknown workload "cycle"; choose from machine, jobs'],
   ['--systems consul', 'unknown system "consul"'],
   ['--settings wan', 'unknown setting "wan"; choose from local, network'],
   ['--systems against', 'needs --against'],
