@@ -54,7 +54,7 @@ def test_a_tls_node_names_the_ca_settings(tls):
 
 def test_an_unknown_ca_does_not_cause_a_connection_for_each_attempt(monkeypatch):
     opened, real = [], fencepost._endpoints.Channel
-    monkeypatch.setattr(fencepost._endpoints, "Channel", lambda target: opened.append(target) or real(target))
+    monkeypatch.setattr(fencepost._endpoints, "Channel", lambda *parts: opened.append(parts) or real(*parts))
     monkeypatch.setattr(fencepost._endpoints, "_UNTRUSTED_PAUSE", math.inf, raising=False)
     with fencepost.Client(SERVERS["tls"], tls=fencepost.Tls(), call_timeout=0.5) as client:
 

@@ -82,7 +82,7 @@ def test_a_common_name_does_not_count_beside_alternative_names(monkeypatch):
 def test_a_replaced_context_class_is_not_used(monkeypatch, tmp_path):
     original = ssl.SSLContext
     monkeypatch.setattr(ssl, "SSLContext", type("Injected", (original,), {}))
-    assert type(context_for(fencepost.Tls(ca_file=shutil.copy(CA.ca_file, tmp_path)))) is original
+    assert type(context_for(fencepost.Tls(ca_file=shutil.copy(CA.ca_file, tmp_path)), "n1")) is original
 
 
 def test_the_variable_of_grpc_replaces_the_public_cas(domain, monkeypatch):

@@ -160,7 +160,7 @@ class Endpoint:
 
     def _connect(self) -> PipelineChannel:
         try:
-            context = context_for(self._settings.tls) if self._settings.tls else None
+            context = context_for(self._settings.tls, Target(self.address, None).host) if self._settings.tls else None
         except OSError as error:
             self.avoid(_AVOID)
             raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None

@@ -11,18 +11,18 @@ from pathlib import Path
 from .._fork import this_process
 from .._settings import Tls
 
-# These are OpenSSL's codes for a certificate of another host name or IP address.
-_WRONG_NAME = (62, 64)
+# This is OpenSSL's code for a certificate of another host name.
+_WRONG_NAME = 62
 _RECORD_BYTES = 16 * 1024
 
 
-def context_for(tls: Tls) -> ssl.SSLContext:
+def context_for(tls: Tls, host: str) -> ssl.SSLContext:
     """Returns a context with the current content of the files, or raises `OSError`."""
     ca_file = tls.ca_file or _default_roots()
     paths = tuple(os.fspath(each) for each in (ca_file, tls.cert_file, tls.key_file) if each is not None)
     contents = b"".join(Path(path).read_bytes() for path in paths)
     with this_process().no_fork:
-        return _load(paths, hashlib.sha256(contents).digest())
+        return _load(paths, hashlib.sha256(contents).digest(), _address_of(host) is None)
 
 
 @functools.cache
@@ -40,16 +40,25 @@ def _default_roots() -> str:
 
 
 @functools.lru_cache(maxsize=16)
-def _load(paths: tuple[str, ...], _digest: bytes) -> ssl.SSLContext:
+def _load(paths: tuple[str, ...], _digest: bytes, is_name: bool) -> ssl.SSLContext:
     """The public CAs take too long to parse for each connection."""
     # truststore replaces the class with a subclass that also trusts the system's CAs.
     original = next(each for each in ssl.SSLContext.__mro__ if each.__module__ == "ssl")
     context: ssl.SSLContext = original(ssl.PROTOCOL_TLS_CLIENT)
+    # `TlsSession` compares an IP address itself. The chain is verified in either case.
+    context.check_hostname = is_name
     context.set_alpn_protocols(["h2"])
     context.load_verify_locations(paths[0])
     if len(paths) > 1:
         context.load_cert_chain(paths[1], paths[2], password="")
     return context
+
+
+def _address_of(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+    try:
+        return ipaddress.ip_address(host.partition("%")[0].removesuffix("."))
+    except ValueError:
+        return None
 
 
 class TlsSession:
@@ -80,28 +89,28 @@ class TlsSession:
         try:
             with this_process().no_fork:
                 self._ssl.do_handshake()
-                self._reject_common_name()
+                self._check_names()
                 self._shook_hands = True
                 data = self._read()
         except ssl.SSLWantReadError:
             return b""
         except ssl.SSLCertVerificationError as error:
-            cause = "" if error.verify_code in _WRONG_NAME else "CERTIFICATE_VERIFY_FAILED: "
+            cause = "" if error.verify_code == _WRONG_NAME else "CERTIFICATE_VERIFY_FAILED: "
             raise OSError(f"the TLS handshake failed: {cause}{error.verify_message}") from None
         except ssl.SSLError as error:
             raise OSError(f"the TLS handshake failed: {error.reason or error}") from None
         self._has_read = bool(data)
         return data
 
-    def _reject_common_name(self) -> None:
-        """OpenSSL uses the common name if no alternative name is a DNS name. gRPC uses it only without any."""
+    def _check_names(self) -> None:
+        """Unlike OpenSSL, gRPC finds an IP address among DNS names too, and ignores the common name beside others."""
         host = self._ssl.server_hostname or ""
-        try:
-            ipaddress.ip_address(host)
-        except ValueError:
-            kinds = {each[0] for each in (self._ssl.getpeercert() or {}).get("subjectAltName", ())}
-            if kinds and "DNS" not in kinds:
-                raise OSError(f"the TLS handshake failed: the certificate needs the DNS name '{host}'") from None
+        names = (self._ssl.getpeercert() or {}).get("subjectAltName", ())
+        if address := _address_of(host):
+            if address not in [_address_of(str(each[1])) for each in names if each[0] in ("DNS", "IP Address")]:
+                raise OSError(f"the TLS handshake failed: IP address mismatch, certificate is not valid for '{host}'.")
+        elif names and all(each[0] != "DNS" for each in names):
+            raise OSError(f"the TLS handshake failed: the certificate needs the DNS name '{host}'")
 
     def _read(self) -> bytes:
         parts = []
