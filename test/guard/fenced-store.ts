@@ -1,4 +1,4 @@
-/** The promises of `fenced` that hold in every store. `test/process/fenced` has those of the SQL servers. */
+/** The promises of `fenced` that hold in every store. `test/guard/fenced` has those of the SQL servers. */
 import { expect } from 'vitest';
 import { FenceMovedBackError } from '../../src/guard/core/moved-back.js';
 import { isStale } from '../../src/guard/core/sql-errors.js';

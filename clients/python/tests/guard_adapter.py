@@ -1,4 +1,4 @@
-"""The adapter of test/process/fenced/README.md. With a synchronous library, each command has its own thread."""
+"""The adapter of test/guard/fenced/README.md. With a synchronous library, each command has its own thread."""
 
 import asyncio
 import base64

@@ -1,4 +1,4 @@
-"""The encoding of payloads. The suite in test/process/fenced checks `enqueue` on each library."""
+"""The encoding of payloads. The suite in test/guard/fenced checks `enqueue` on each library."""
 
 from decimal import Decimal, localcontext
 

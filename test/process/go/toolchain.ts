@@ -88,7 +88,7 @@ export async function buildAdapter(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './internal/conformance']));
 }
 
-/** Builds the adapter of test/process/fenced/README.md. `path` is the executable. */
+/** Builds the adapter of test/guard/fenced/README.md. `path` is the executable. */
 export async function buildGuardAdapter(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './adapter'], DRIVER_TESTS));
 }

@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { RedisCluster } from '../../servers/redis-cluster.js';
 import { REDIS, RedisServer } from '../../servers/redis.js';
 import { Adapter, type Message } from '../conformance/adapter.js';
-import { succeeded } from '../fenced/scenarios.js';
-import { headersOf } from '../fenced/stage.js';
+import { succeeded } from '../../guard/fenced/scenarios.js';
+import { headersOf } from '../../guard/fenced/stage.js';
 import { javaGuardAdapter, javaMissing } from './toolchain.js';
 
 const INCREMENT = ['INCR', '{a}:n'];

@@ -81,7 +81,7 @@ export async function javaAdapter(): Promise<string[]> {
   return [...(await javaCommand()), 'dev.fencepost.conformance.Adapter'];
 }
 
-/** Returns the command of the adapter of test/process/fenced/README.md. */
+/** Returns the command of the adapter of test/guard/fenced/README.md. */
 export async function javaGuardAdapter(): Promise<string[]> {
   return [...(await javaCommand()), 'dev.fencepost.fenced.GuardAdapter'];
 }

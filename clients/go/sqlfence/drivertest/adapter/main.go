@@ -1,4 +1,4 @@
-// Command adapter runs the Go guards for the suite in test/process/fenced/README.md.
+// Command adapter runs the Go guards for the suite in test/guard/fenced/README.md.
 package main
 
 import (

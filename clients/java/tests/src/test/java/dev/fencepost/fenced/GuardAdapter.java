@@ -47,7 +47,7 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.JedisCluster;
 import redis.clients.jedis.JedisPool;
 
-/** The adapter of test/process/fenced/README.md. */
+/** The adapter of test/guard/fenced/README.md. */
 final class GuardAdapter {
   private record Acquire(String domain, long ttlMs, boolean shared) {}
 

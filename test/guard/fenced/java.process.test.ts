@@ -1,0 +1,21 @@
+import { inFullRun } from '../../support/gate.js';
+import { javaGuardAdapter, javaMissing } from '../../process/java/toolchain.js';
+import { guardSuite } from './suite.js';
+
+guardSuite({
+  missing: javaMissing,
+  build: async () => ({ command: await javaGuardAdapter() }),
+  port: 'clientAddress',
+  libraries: {
+    postgres: ['jdbc', 'spring-data-jpa', ...inFullRun('spring-jdbc')],
+    mysql: ['jdbc', ...inFullRun('spring-data-jpa', 'spring-jdbc')],
+    redis: ['jedis', 'lettuce', ...inFullRun('jedis-pool')],
+  },
+  roundTrips: {
+    jdbc: { fenced: 3, write: 1, raisesEarly: true },
+    'spring-jdbc': { fenced: 4 },
+    'spring-data-jpa': { fenced: 4 },
+  },
+  outboxErrors: true,
+  mysqlWriter: 'jdbc',
+});

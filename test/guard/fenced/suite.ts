@@ -1,0 +1,115 @@
+/** Runs the libraries of one language through the suite. `test/guard/fenced/README.md` specifies the adapter. */
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { IOREDIS, REDIS, RedisServer } from '../../servers/redis.js';
+import { FULL_TAG } from '../../support/gate.js';
+import { Adapter } from '../../process/conformance/adapter.js';
+import { ProcessCluster } from '../../process/harness/cluster.js';
+import { type Database, type Dialect, SERVERS } from './database.js';
+import * as features from './features.js';
+import { enqueues, explainsMissingOutbox } from './outbox-scenarios.js';
+import { countRoundTrips, type RoundTrips } from './round-trips.js';
+import { pausedHolder, SCENARIOS } from './scenarios.js';
+import { Stage } from './stage.js';
+import { BATCH_SCENARIOS, commitsStatements, WRITE_SCENARIOS } from './write-scenarios.js';
+
+export interface Language {
+  /** Why the language cannot be tested on this machine. */
+  readonly missing?: string | undefined;
+  readonly build: () => Promise<{ readonly command: readonly string[] } & Partial<AsyncDisposable>>;
+  readonly port: 'clientAddress' | 'apiAddress';
+  /** The values of `GUARD_LIBRARY`. The first library of a database also runs the migration. */
+  readonly libraries: Readonly<Record<Dialect | 'redis', readonly string[]>>;
+  /** The round trips of each library on PostgreSQL. */
+  readonly roundTrips: Readonly<Record<string, RoundTrips>>;
+  /** The library whose `write` is tested on MySQL and MariaDB. */
+  readonly mysqlWriter?: string;
+  /** Whether to test the errors of `enqueue` on MySQL and on an older schema. TypeScript needs no new function. */
+  readonly outboxErrors?: boolean;
+}
+
+export function guardSuite(
+  { missing, build, port, libraries, roundTrips, mysqlWriter, outboxErrors = false }: Language,
+  servers = SERVERS,
+): void {
+  // The scenarios mostly wait for a limit.
+  vi.setConfig({ maxConcurrency: 8 });
+
+  describe.skipIf(missing)(missing ?? 'fenced', () => {
+    let program: Awaited<ReturnType<typeof build>>;
+    let cluster: ProcessCluster;
+    const start = (library: string, url: string): Promise<Adapter> =>
+      Adapter.start(
+        program.command,
+        cluster.nodes.map((node) => node[port]),
+        { GUARD_LIBRARY: library, GUARD_URL: url },
+      );
+
+    beforeAll(async () => {
+      program = await build();
+      cluster = await ProcessCluster.started({ nodes: 1 });
+    });
+    afterAll(async () => {
+      await program[Symbol.asyncDispose]?.();
+      await cluster[Symbol.asyncDispose]();
+    });
+
+    for (const server of servers)
+      describe.skipIf(server.missing)(server.name, () => {
+        let database: Database;
+        beforeAll(async () => {
+          database = await server.start();
+          return () => database[Symbol.asyncDispose]();
+        });
+
+        describe.each(libraries[server.dialect])('%s', (library) => {
+          let adapter: Adapter;
+          beforeAll(async () => {
+            adapter = await start(library, database.url('app'));
+            return () => adapter[Symbol.asyncDispose]();
+          });
+
+          it('bounds the wait for a paused holder', async () => pausedHolder(await Stage.start(adapter, database)));
+          it.concurrent.each(Object.entries(SCENARIOS))('%s', async (_, scenario) =>
+            scenario(await Stage.start(adapter, database)),
+          );
+
+          const trips = server.dialect === 'postgres' ? roundTrips[library] : undefined;
+          const [writes, batches] = [trips?.write !== undefined, trips?.write === 1];
+          // Without a batch, `write` is a loop inside `fenced`.
+          const options = { tags: batches ? [] : [FULL_TAG] };
+          const scenarios = { ...(batches && BATCH_SCENARIOS), ...(writes && WRITE_SCENARIOS) };
+          for (const [name, scenario] of Object.entries(scenarios))
+            it.concurrent(`write ${name}`, options, async () => scenario(await Stage.start(adapter, database)));
+          if (writes || library === mysqlWriter)
+            it('write commits the statements, and returns their row counts', async () =>
+              commitsStatements(await Stage.start(adapter, database)));
+          for (const call of ['fenced', 'write'] as const) {
+            if (call === 'write' && !writes && library !== mysqlWriter) continue;
+            if (server.dialect === 'postgres')
+              it(`${call} enqueues exact payloads, or none`, async () =>
+                enqueues(await Stage.start(adapter, database), call));
+            if (outboxErrors)
+              it(`${call} says why it cannot enqueue`, async () =>
+                explainsMissingOutbox(await Stage.start(adapter, database), call));
+          }
+          if (server.dialect === 'postgres')
+            it('takes the documented round trips', options, async () => {
+              expect(await countRoundTrips(database, (url) => start(library, url), writes)).toEqual(trips);
+            });
+          if (library === libraries[server.dialect][0])
+            it('migrates, grants and protects', () =>
+              features.migration(adapter, database, (url) => start(library, url)));
+        });
+      });
+
+    it.skipIf(REDIS.missing).each(libraries.redis)('guards Redis with %s, and converts headers', async (library) => {
+      await using server = await RedisServer.start(['--appendonly', 'no']);
+      await using adapter = await start(library, `redis://127.0.0.1:${server.port}`);
+      await using connection = await IOREDIS.connect(server.port);
+      await features.redis(adapter, connection, 'orders/eu');
+      await features.severalOnRedis(adapter, connection);
+      await features.headers(adapter);
+      await features.messageHeaders(adapter);
+    });
+  });
+}

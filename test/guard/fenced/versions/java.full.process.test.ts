@@ -1,0 +1,46 @@
+/** Runs the suite on the ends of the version ranges in docs/guards/README.md. */
+import { beforeAll, describe, expect, it } from 'vitest';
+import { execute } from '../../../process/harness/child.js';
+import { ENVIRONMENT } from '../../../process/harness/package.js';
+import { AGENT, BOOT, javaFlags, JUNIT } from '../../../process/java/libraries.js';
+import { serversMissing, startDatabases } from '../../../process/java/servers.js';
+import { javaMissing } from '../../../process/java/toolchain.js';
+import { FIRST_SERVERS } from '../database.js';
+import { guardSuite } from '../suite.js';
+
+const SQL = ['jdbc', 'spring-data-jpa'];
+
+describe.skipIf(javaMissing).each([
+  { name: 'oldest', boot: BOOT.oldest, more: [] },
+  { name: 'newest, instrumented', boot: BOOT.newest, more: [AGENT] },
+])('the $name libraries', ({ boot, more }) => {
+  let flags: string[];
+  beforeAll(async () => {
+    flags = await javaFlags(boot, more);
+  });
+
+  it.skipIf(serversMissing)('pass the tests of entities and connections', async ({ onTestFinished }) => {
+    const started: AsyncDisposable[] = [];
+    onTestFinished(async () => {
+      for (const each of started) await each[Symbol.asyncDispose]();
+    });
+    // With cleanupSavepoints, the guard rejects a shared lease on an older pgjdbc.
+    const urls = (await startDatabases(started)).join('\n').replaceAll('&cleanupSavepoints=true', '');
+    const classes = ['fenced.EntitiesTest', 'FencedTest'].map((name) => `--select-class=dev.fencepost.${name}`);
+    const { stdout } = await execute('java', [...flags, ...JUNIT, ...classes], {
+      env: { ...ENVIRONMENT, TEST_DATABASES: urls },
+    });
+    expect(stdout).toMatch(/ (\d+) tests found.* \1 tests successful/s);
+  });
+
+  guardSuite(
+    {
+      build: () => Promise.resolve({ command: ['java', ...flags, 'dev.fencepost.fenced.GuardAdapter'] }),
+      port: 'clientAddress',
+      libraries: { postgres: SQL, mysql: SQL, redis: ['jedis', 'lettuce'] },
+      roundTrips: { jdbc: { fenced: 3, write: 1 }, 'spring-data-jpa': { fenced: 4 } },
+      mysqlWriter: 'jdbc',
+    },
+    FIRST_SERVERS,
+  );
+});

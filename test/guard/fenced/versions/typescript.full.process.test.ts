@@ -1,0 +1,83 @@
+/** Runs the suite on the ends of the version ranges in docs/guards/README.md. */
+import { readFileSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import type pg from 'pg';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { postgresFence } from '../../../../src/guard/postgres/index.js';
+import { lease } from '../../lease.js';
+import { execute } from '../../../process/harness/child.js';
+import { ROOT } from '../../../process/harness/package.js';
+import { FIRST_SERVERS } from '../database.js';
+import { guardSuite } from '../suite.js';
+
+const OLDEST = {
+  pg: '8.12.0',
+  mysql2: '3.9.8',
+  ioredis: '5.3.2',
+  redis: '4.6.13',
+  'drizzle-orm': '0.33.0',
+  kysely: '0.27.3',
+  knex: '3.1.0',
+  typeorm: '0.3.20',
+  sequelize: '6.37.3',
+};
+const { packages } = JSON.parse(readFileSync(join(ROOT, 'test/servers/package-lock.json'), 'utf8')) as {
+  packages: Record<string, { version: string }>;
+};
+/** The other tests run the newest ORMs. */
+const INSTRUMENTED = {
+  ...Object.fromEntries(
+    ['pg', 'mysql2', 'ioredis', 'redis'].map((name) => [name, packages[`node_modules/${name}`]?.version]),
+  ),
+  // Later instrumentations need Node 22.
+  '@opentelemetry/api': '1.9.1',
+  '@opentelemetry/instrumentation-pg': '0.76.0',
+  '@opentelemetry/instrumentation-mysql2': '0.69.0',
+  '@opentelemetry/instrumentation-ioredis': '0.71.0',
+  '@opentelemetry/instrumentation-redis': '0.71.0',
+  '@opentelemetry/sdk-trace-node': '2.12.2',
+};
+const INSTRUMENT = `new (require('@opentelemetry/sdk-trace-node').NodeTracerProvider)().register();
+const options = { addSqlCommenterCommentToQueries: true, requireParentSpan: false };
+new (require('@opentelemetry/instrumentation-pg').PgInstrumentation)(options);
+new (require('@opentelemetry/instrumentation-mysql2').MySQL2Instrumentation)(options);
+new (require('@opentelemetry/instrumentation-ioredis').IORedisInstrumentation)(options);
+new (require('@opentelemetry/instrumentation-redis').RedisInstrumentation)(options);`;
+
+describe.each([
+  { name: 'oldest', dependencies: OLDEST, setup: '', orms: ['kysely', 'drizzle', 'knex', 'typeorm', 'sequelize'] },
+  { name: 'instrumented', dependencies: INSTRUMENTED, setup: INSTRUMENT, orms: [] },
+])('the $name libraries', ({ name, dependencies, setup, orms }) => {
+  const cwd = join(ROOT, '.cache', `npm-${name}`);
+  const adapter = join(import.meta.dirname, '../typescript-adapter.mjs');
+
+  beforeAll(async () => {
+    await mkdir(cwd, { recursive: true });
+    await writeFile(join(cwd, 'package.json'), JSON.stringify({ dependencies }));
+    await writeFile(join(cwd, 'setup.cjs'), setup);
+    await execute('npm', ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'], { cwd });
+  });
+
+  guardSuite(
+    {
+      build: () => Promise.resolve({ command: [process.execPath, '--require', join(cwd, 'setup.cjs'), adapter, cwd] }),
+      port: 'clientAddress',
+      libraries: { postgres: ['pg', ...orms], mysql: ['mysql2', ...orms], redis: ['ioredis', 'redis'] },
+      roundTrips: { pg: { fenced: 3, write: 1 }, ...Object.fromEntries(orms.map((orm) => [orm, { fenced: 5 }])) },
+    },
+    FIRST_SERVERS,
+  );
+
+  it("write uses the pool's type parsers", async (context) => {
+    const server = FIRST_SERVERS.find(({ dialect, missing }) => dialect === 'postgres' && !missing);
+    await using database = await (server ?? context.skip('apt-get install postgresql')).start();
+    const { Pool } = createRequire(join(cwd, 'package.json'))('pg') as typeof pg;
+    const pool = new Pool({ connectionString: database.url('app'), types: { getTypeParser: () => String } });
+    const guard = postgresFence(pool, { limitMs: 600_000 });
+    await guard.write(lease(1), []);
+    const results = await guard.write(lease(1), [{ text: 'select 1 as n' }]).finally(() => pool.end());
+    expect(results).toMatchObject([{ rows: [{ n: '1' }] }]);
+  });
+});

@@ -1,0 +1,50 @@
+/** The processes between a producer and the receiver of the queue `pay`. They end with the test. */
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'vitest';
+import { freePort } from '../../../src/testing/processes/ports.js';
+import { CURRENT } from '../../compat/build.js';
+import { confined, startDaemon } from '../../servers/daemon.js';
+import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
+import type { Child } from '../../process/harness/child.js';
+import { ProcessCluster } from '../../process/harness/cluster.js';
+import { ENVIRONMENT, fencepost, ROOT } from '../../process/harness/package.js';
+
+export const TTL_MS = 3_000;
+
+export type Route = Awaited<ReturnType<typeof startRoute>>;
+
+export async function startRoute(context: TestContext, nodes: number) {
+  const kind = POSTGRES.findLast(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
+  const database = endWithTest(await PostgresServer.start(kind));
+  const cluster = endWithTest(await ProcessCluster.started({ nodes }));
+  const pool = database.pool();
+  await pool.query('create role app login');
+  const url = (user: string): string => `postgres://${user}@127.0.0.1:${database.connection.port}/postgres`;
+  const [port, file] = [await freePort(), join(temporaryFolder(), 'received')];
+  writeFileSync(file, '');
+  const [receiverUrl, secret] = [`http://127.0.0.1:${port}`, `whsec_${randomBytes(32).toString('base64')}`];
+  const env = { ...ENVIRONMENT, FENCEPOST_ENDPOINTS: cluster.endpoints.join(), FENCEPOST_WEBHOOK_SECRET: secret };
+  const receiver = confined(process.execPath, [join(import.meta.dirname, 'receiver.mjs'), String(port), file]);
+  const run = ['outbox', 'run', 'pay', '--at', url('app'), '--post', receiverUrl, '--ttl-ms', String(TTL_MS)];
+  return {
+    database,
+    cluster,
+    pool,
+    url,
+    receiverUrl,
+    secret,
+    migrate: (build = CURRENT) => build.command(['fence', 'migrate', '--grant', 'app', '--at', url('postgres')], ROOT),
+    startReceiver: async () => endWithTest(await startDaemon(receiver, /listening/, { env })),
+    startDispatcher: (): Child => endWithTest(fencepost(run, { env })),
+    /** The bodies that the receiver has accepted, oldest first. */
+    received: (): string[] => readFileSync(file, 'utf8').match(/\{.*\}$/gm) ?? [],
+    isEmpty: async () => (await pool.query('select from fencing.outbox limit 1')).rowCount === 0,
+  };
+}
+
+export function ofDomain(bodies: readonly string[], domain: string): string[] {
+  return bodies.filter((body) => body.includes(`"${domain}"`));
+}

@@ -1,0 +1,68 @@
+/** Runs the stale-holder scenario on services that receive the lease in HTTP headers or gRPC metadata. */
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect } from 'vitest';
+import { fencedCall } from '../../../src/guard/grpc/index.js';
+import { GrpcCaller } from '../grpc/service.js';
+import { HTTP } from '../http/frameworks.js';
+import { bundle, IpcChild } from '../../process/harness/ipc-child.js';
+import { ROOT } from '../../process/harness/package.js';
+import { describeStaleHolder } from './frame.js';
+import type { RunningResource } from './resource.js';
+import type { ServiceConfig } from './service-child.js';
+import type { StoreKind } from './stores.js';
+
+interface Listening {
+  readonly type: 'listening';
+  readonly url: string;
+}
+
+let programs: string;
+beforeAll(async () => {
+  programs = await bundle('services', 'guard/workers/service-child.ts');
+});
+afterAll(() => rm(programs, { recursive: true, force: true }));
+
+function startService(framework: string, kind: StoreKind, directory: string): IpcChild<Listening, object> {
+  const order: ServiceConfig = { framework, kind, package: ROOT, directory, domain: 'guarded' };
+  return new IpcChild(join(programs, 'service-child.mjs'), order);
+}
+
+async function startHttp(framework: string, kind: StoreKind, directory: string): Promise<RunningResource> {
+  const service = startService(framework, kind, directory);
+  const { url } = await service.next('listening');
+  return {
+    where: { kind: 'http', url, package: ROOT },
+    async read() {
+      const response = await fetch(`${url}/read`, { method: 'POST' });
+      expect(response.status).toBe(200);
+      return response.text();
+    },
+    [Symbol.asyncDispose]: () => service.kill(),
+  };
+}
+
+async function startGrpc(kind: StoreKind, directory: string): Promise<RunningResource> {
+  const service = startService('gRPC', kind, directory);
+  const { url: address } = await service.next('listening');
+  const caller = new GrpcCaller(address, fencedCall);
+  return {
+    where: { kind: 'grpc', address, package: ROOT },
+    read: () => caller.plainly('/read'),
+    [Symbol.asyncDispose]() {
+      caller.close();
+      return service.kill();
+    },
+  };
+}
+
+const STORE_OF: Readonly<Record<string, StoreKind>> = { express: 'LevelDB', fastify: 'LevelDB' };
+
+for (const { name } of HTTP) {
+  const kind = STORE_OF[name] ?? 'in-process';
+  describeStaleHolder(`HTTP by ${name}, ${kind}`, ({ home }) => startHttp(name, kind, home));
+}
+
+for (const kind of ['in-process', 'LevelDB'] as const) {
+  describeStaleHolder(`gRPC, ${kind}`, ({ home }) => startGrpc(kind, home));
+}
