@@ -3,7 +3,7 @@
  * This file runs before anything is built, so it is plain JavaScript with JSDoc types.
  */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, copyFileSync, existsSync, readdirSync, statSync } from 'node:fs';
+import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -132,9 +132,25 @@ export function build({ typeCheck = false } = {}) {
     const [from, to] = [join(DASHBOARD_FILES, name), join('dist/dashboard', name)];
     if (writtenAt(to) < writtenAt(from)) copyFileSync(join(root, from), join(root, to));
   }
+  recordCommit(root);
   const inputs = [...BUILD_RECORDS, 'package.json', 'scripts/commonjs.js'];
   if (writtenAt(COMMONJS_RECORD) < Math.max(...inputs.map(writtenAt)))
     step('The CommonJS build', process.execPath, ['scripts/commonjs.js']);
+}
+
+/**
+ * Records this clone's commit for `fencepost version`. Without git or a clone, nothing is recorded.
+ * @param {string} target the root of this repository or of a copy
+ */
+export function recordCommit(target) {
+  // Git would otherwise describe a repository that merely contains this folder.
+  if (!existsSync(join(root, '.git'))) return;
+  const { status, stdout } = spawnSync('git', ['describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'], {
+    cwd: root,
+  });
+  if (status !== 0) return;
+  mkdirSync(join(target, 'dist'), { recursive: true });
+  writeFileSync(join(target, 'dist/commit.txt'), stdout);
 }
 
 /**

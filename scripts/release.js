@@ -22,7 +22,7 @@ import { dirname, join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { version } from './package-version.js';
-import { checkNode, install, root } from './prepare.js';
+import { checkNode, install, recordCommit, root } from './prepare.js';
 import { filesIn } from './release/files.js';
 import { buildGoProxy } from './release/go-proxy.js';
 import { buildMavenRepository, hasJavaToolchain } from './release/maven.js';
@@ -53,6 +53,7 @@ for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => p
 const server = startServerFolder();
 const source = temporaryFolder(join(tmpdir(), 'fencepost-release-'));
 copySources(source);
+recordCommit(source);
 // The folder gets its name only when it is complete. A sibling is on the same file system, so the rename is atomic.
 const partial = join(temporaryFolder(`${target}.partial-`), version);
 mkdirSync(partial);

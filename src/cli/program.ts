@@ -115,7 +115,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
       about: 'print a completion script for bash, zsh or fish',
       load: () => Promise.resolve({ spec: completionSpec(listWords) }),
     },
-    { name: 'version', about: 'print the version', load: () => import('./version.js') },
+    { name: 'version', about: 'print the version and the commit', load: () => import('./version.js') },
   ],
 };
 

@@ -1,11 +1,12 @@
 /** Builds releases for tests, and hides Node.js from the programs that use them. */
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
+import { findCommit } from '../compat/history.js';
 import { execute } from '../process/harness/child.js';
 import { ROOT } from '../process/harness/package.js';
 import { pythonMissing } from '../process/python/environment.js';
+import { hashOfFiles, LIST_SOURCES } from '../support/file-hash.js';
 
 export const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 
@@ -53,22 +54,18 @@ export async function serverArchive(): Promise<string> {
 
 /** Returns the folder of a real release of the checkout. Test files share it, so do not change it. */
 export function releaseFolder(): Promise<string> {
-  const list = ['git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard', ':!test'];
-  return builtOnce('release', list, ['scripts/release.js', '--runtime', RUNTIME]);
+  return builtOnce('release', [...LIST_SOURCES, ':!test'], ['scripts/release.js', '--runtime', RUNTIME]);
 }
 
 /**
  * Runs Node with `args` and the path of a folder to create, unless the last build had the same inputs. The second
  * parameter is a command that lists the inputs. Several test files may ask at once.
  */
-async function builtOnce(kind: string, [program = '', ...words]: string[], args: string[]): Promise<string> {
-  const hash = createHash('sha256').update(args.join());
-  for (const name of (await execute(program, words, { cwd: ROOT })).stdout.split('\0').sort()) {
-    const path = join(ROOT, name);
-    if (statSync(path, { throwIfNoEntry: false })?.isFile() === true) hash.update(name).update(readFileSync(path));
-  }
+async function builtOnce(kind: string, list: string[], args: string[]): Promise<string> {
+  // A build names its commit.
+  const commit = (await findCommit('HEAD')) ?? '';
   const cache = join(ROOT, '.cache', `test-${kind}`);
-  const folder = join(cache, hash.digest('hex').slice(0, 16));
+  const folder = join(cache, await hashOfFiles(list, commit + args.join()));
   mkdirSync(join(ROOT, '.cache'), { recursive: true });
   const script = 'test -e "$2" && exit; rm -rf "$1"; shift 2; exec "$@"';
   const build = ['sh', '-ec', script, 'build', cache, folder, process.execPath, ...args, folder];

@@ -20,7 +20,6 @@ import { javaMissing } from '../process/java/toolchain.js';
 import { snippetsIn, UserProject } from '../support/snippets.js';
 import { HELM, releaseFolder, releaseMissing } from './release-tools.js';
 
-/** The addresses of `npm start`. */
 /** The output of each code block. It detects a block that was removed from the page or that exits early. */
 const PRINTS = [/^true\nThe lease of orders\/eu .*force_released/];
 
@@ -163,6 +162,13 @@ describe('npm run release', () => {
     const chart = (await output(HELM, 'show', 'chart', CHART)).split('\n');
     expect(chart).toEqual(expect.arrayContaining([`version: ${VERSION}`, `appVersion: ${VERSION}`]));
     expect(await output(HELM, 'template', 'fencepost', CHART)).toContain(`/fencepost:${VERSION}"`);
+  });
+
+  it('names its commit in `fencepost version`', async () => {
+    const head = (await execute('git', ['rev-parse', 'HEAD'])).stdout.trim();
+    const { stdout, stderr } = await execute('node_modules/.bin/fencepost', ['version'], { cwd: project.home });
+    expect([stdout, stderr.replace('-dirty', '')]).toEqual([`${VERSION}\n`, `commit ${head}\n`]);
+    expect(await output('node_modules/.bin/fencepost', 'version', '--json')).toContain(`"commit":"${head}`);
   });
 
   it('names every missing tool', async () => {

@@ -68,7 +68,7 @@ it.each([
 it('version prints what --version does', async () => {
   const { out } = await run('--version');
   expect(await run('version')).toMatchObject({ code: 0, out });
-  expect(JSON.parse((await run('version --json')).out)).toEqual({ version: out });
+  expect(JSON.parse((await run('version --json')).out)).toMatchObject({ version: out });
 });
 
 it.each([
