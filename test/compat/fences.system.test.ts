@@ -16,18 +16,19 @@ const KINDS = [
 
 const FIXTURES = readFixtures();
 
-for (const [at, fixture] of FIXTURES.entries()) {
-  // The gate checks the oldest format and the latest two.
-  const tags = at === 0 || at >= FIXTURES.length - 2 ? [] : ['full'];
-  describe(`fences of format ${fixture.format}`, { timeout: 180_000, tags }, () => {
+for (const fixture of FIXTURES) {
+  describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
     test('every store in the fixture is checked', () => {
       expect(STORES.map((kind) => kind.name)).toEqual(expect.arrayContaining(Object.keys(fixture.stores)));
     });
 
-    // A guard that is newer than the fixture has nothing in it.
+    // A fixture lacks a guard that is newer, and a schema that an earlier fixture has.
     for (const { title, kind } of KINDS.filter((each) => each.kind.name in fixture.stores)) {
+      // The gate checks each store's oldest fixture and its latest two.
+      const between = FIXTURES.filter(({ stores }) => kind.name in stores).slice(1, -2);
+      const tags = between.includes(fixture) ? ['full'] : [];
       for (const migrate of kind.migrates === true ? [false, true] : [false]) {
-        test(`${title}, ${migrate ? 'after fence migrate' : 'as stored'}`, async (context) => {
+        test(`${title}, ${migrate ? 'after fence migrate' : 'as stored'}`, { tags }, async (context) => {
           if (kind.missing !== undefined) context.skip(kind.missing);
           await checkStore(fixture, kind, { migrate });
         });

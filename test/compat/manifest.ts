@@ -64,12 +64,14 @@ export interface Fixture extends Manifest {
   readonly folder: string;
 }
 
-/** Every committed fixture. Throws when there is none, because the tests would then check nothing. */
+/** Every committed fixture, oldest first. Throws when there is none, because the tests would then check nothing. */
 export function readFixtures(): Fixture[] {
   const names = readdirSync(FIXTURES).filter((name) => /^format-\d+$/.test(name));
   if (names.length === 0) throw new Error(`${FIXTURES} holds no fixture`);
-  return names.map((name) => {
-    const folder = join(FIXTURES, name);
-    return { ...(JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8')) as Manifest), folder };
-  });
+  return names
+    .map((name) => {
+      const folder = join(FIXTURES, name);
+      return { ...(JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8')) as Manifest), folder };
+    })
+    .sort((left, right) => left.format - right.format);
 }

@@ -25,6 +25,7 @@ export function postgres(kind: PostgresKind): StoreKind {
   return {
     name: 'postgres',
     migrates: true,
+    schemaFolder: 'src/guard/postgres',
     missing: kind.bin === undefined ? kind.name : undefined,
     start: async (build) => new PostgresStore(build, await PostgresServer.start(kind), kind.bin ?? ''),
   };

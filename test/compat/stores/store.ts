@@ -34,6 +34,8 @@ export interface StoreKind {
   readonly name: string;
   /** Whether `fencepost fence migrate` has a schema to update. */
   readonly migrates?: boolean;
+  /** The folder with the SQL files of its schema, if the store is saved as a dump. */
+  readonly schemaFolder?: string;
   /** What this machine lacks to run it, if anything. */
   readonly missing: string | undefined;
   /** Starts a store whose guards come from `build`. */

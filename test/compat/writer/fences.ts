@@ -1,8 +1,10 @@
 /** Writes the stored fences of a fixture. */
 import assert from 'node:assert/strict';
 import { mkdir } from 'node:fs/promises';
+import { execute } from '../../process/harness/child.js';
+import { ROOT } from '../../process/harness/package.js';
 import type { Build } from '../build.js';
-import type { StoredFence, StoreManifest } from '../manifest.js';
+import { readFixtures, type StoredFence, type StoreManifest } from '../manifest.js';
 import { leaseOf, type StoreKind } from '../stores/store.js';
 
 const ISSUER = { cluster: 'compat', incarnation: '6fb2c1d07a9e4b35812f0c4d5e6a7b89' };
@@ -13,6 +15,17 @@ export const FENCES: readonly StoredFence[] = [
   { ...ISSUER, domain: 'gpu#1', token: '1796000000000077', value: 'training run' },
   { ...ISSUER, domain: 'wide/token', token: '9007199254740993', value: 'all 64 bits' },
 ];
+
+/** Returns the format of this store's last dump, if `commit` has the same SQL files. A new dump would only repeat it. */
+export async function formatWithSameSchema(
+  { name, schemaFolder }: StoreKind,
+  commit: string,
+): Promise<number | undefined> {
+  const last = readFixtures().findLast(({ stores }) => name in stores);
+  if (last === undefined || schemaFolder === undefined) return undefined;
+  const diff = ['diff', '--name-only', last.commit, commit, '--', `${schemaFolder}/*.sql`];
+  return (await execute('git', diff, { cwd: ROOT })).stdout === '' ? last.format : undefined;
+}
 
 /** Stores {@link FENCES} through every guard of `build` for this store, and saves the store in `folder`. */
 export async function writeFences(kind: StoreKind, build: Build, folder: string): Promise<StoreManifest> {

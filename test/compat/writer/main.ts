@@ -8,7 +8,7 @@ import { buildCommit, findCommit } from '../history.js';
 import { FIXTURES, type Manifest, type StoreManifest } from '../manifest.js';
 import { STORES } from '../stores/index.js';
 import { writeDirectories } from './directories.js';
-import { FENCES, writeFences } from './fences.js';
+import { FENCES, formatWithSameSchema, writeFences } from './fences.js';
 
 const USAGE = 'usage: npm run compat:record-data -- --format NUMBER --commit COMMIT';
 
@@ -37,6 +37,11 @@ export async function main(args: readonly string[], say: (line: string) => void)
     const cluster = await writeDirectories(build, join(folder, 'nodes'));
     const stores: Record<string, StoreManifest> = {};
     for (const kind of STORES) {
+      const earlier = await formatWithSameSchema(kind, commit);
+      if (earlier !== undefined) {
+        say(`Leaving out ${kind.name}, because format ${earlier} has the same schema`);
+        continue;
+      }
       say(`Writing the fences in ${kind.name}`);
       stores[kind.name] = await writeFences(kind, build, join(folder, 'fences', kind.name));
     }
