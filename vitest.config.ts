@@ -45,7 +45,7 @@ export default defineConfig({
       tier('io', 240_000),
       tier('system', 120_000),
       // These come after the tiers above, whose compilers and simulators would starve real clusters of CPU.
-      tier('process', 300_000, { maxWorkers: 2, sequence: { groupOrder: 1 } }),
+      tier('process', 300_000, { sequence: { groupOrder: 1 } }),
       // These keep the machine under full load. They would gain nothing from a neighbour, and would stall its nodes.
       tier('load', 600_000, { fileParallelism: false, sequence: { groupOrder: 2 } }),
       tier('container', 300_000, {

@@ -1,4 +1,5 @@
 /** The releases that the current build must stay compatible with. */
+import { inFullRun } from '../support/gate.js';
 
 export interface Release {
   readonly version: string;
@@ -14,6 +15,9 @@ export const RELEASES = [
 ] as const satisfies readonly Release[];
 
 export const LAST_RELEASE: Release = RELEASES.reduce((_, later) => later);
+
+/** The releases that this run builds. The gate builds only the last one. */
+export const COMPARED_RELEASES = [...inFullRun(...RELEASES.slice(0, -1)), LAST_RELEASE];
 
 export type Version = (typeof RELEASES)[number]['version'];
 

@@ -3,60 +3,61 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ProcessNode } from '../../src/testing/processes/nodes.js';
 import { ProcessCluster } from '../process/harness/cluster.js';
-import { inFullRun } from '../support/gate.js';
 import { until } from '../support/until.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith, Load } from './load.js';
-import { isBefore, LAST_RELEASE, RELEASES } from './releases.js';
+import { isBefore, COMPARED_RELEASES } from './releases.js';
 
 /** The rounds that every worker completes under each leader. */
 const ROUNDS = 5;
-const UPGRADED = [...inFullRun(...RELEASES.slice(0, -1)), LAST_RELEASE];
 
-test.for(UPGRADED)('a rolling upgrade from $version loses no lease and fails no call', async (release, context) => {
-  const old = await buildRelease(release, context);
+test.for(COMPARED_RELEASES)(
+  'a rolling upgrade from $version loses no lease and fails no call',
+  async (release, context) => {
+    const old = await buildRelease(release, context);
 
-  await using cluster = await ProcessCluster.started({ package: old.root });
-  await using load = new Load();
-  const endpoints = cluster.endpoints;
-  await load.add('old', old, endpoints);
-  await load.add('new', CURRENT, endpoints);
+    await using cluster = await ProcessCluster.started({ package: old.root });
+    await using load = new Load();
+    const endpoints = cluster.endpoints;
+    await load.add('old', old, endpoints);
+    await load.add('new', CURRENT, endpoints);
 
-  for (const node of cluster.nodes) {
-    // The node leads when it is stopped, so an old leader also has to transfer leadership as it shuts down.
-    await workUnder(node, cluster, load);
-    await callEveryNode(cluster, [old, CURRENT]);
-    if (isBefore(release.version, '0.3.0')) await expectNoSharing(cluster);
-    else await expectSharing(cluster, [old, CURRENT]);
-    cluster.signal(node, 'SIGTERM');
-    expect(await node.exited, node.log).toBe(0);
-    node.package = CURRENT.root;
-    cluster.start(node);
-    await untilReplicated(cluster, load);
-    await workUnder(node, cluster, load);
-    await callEveryNode(cluster, [old, CURRENT]);
-  }
-
-  await load.stop();
-  expect(load.failures).toEqual([]);
-  expect(load.tokens).toEqual([...new Set(load.tokens)].sort((a, b) => Number(a - b)));
-  await untilReplicated(cluster, load);
-  for (const node of cluster.nodes) {
-    await using client = connectWith(CURRENT, { endpoints: [node.clientAddress] });
-    for (const { name, kept } of load.workers) {
-      const { domain, token, holder, metadata } = kept;
-      expect(kept.isHeld(), name).toBe(true);
-      expect((await client.get(domain, 'local')).lease, node.name).toMatchObject({ token, holder, metadata });
+    for (const node of cluster.nodes) {
+      // The node leads when it is stopped, so an old leader also has to transfer leadership as it shuts down.
+      await workUnder(node, cluster, load);
+      await callEveryNode(cluster, [old, CURRENT]);
+      if (isBefore(release.version, '0.3.0')) await expectNoSharing(cluster);
+      else await expectSharing(cluster, [old, CURRENT]);
+      cluster.signal(node, 'SIGTERM');
+      expect(await node.exited, node.log).toBe(0);
+      node.package = CURRENT.root;
+      cluster.start(node);
+      await untilReplicated(cluster, load);
+      await workUnder(node, cluster, load);
+      await callEveryNode(cluster, [old, CURRENT]);
     }
-  }
 
-  await using reader = connectWith(CURRENT, { endpoints });
-  await using oldClient = connectWith(old, { endpoints });
-  const { token } = await reader.acquire('catalog', { shared: true });
-  expect((await oldClient.get('catalog')).lease).toMatchObject({ token });
-  expect(await oldClient.tryAcquire('catalog')).toBeUndefined();
-});
+    await load.stop();
+    expect(load.failures).toEqual([]);
+    expect(load.tokens).toEqual([...new Set(load.tokens)].sort((a, b) => Number(a - b)));
+    await untilReplicated(cluster, load);
+    for (const node of cluster.nodes) {
+      await using client = connectWith(CURRENT, { endpoints: [node.clientAddress] });
+      for (const { name, kept } of load.workers) {
+        const { domain, token, holder, metadata } = kept;
+        expect(kept.isHeld(), name).toBe(true);
+        expect((await client.get(domain, 'local')).lease, node.name).toMatchObject({ token, holder, metadata });
+      }
+    }
+
+    await using reader = connectWith(CURRENT, { endpoints });
+    await using oldClient = connectWith(old, { endpoints });
+    const { token } = await reader.acquire('catalog', { shared: true });
+    expect((await oldClient.get('catalog')).lease).toMatchObject({ token });
+    expect(await oldClient.tryAcquire('catalog')).toBeUndefined();
+  },
+);
 
 /** Readers of both builds share one token, through old and new nodes. */
 async function expectSharing({ endpoints }: ProcessCluster, builds: readonly Build[]): Promise<void> {
@@ -81,7 +82,7 @@ async function expectNoSharing({ endpoints }: ProcessCluster): Promise<void> {
   }
 }
 
-const WITH_BACKUPS = UPGRADED.filter(({ version }) => !isBefore(version, '0.2.0'));
+const WITH_BACKUPS = COMPARED_RELEASES.filter(({ version }) => !isBefore(version, '0.2.0'));
 
 test.for(WITH_BACKUPS)('the data directory and a backup of $version open', async (release, context) => {
   const old = await buildRelease(release, context);

@@ -50,7 +50,7 @@ it.each([
   ['the smoke tier', /\.smoke\./],
   ['both promises', /^test\/compat\/(api\/|data|fences|upgrade)/],
   ['every conformance suite', /conformance\./],
-  ['a paused worker', /guards\/sql\/postgres-guard/],
+  ['a paused worker', /workers\/sql\/postgres/],
   ['a container test', /container\/attack/],
   ['the chaos run', /chaos\/chaos/],
 ])('the gate has %s', (_, pattern) => {

@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { ROOT } from '../../process/harness/package.js';
 import { buildRelease } from '../history.js';
-import { RELEASES } from '../releases.js';
+import { COMPARED_RELEASES } from '../releases.js';
 import { breaksOf, TEST_LIMIT_MS } from './baselines.js';
 import { declarationBreaks, freezeDeclarations } from './types/program.js';
 
 describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
-  it.for(RELEASES)('the type signatures of release $version', async (release, context) => {
+  it.for(COMPARED_RELEASES)('the type signatures of release $version', async (release, context) => {
     const { root } = await buildRelease(release, context);
     expect(declarationBreaks(ROOT, freezeDeclarations(root))).toEqual([]);
   });

@@ -6,6 +6,7 @@ import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execute } from '../harness/child.js';
+import { hashOfFiles, LIST_SOURCES } from '../../support/file-hash.js';
 
 /** The folder of the Python package. */
 export const PACKAGE = resolve(import.meta.dirname, '../../../clients/python');
@@ -35,41 +36,55 @@ export async function output(
 export async function pythonWith(requirements: Requirements = 'requirements.txt'): Promise<string> {
   const file = resolve(PACKAGE, 'tests', requirements);
   const pins = await readFile(file);
-  const venv = join(CACHE, createHash('sha256').update(interpreter.stdout).update(pins).digest('hex').slice(0, 16));
-  if (!existsSync(venv)) await createEnvironment(venv, file);
+  const key = createHash('sha256').update(interpreter.stdout).update(pins).digest('hex').slice(0, 16);
+  const venv = await cachedFolder(key, async (folder) => {
+    await output(['python3', '-m', 'venv', folder], CACHE);
+    await output(
+      [join(folder, 'bin/python'), '-m', 'pip', 'install', '--only-binary=:all:', '--requirement', file],
+      CACHE,
+    );
+  });
   return join(venv, 'bin/python');
 }
 
-/** The environment gets its name only when it is complete. If two test files race, both use that of the winner. */
-async function createEnvironment(venv: string, requirementsFile: string): Promise<void> {
+/** Returns the cached folder with the wheel of the current sources. */
+export async function wheelFolder(): Promise<string> {
+  const key = await hashOfFiles([...LIST_SOURCES, 'clients/python', 'src/guard']);
+  // `build` makes the wheel from a source archive, which shows that the archive is complete.
+  return cachedFolder(`wheel-${key}`, async (folder) =>
+    output([await pythonWith(), '-m', 'build', '--no-isolation', '--outdir', folder, PACKAGE], CACHE),
+  );
+}
+
+/** The folder gets its name only when it is complete. If two test files race, both use that of the winner. */
+async function cachedFolder(name: string, fill: (folder: string) => Promise<unknown>): Promise<string> {
+  const folder = join(CACHE, name);
+  if (existsSync(folder)) return folder;
   await mkdir(CACHE, { recursive: true });
-  const partial = await mkdtemp(`${venv}-`);
+  const partial = await mkdtemp(`${folder}-`);
   try {
-    await output(['python3', '-m', 'venv', partial], CACHE);
-    const install = ['install', '--only-binary=:all:', '--requirement', requirementsFile];
-    await output([join(partial, 'bin/python'), '-m', 'pip', ...install], CACHE);
-    await rename(partial, venv);
+    await fill(partial);
+    await rename(partial, folder);
   } catch (error) {
     await rm(partial, { recursive: true, force: true });
-    if (!existsSync(venv)) throw error;
+    if (!existsSync(folder)) throw error;
   }
+  return folder;
 }
 
 /**
- * Builds the wheel, and installs it into a temporary environment that also sees the packages of `requirements`. pip
- * checks that those satisfy the wheel. The wheel is never cached, so it cannot be stale.
+ * Installs the wheel into a temporary environment that also sees the packages of `requirements`. pip checks that those
+ * satisfy the wheel.
  */
 export async function installedWheel(requirements?: Requirements): Promise<{ python: string } & AsyncDisposable> {
   const home = await mkdtemp(join(tmpdir(), 'fencepost-python-'));
   const dispose = (): Promise<void> => rm(home, { recursive: true, force: true });
   const python = join(home, 'venv/bin/python');
   try {
-    // `build` makes the wheel from a source archive, which shows that the archive is complete.
-    await output([await pythonWith(), '-m', 'build', '--no-isolation', '--outdir', 'dist', PACKAGE], home);
     const cached = await pythonWith(requirements);
     await output([cached, '-m', 'venv', '--without-pip', 'venv'], home);
     await writeFile(join(await sitePackages(python), 'requirements.pth'), await sitePackages(cached));
-    const install = ['install', '--no-index', '--find-links=dist', '--only-binary=:all:', 'fencepost'];
+    const install = ['install', '--no-index', '--find-links', await wheelFolder(), '--only-binary=:all:', 'fencepost'];
     await output([python, '-m', 'pip', ...install], home);
     return { python, [Symbol.asyncDispose]: dispose };
   } catch (error) {
