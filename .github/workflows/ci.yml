@@ -12,12 +12,11 @@ permissions:
 
 jobs:
   ci:
-    name: ${{ matrix.part && format('Full run ({0})', matrix.part) || 'Gate' }}
+    name: ${{ github.event_name == 'schedule' && 'Full run' || 'Gate' }} (${{ matrix.part }})
     strategy:
       fail-fast: false
       matrix:
-        # The gate is one job. The nightly full run has a job for each part.
-        part: ${{ fromJSON(github.event_name == 'schedule' && '["quick","check","sim","io","system","process","load","container"]' || '[""]') }}
+        part: [quick, check, sim, io, system, process, load, container, changed]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
@@ -38,14 +37,20 @@ jobs:
       # would get the runner's engine instead.
       - name: Run in Debian
         env:
-          ARGUMENTS: ${{ matrix.part && format('--all {0}', matrix.part) || '' }}
+          ARGUMENTS: ${{ github.event_name == 'schedule' && '--all' || '' }} ${{ matrix.part }}
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before || 'HEAD' }}
         run: |
-          docker run --rm --init --privileged --cgroupns host --shm-size 1g --env ARGUMENTS \
+          docker run --name ci --init --privileged --cgroupns host --shm-size 1g --env ARGUMENTS --env BASE \
             --volume /var/lib/docker \
             --volume "$PWD:/checkout:ro" \
             --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
             node:20-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $ARGUMENTS'
+      - name: Report the seconds of each test file
+        if: ${{ !cancelled() }}
+        run: |
+          docker cp ci:/fencepost/.cache/durations.tsv .
+          sed 's/^/    /' durations.tsv >>"$GITHUB_STEP_SUMMARY"
 
   kubernetes:
     name: Real pods

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -14,16 +14,21 @@ function run(files: Readonly<Record<string, string>>, environment: Readonly<Reco
   const directory = mkdtempSync(join(tmpdir(), 'fencepost-tally-'));
   directories.push(directory);
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  const record = join(directory, 'durations.tsv');
   const { status, stdout } = spawnSync(
     process.execPath,
     [
       ...[resolve('node_modules/vitest/vitest.mjs'), 'run', '--root', directory, '--globals', '--pool', 'forks'],
       ...['--reporter', resolve('test/support/tally.ts')],
     ],
-    { env: { ...process.env, FENCEPOST_FORBID_SKIPS: '0', ...environment }, encoding: 'utf8', timeout: 60_000 },
+    {
+      env: { ...process.env, FENCEPOST_FORBID_SKIPS: '0', FENCEPOST_DURATIONS: record, ...environment },
+      encoding: 'utf8',
+      timeout: 60_000,
+    },
   );
   const lines = stdout.trimEnd().split('\n');
-  return { status, last: lines.at(-1), lines };
+  return { status, last: lines.at(-1), lines, record };
 }
 
 const PASSES = "test('passes', () => {});";
@@ -32,10 +37,11 @@ const FAILS = "test('fails', () => expect(1).toBe(2));";
 describe('the summary line', { timeout: 120_000 }, () => {
   it('counts passed tests, and follows the files with the slowest first', () => {
     const waits = "test('waits', () => new Promise((done) => setTimeout(done, 300)));";
-    const { status, last, lines } = run({ 'a.test.js': PASSES, 'b.test.js': waits, 'c.test.js': PASSES });
+    const { status, last, lines, record } = run({ 'a.test.js': PASSES, 'b.test.js': waits, 'c.test.js': PASSES });
     expect({ status, last }).toEqual({ status: 0, last: '3 passed, 0 failed, 0 skipped' });
     const seconds = lines.flatMap((line) => /^slowest: +([\d.]+) s [abc]\.test\.js$/.exec(line)?.[1] ?? []).map(Number);
     expect(seconds).toHaveLength(3);
+    expect(readFileSync(record, 'utf8')).toMatch(/^([\d.]+\t[abc]\.test\.js\n){3}$/);
     expect(seconds).toEqual([...seconds].sort((left, right) => right - left));
   });
 

@@ -1,9 +1,12 @@
+import { appendFileSync } from 'node:fs';
 import type { SerializedError } from 'vitest';
 import type { Reporter, TestCase, TestModule } from 'vitest/node';
 import { FULL_TAG, IN_GATE } from './gate.js';
 
 /** If this variable is 1, as in `.ci/run`, a skipped test fails the run. */
 const FORBID_SKIPS = 'FENCEPOST_FORBID_SKIPS';
+/** If this variable names a file, as in `.ci/run`, the seconds and the path of every test file are appended to it. */
+const DURATIONS = 'FENCEPOST_DURATIONS';
 /** The number of files in the list of the slowest. */
 const SLOWEST = 20;
 
@@ -42,7 +45,11 @@ export default class Tally implements Reporter {
     this.#failed = errors.length;
     this.#failures = errors.map((error) => `failed: outside of a test: ${firstLine(error)}`);
     this.#skipped = [];
-    this.#slowest = slowest(modules);
+    const durations = durationsOf(modules);
+    this.#slowest = durations.slice(0, SLOWEST).map(({ file, seconds }) => `slowest: ${seconds.padStart(6)} s ${file}`);
+    const record = process.env[DURATIONS];
+    if (record !== undefined)
+      appendFileSync(record, durations.map(({ file, seconds }) => `${seconds}\t${file}\n`).join(''));
     for (const module of modules) {
       let failures = 0;
       for (const test of module.children.allTests()) {
@@ -72,16 +79,15 @@ export default class Tally implements Reporter {
   }
 }
 
-/** Returns a line for each of the slowest files, slowest first. A file's time includes its imports and hooks. */
-function slowest(modules: readonly TestModule[]): string[] {
+/** Returns the time of each file, slowest first. A file's time includes its imports and hooks. */
+function durationsOf(modules: readonly TestModule[]): { file: string; seconds: string }[] {
   return modules
     .map((module) => {
       const { collectDuration, duration } = module.diagnostic();
       return { file: module.relativeModuleId, ms: collectDuration + duration };
     })
     .sort((left, right) => right.ms - left.ms)
-    .slice(0, SLOWEST)
-    .map(({ file, ms }) => `slowest: ${(ms / 1_000).toFixed(1).padStart(6)} s ${file}`);
+    .map(({ file, ms }) => ({ file, seconds: (ms / 1_000).toFixed(1) }));
 }
 
 function nameOf(module: TestModule, test: TestCase): string {

@@ -39,7 +39,7 @@ it('.ci/run has a part for each slow tier, and the workflow has a job for each p
   expect(parts).toEqual(
     expect.arrayContaining(listed.filter((file) => !isQuick(file)).map((file) => file.projectName)),
   );
-  expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain(JSON.stringify(parts));
+  expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain(`part: [${parts?.join(', ') ?? ''}]`);
 });
 
 it('the gate leaves out exactly the files that are named "full"', () => {
