@@ -1,20 +1,21 @@
-/** Drills each wrong worker of the table and its twin. `FENCEPOST_DRILL_TABLE=full` uses the default flags and three seeds. */
+/** Drills wrong workers and their twins. `FENCEPOST_DRILL_TABLE=full` runs all, with the default flags and three seeds. */
 import { beforeAll, describe, it, vi } from 'vitest';
 import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { buildWorkers, type Commands, drillLedger, MISTAKES, toolchainMissing } from './mistakes/table.js';
 
 const WHOLE = process.env['FENCEPOST_DRILL_TABLE'] === 'full';
 const FLAGS = WHOLE ? [] : ['--duration', '15s'];
-// A narrow window is hit only with some probability, so the short form runs only the twin of such a worker.
-const WRONG = MISTAKES.filter((mistake) => WHOLE || !('narrow' in mistake));
+/** One mistake for each language, whose window spans the whole work. A narrower one is hit only with some probability. */
+const WIDE = ['lease-check', 'context-check', 'leader', 'scheduled-job'];
+const CHOSEN = MISTAKES.filter(({ name }) => WHOLE || WIDE.includes(name));
 const RUNS = [
-  ...MISTAKES.map((mistake) => ({ ...mistake, variant: 'twin', seed: 1 })),
-  ...(WHOLE ? [1, 2, 3] : [1]).flatMap((seed) => WRONG.map((mistake) => ({ ...mistake, variant: 'wrong', seed }))),
+  ...CHOSEN.map((mistake) => ({ ...mistake, variant: 'twin', seed: 1 })),
+  ...(WHOLE ? [1, 2, 3] : [1]).flatMap((seed) => CHOSEN.map((mistake) => ({ ...mistake, variant: 'wrong', seed }))),
 ];
 
 const postgres = POSTGRES.find(({ bin }) => bin !== undefined);
 // A drill mostly waits.
-vi.setConfig({ maxConcurrency: WHOLE ? 4 : 3 });
+vi.setConfig({ maxConcurrency: 4 });
 
 describe.skipIf(toolchainMissing ?? postgres === undefined)(
   'the drill fails a wrong worker, and passes its twin',
