@@ -1,5 +1,5 @@
 /** A checkout of the last release, in which the npm package is the current build. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { cp, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
@@ -49,6 +49,12 @@ export async function checkOutLastRelease(context: TestContext): Promise<Checkou
   for (const name of ['dist', 'proto']) await cp(join(ROOT, name), join(root, name), { recursive: true });
   for (const name of ['node_modules', 'test/servers/node_modules']) await symlink(join(ROOT, name), join(root, name));
   return { root, entryPoints };
+}
+
+/** Whether one of these released files has changed. Otherwise today's tests show all that the released ones would. */
+export function differsFromToday({ root }: Checkout, paths: readonly string[]): boolean {
+  const textOf = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8') : undefined);
+  return paths.some((path) => textOf(join(root, path)) !== textOf(join(ROOT, path)));
 }
 
 /** Returns the files under `folder` whose names end with `suffix`. */

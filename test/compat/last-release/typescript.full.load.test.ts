@@ -1,8 +1,8 @@
 /** The last release's tests of the TypeScript client, the guards and the commands, selected by their imports. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { test } from 'vitest';
-import { type Checkout, checkOutLastRelease, filesUnder, LIMIT_MS } from './checkout.js';
+import { expect, test } from 'vitest';
+import { type Checkout, checkOutLastRelease, differsFromToday, filesUnder, LIMIT_MS } from './checkout.js';
 import { expectCompatible } from './results.js';
 import { runConformance, runVitest } from './vitest.js';
 
@@ -36,8 +36,8 @@ const TOOLS = [
   'src/guard/postgres/admin/store.ts',
 ];
 
-/** Whether a test file and its helpers import no private code of the subject. */
-function isPublic({ root, entryPoints }: Checkout, file: string): boolean {
+/** Returns a test file, its helpers, and the source files that they import. */
+function withImports(root: string, file: string): string[] {
   const reached = new Set([file]);
   for (const path of reached) {
     if (!path.startsWith('test/') || !existsSync(join(root, path))) continue;
@@ -46,24 +46,40 @@ function isPublic({ root, entryPoints }: Checkout, file: string): boolean {
     );
     for (const [, target = ''] of imports) reached.add(join(dirname(path), `${target}.ts`));
   }
-  return [...reached].every((path) => !SUBJECT.test(path) || entryPoints.includes(path) || TOOLS.includes(path));
+  return [...reached];
+}
+
+/** Whether a test file and its helpers import no private code of the subject. */
+function isPublic({ root, entryPoints }: Checkout, file: string): boolean {
+  return withImports(root, file).every(
+    (path) => !SUBJECT.test(path) || entryPoints.includes(path) || TOOLS.includes(path),
+  );
 }
 
 test("the last release's TypeScript tests pass", { timeout: LIMIT_MS }, async (context) => {
   const checkout = await checkOutLastRelease(context);
   const { root } = checkout;
-  const selected = filesUnder(join(root, 'test'), '.test.ts')
+  const candidates = filesUnder(join(root, 'test'), '.test.ts')
     .map((path) => relative(root, path))
     .filter((path) => Object.values(SUITES).some((suite) => suite.test(path)))
     .filter((path) => !LEFT_OUT.some((name) => path.includes(name)) && isPublic(checkout, path));
+  for (const paths of Object.values(SUITES)) expect(candidates).toContainEqual(expect.stringMatching(paths));
+  const selected = candidates.filter((path) =>
+    differsFromToday(
+      checkout,
+      withImports(root, path).filter((each) => each.startsWith('test/')),
+    ),
+  );
   const adapter = [process.execPath, 'test/process/conformance/typescript-adapter.mjs', root];
   const [results, conformance] = await Promise.all([
-    runVitest(checkout, selected),
+    selected.length === 0 ? [] : runVitest(checkout, selected),
     runConformance(checkout, 'GRPC', adapter),
   ]);
   expectCompatible('typescript', {
     ...Object.fromEntries(
-      Object.entries(SUITES).map(([suite, paths]) => [suite, results.filter(({ name }) => paths.test(name))]),
+      Object.entries(SUITES)
+        .filter(([, paths]) => selected.some((path) => paths.test(path)))
+        .map(([suite, paths]) => [suite, results.filter(({ name }) => paths.test(name))]),
     ),
     conformance,
   });
