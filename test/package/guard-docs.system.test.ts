@@ -5,7 +5,7 @@ import { basename, join, relative, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../src/testing/processes/ports.js';
-import { releasedFiles } from '../compat/history.js';
+import { releasedFiles, withGuardRenamed } from '../compat/history.js';
 import { RELEASES } from '../compat/releases.js';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../servers/dynamodb.js';
 import { MARIADB, MariadbServer } from '../servers/mariadb.js';
@@ -30,7 +30,7 @@ interface Edition {
 }
 
 function editionOf(name: string, files: Iterable<readonly [string, string]>): Edition {
-  const pages = [...files].map(([page, text]) => ({ page, text }));
+  const pages = [...files].map(([page, text]) => ({ page, text: withGuardRenamed(text) }));
   return { name, pages: pages.filter(({ page }) => !TESTED_ELSEWHERE.includes(basename(page))) };
 }
 

@@ -84,7 +84,7 @@ console.log((await restarted.open({ ...lease, token: 1n })).status);`,
     given: `import pg from 'pg';
 import { postgresFence } from 'fencepost/guard/postgres';
 const pool = new pg.Pool();
-const fence = postgresFence(pool);
+const guard = postgresFence(pool);
 await pool.query('create table seats as select 7 as id, null as buyer; create table carts as select 7 as seat');\n`,
     show: "console.log(sold?.rowCount, (await pool.query('select from carts')).rowCount);",
     prints: /^1 0$/,
@@ -131,16 +131,16 @@ await pool.query('create table seats as select 7 as id, null as buyer; create ta
 await before.run(lease, async (data) => {
   await data.put('stock.json', '{"qty":10}');
 });\n`,
-    show: "console.log(new TextDecoder().decode(await fence.read(lease.domain, 'stock.json')));",
+    show: "console.log(new TextDecoder().decode(await guard.read(lease.domain, 'stock.json')));",
     prints: /^\{"qty":9\}$/,
     needs: 's3',
   },
   {
-    block: 'fence.readStream(',
+    block: 'guard.readStream(',
     given: `import { readFileSync, writeFileSync } from 'node:fs';
 import { S3 } from '@aws-sdk/client-s3';
 import { s3Fence } from 'fencepost/guard/s3';
-const fence = s3Fence(new S3({}), { bucket: 'shop', prefix: 'orders/' });
+const guard = s3Fence(new S3({}), { bucket: 'shop', prefix: 'orders/' });
 writeFileSync('orders.csv', '7,paid');\n`,
     show: "console.log(readFileSync('copy.csv', 'utf8'));",
     prints: /^7,paid$/,
@@ -247,7 +247,7 @@ console.log((await new pg.Pool().query('select qty from stock')).rows[0].qty);`,
   {
     block: "'XADD'",
     given: '',
-    show: `await fence.open({ ...lease, token: BigInt(lease.token) + 1n });
+    show: `await guard.open({ ...lease, token: BigInt(lease.token) + 1n });
 const late = await append('late', '{}').catch((error) => error.outcome);
 const entries = await new Redis({}).xrange('{orders/eu}:events', '-', '+');
 console.log(late.status, entries.map(([, fields]) => fields[1]).join());`,

@@ -3,22 +3,22 @@ import process from 'node:process';
 import { isStale, mysqlFence, mysqlRows, mysqlTransactions } from 'fencepost/guard/mysql';
 
 const { recipe } = JSON.parse(process.argv[2]);
-const { begin, db, fence, raw, write } = await import(recipe);
+const { begin, db, guard, raw, write } = await import(recipe);
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());
 
 const steps = {
-  open: (lease) => fence.open(lease),
-  run: (lease, qty) => fence.run(lease, (tx) => write(tx, qty)),
-  fenced: (lease, qty) => fence.fenced(lease, async (tx) => void (await write(tx, qty))),
+  open: (lease) => guard.open(lease),
+  run: (lease, qty) => guard.run(lease, (tx) => write(tx, qty)),
+  fenced: (lease, qty) => guard.fenced(lease, async (tx) => void (await write(tx, qty))),
   advance: (lease, qty) =>
     begin(async (tx) => {
-      await fence.advance(tx, lease);
+      await guard.advance(tx, lease);
       await write(tx, qty);
     }),
   callSql: (lease) => begin((tx) => raw(tx, `call fencing_advance('${lease.domain}', ${lease.token}, null, null)`)),
   pauseInside: (lease, qty) =>
-    fence.run(lease, async (tx) => {
+    guard.run(lease, async (tx) => {
       await write(tx, qty);
       await new Promise((resume) => {
         process.once('SIGCONT', resume);
@@ -28,10 +28,10 @@ const steps = {
     }),
   conflictOnce(lease, qty) {
     let attempts = 0;
-    return fence.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'call deadlock()') : write(tx, qty)));
+    return guard.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'call deadlock()') : write(tx, qty)));
   },
   swallowConflict: (lease, qty) =>
-    fence.run(lease, async (tx) => {
+    guard.run(lease, async (tx) => {
       await Promise.resolve(raw(tx, 'call deadlock()')).catch(() => undefined);
       await write(tx, qty);
     }),

@@ -83,8 +83,8 @@ const LIBRARIES = [
   },
 ].map(({ name, given, begin, write, raw }) => {
   const [, recipe = ''] = /^```ts\n(.*?)^```$/ms.exec(PAGE.split(`### ${name}\n`)[1] ?? '') ?? [];
-  const code = `${given}${recipe}type Tx = Parameters<typeof fence.advance>[0];
-export { db, fence };
+  const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
+export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
 export const raw = (tx: Tx, text: string) => ${raw};\n`;

@@ -3,24 +3,24 @@ import process from 'node:process';
 import { isStale, postgresFence, postgresTransactions } from 'fencepost/guard/postgres';
 
 const { recipe } = JSON.parse(process.argv[2]);
-const { begin, db, fence, raw, write } = await import(recipe);
+const { begin, db, guard, raw, write } = await import(recipe);
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());
 
 let working = false;
 
 const steps = {
-  open: (lease) => fence.open(lease),
-  run: (lease, qty) => fence.run(lease, (tx) => write(tx, qty)),
-  fenced: (lease, qty) => fence.fenced(lease, async (tx) => void (await write(tx, qty))),
+  open: (lease) => guard.open(lease),
+  run: (lease, qty) => guard.run(lease, (tx) => write(tx, qty)),
+  fenced: (lease, qty) => guard.fenced(lease, async (tx) => void (await write(tx, qty))),
   advance: (lease, qty) =>
     begin(async (tx) => {
-      await fence.advance(tx, lease);
+      await guard.advance(tx, lease);
       await write(tx, qty);
     }),
   callSql: (lease) => begin((tx) => raw(tx, `select fencing.advance('${lease.domain}', ${lease.token})::text`)),
   pauseInside: (lease, qty) =>
-    fence.run(lease, async (tx) => {
+    guard.run(lease, async (tx) => {
       working = true;
       try {
         await write(tx, qty);
@@ -40,14 +40,14 @@ const steps = {
   settled: () => ({ status: working ? 'working' : 'settled' }),
   conflictOnce(lease, qty) {
     let attempts = 0;
-    return fence.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'select conflict()') : write(tx, qty)));
+    return guard.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'select conflict()') : write(tx, qty)));
   },
   swallowError: (lease, qty) =>
-    fence.run(lease, async (tx) => {
+    guard.run(lease, async (tx) => {
       await write(tx, qty);
       await Promise.resolve(raw(tx, 'select 1 / 0')).catch(() => undefined);
     }),
-  forgetExecute: (lease, qty) => fence.run(lease, (tx) => tx.updateTable('stock').set({ qty })),
+  forgetExecute: (lease, qty) => guard.run(lease, (tx) => tx.updateTable('stock').set({ qty })),
   misusePool: () => postgresFence(db),
   misuseAdapter: () => postgresTransactions(db),
 };

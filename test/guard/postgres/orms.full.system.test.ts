@@ -6,7 +6,7 @@ import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { fence as command } from '../../cli/fence/support.js';
-import { releasedFiles } from '../../compat/history.js';
+import { releasedFiles, withGuardRenamed } from '../../compat/history.js';
 import { isBefore, RELEASES } from '../../compat/releases.js';
 import { execute } from '../../process/harness/child.js';
 import { IpcChild } from '../../process/harness/ipc-child.js';
@@ -88,8 +88,8 @@ const LIBRARIES = [
   },
 ].map(({ name, given, begin, write, raw }) => {
   const recipe = blockAfter(`### ${name}\n`);
-  const code = `${given}${recipe}type Tx = Parameters<typeof fence.advance>[0];
-export { db, fence };
+  const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
+export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
 export const raw = (tx: Tx, text: string) => ${raw};\n`;
@@ -164,7 +164,7 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       expect(await command(`${/migrate --grant .*/.exec(PAGE)?.[0]} --at ${pooler.url()}`)).toMatchObject({ code: 0 });
       expect(await run(WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('');
       for (const release of RELEASES.slice(1)) {
-        const [page = ''] = (await releasedFiles(release, 'docs/guards/orms.md')).values();
+        const [page = ''] = [...(await releasedFiles(release, 'docs/guards/orms.md')).values()].map(withGuardRenamed);
         const step = blocksIn(page, 'ts').find((code) => code.includes('withLease')) ?? '';
         // `fenced` throws instead of returning an outcome to print.
         const prints = isBefore(release.version, '0.4.0') ? 'applied\n' : '';
@@ -195,7 +195,7 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
         ${recipe.replace(/\}\);\s*$/, '}, { allowPostgresJs3: true });')}
         for (const token of [2n, 1n]) {
           const lease = { domain: 'orders/eu', token, cluster: 'prod', incarnation: 'a' };
-          console.log((await fence.run(lease, (tx) => tx.${driver === 'db' ? 'unsafe' : 'execute'}(${update}))).status);
+          console.log((await guard.run(lease, (tx) => tx.${driver === 'db' ? 'unsafe' : 'execute'}(${update}))).status);
         }
         await ${driver}.end();`;
       expect(await project.run({ language: 'ts', code })).toBe('applied\nstale\n');
@@ -205,7 +205,7 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
     it.each(ON_VERSION_3)('reject postgres.js 3 %s, before the work runs', async (_, recipe, driver) => {
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';\n${recipe}
         const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
-        await fence.run(lease, () => console.log('ran')).catch((error) => console.log(error.message));
+        await guard.run(lease, () => console.log('ran')).catch((error) => console.log(error.message));
         await ${driver}.end();`;
       expect(await project.run({ language: 'ts', code })).toMatch(
         /^postgres.js 3 .*allowPostgresJs3.*npm install postgres@4\n$/,

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startTestServer } from 'fencepost/testing';
 import { describe, expect, it } from 'vitest';
-import { releasedFiles, requireRelease } from '../../compat/history.js';
+import { releasedFiles, requireRelease, withGuardRenamed } from '../../compat/history.js';
 import { isBefore, RELEASES } from '../../compat/releases.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { ROOT } from '../harness/package.js';
@@ -61,7 +61,10 @@ describe('programs of earlier releases', () => {
       const pages = await releasedFiles(release, ...Object.keys(RUN_ELSEWHERE));
       for (const [page, language] of Object.entries(RUN_ELSEWHERE)) {
         // The released Prisma recipes differ only in the value of Prisma's own timeout.
-        const released = blocksIn((pages.get(page) ?? '').replace('timeout: 6_000', 'timeout: 30_000'), language);
+        const released = blocksIn(
+          withGuardRenamed(pages.get(page) ?? '').replace('timeout: 6_000', 'timeout: 30_000'),
+          language,
+        );
         const current = blocksIn(readFileSync(join(ROOT, page), 'utf8'), language);
         expect(released, page).not.toEqual([]);
         const advice = `${page} changed these blocks: make the page's test run their released text too`;
