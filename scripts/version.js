@@ -13,6 +13,7 @@ const MAVEN = /<artifactId>fencepost[a-z-]*<\/artifactId>\s*<version>/;
 /** The files that hold a copy, each with a pattern for the text before it. */
 const COPIES = {
   'clients/go/otelfencepost/go.mod': /fencepost v/,
+  'clients/go/README.md': /GONOSUMDB\)"\n.*fencepost@v/,
   'clients/go/version.go': /Version = "/,
   'clients/java/pom.xml': MAVEN,
   'clients/java/client/pom.xml': MAVEN,
@@ -33,11 +34,7 @@ const COPIES = {
   'docs/guides/spring.md': MAVEN,
   'docs/operations/deploy.md': /fencepost-/,
   'docs/operations/kubernetes.md': /fencepost:/,
-  'docs/start/go.md': /fencepost@v/,
-  'docs/start/grpc.md': /fencepost-/,
-  'docs/start/install.md': /fencepost-/,
   'docs/start/java.md': MAVEN,
-  'docs/start/typescript.md': /fencepost-/,
   'src/opentelemetry/index.ts': /VERSION = '/,
   'test/process/conformance/telemetry/go.mod': /\/fencepost v/,
 };

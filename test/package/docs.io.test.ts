@@ -79,7 +79,7 @@ it('pages, comments and messages name only files that exist', () => {
 it('pages and messages start the command with npx only where the package is installed', () => {
   /** The words that put the reader into a clone or a project with the package. They must precede the first use. */
   const installedAfter: Record<string, string> = {
-    'README.md': 'another terminal in the clone',
+    'README.md': 'npm install git+file',
     'cluster/examples/README.md': 'In the root of the clone',
     'docs/cli.md': 'in a project that depends on the package',
     'docs/operations/containers.md': 'in the root of the repository',

@@ -4,9 +4,7 @@
  */
 import {
   appendFileSync,
-  cpSync,
   existsSync,
-  lstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -21,17 +19,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { execute } from '../process/harness/child.js';
 import { DevCluster, warningsIn, writeNodeConfigs } from '../process/harness/dev-cluster.js';
 import { ROOT } from '../process/harness/package.js';
+import { commitWorkingTree, withoutToolSettings } from './clone.js';
 import { releaseMissing } from './release-tools.js';
 
 const TIMEOUT_MS = 900_000;
 const MANUAL = readFileSync(join(ROOT, 'docs/client.md'), 'utf8');
 
-/** `npm test` exports this repository's npm settings, and a git hook its own. Only the registry settings are kept. */
-const env = Object.fromEntries(
-  Object.entries(process.env).filter(
-    ([name]) => !/^(npm_|GIT_)/.test(name) || /^npm_config_(registry|cache|ca|cafile|userconfig|.*proxy)$/.test(name),
-  ),
-);
+const env = withoutToolSettings(process.env);
 
 const TAKE_LEASE = `import { connect } from 'fencepost';
 const client = connect({ endpoints: process.argv[1].split(',') });
@@ -46,15 +40,7 @@ beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), 'fencepost-install-'));
   clone = join(home, 'fencepost');
   gitUrl = `git+${pathToFileURL(clone).href}`;
-  const listed = await run(ROOT, 'git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
-  for (const path of listed.stdout.split('\0')) {
-    const isFile = lstatSync(join(ROOT, path), { throwIfNoEntry: false })?.isFile() ?? false;
-    if (isFile) cpSync(join(ROOT, path), join(clone, path));
-  }
-  await run(clone, 'git', 'init');
-  await run(clone, 'git', 'add', '--all');
-  const settings = ['user.name=Test', 'user.email=test@example.invalid', 'commit.gpgSign=false'];
-  await run(clone, 'git', ...settings.flatMap((setting) => ['-c', setting]), 'commit', '--no-verify', '-qm', 'Copy');
+  await commitWorkingTree(clone);
 }, TIMEOUT_MS);
 
 afterAll(() => {
@@ -108,11 +94,8 @@ async function checkGlobalInstall(cwd: string, tarball: string): Promise<void> {
   }
 }
 
+// The quick starts install a git URL into a project.
 describe('a git URL', { timeout: TIMEOUT_MS }, () => {
-  it('installs into a project', async () => {
-    await checkLocalInstall(gitUrl);
-  });
-
   // `npm install --global GIT_URL` leaves a broken link: https://github.com/npm/cli/issues/9406.
   it('installs globally through `npm pack`, as the manual says', async () => {
     expect(MANUAL).toContain('npm install --global "$(npm pack --silent git+');

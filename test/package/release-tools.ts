@@ -75,13 +75,16 @@ async function builtOnce(kind: string, list: string[], args: string[]): Promise<
   return folder;
 }
 
-const HIDDEN = ['node', 'nodejs', 'npm', 'npx', 'corepack', 'fencepost'];
-
 /** Returns a PATH with this machine's programs, except Node.js and its tools. It creates links under `folder`. */
 export function pathWithoutNode(folder: string): string {
+  return pathWithout(folder, ['node', 'nodejs', 'npm', 'npx', 'corepack']);
+}
+
+/** Returns a PATH without these programs and `fencepost`. It creates links under `folder`. */
+export function pathWithout(folder: string, hidden: readonly string[]): string {
   mkdirSync(folder, { recursive: true });
   const links = mkdtempSync(join(folder, 'path-'));
-  const seen = new Set(HIDDEN);
+  const seen = new Set([...hidden, 'fencepost']);
   for (const each of (process.env['PATH'] ?? '').split(delimiter)) {
     if (each.includes('node_modules') || !existsSync(each)) continue;
     for (const name of readdirSync(each)) {

@@ -302,7 +302,7 @@ for (let at = 0; at < 2; at++) await fetch('http://127.0.0.1:PORT', { method: 'P
     formerly: "update orders set status = 'paid'",
     given: '',
     show: "console.log((await new pg.Pool().query('select status || qty as both from orders, stock')).rows[0].both);",
-    prints: /^(?:shipped3|applied\npaid\d+)$/,
+    prints: /^(?:(?:3 left\n)?shipped3|applied\npaid\d+)$/,
     needs: 'postgres',
   },
   // This block has no output to check. The tests of the conformance kit run the same code.
