@@ -103,6 +103,14 @@ export class PostgresServer implements AsyncDisposable {
     });
   }
 
+  get pid(): number | undefined {
+    return this.#child.process.pid;
+  }
+
+  get dataDir(): string {
+    return join(this.#home, 'data');
+  }
+
   /** Starts a standby named `standby` that streams from this server. `settings` are as for {@link start}. */
   async standby(settings: readonly string[] = ['fsync=off']): Promise<PostgresServer> {
     const { host, port, user } = this.connection;
@@ -111,7 +119,7 @@ export class PostgresServer implements AsyncDisposable {
       // Not every installation has pg_basebackup. The same session must start and stop the backup.
       const session = await this.pool().connect();
       await session.query("select pg_backup_start('standby', true)");
-      const copied = spawnSync('cp', ['-a', join(this.#home, 'data'), data], { encoding: 'utf8' });
+      const copied = spawnSync('cp', ['-a', this.dataDir, data], { encoding: 'utf8' });
       const { rows } = await session.query<{ labelfile: string }>('select labelfile from pg_backup_stop(false)');
       session.release();
       // `cp` may fail because a file vanished during the copy. That is harmless, because WAL replay repairs the copy.

@@ -169,6 +169,10 @@ def run_threads():
                 case "finish":
                     finish.set()
                     write(id=command["id"])
+                case "forget":
+                    aborts.clear()
+                    leases.clear()
+                    write(id=command["id"])
                 case "close":
                     client.close()
                     write(id=command["id"])
@@ -264,6 +268,10 @@ async def run_tasks():
                     write(id=command["id"])
                 case "finish":
                     finish.set()
+                    write(id=command["id"])
+                case "forget":
+                    tasks.clear()
+                    leases.clear()
                     write(id=command["id"])
                 case "close":
                     await client.close()

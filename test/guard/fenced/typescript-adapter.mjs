@@ -190,7 +190,11 @@ const OPERATIONS = {
     return library.nested(body, { limitMs }).catch((error) => result ?? Promise.reject(error));
   },
   resume: ({ target }) => resumes.get(target)(),
-  release: async ({ target }) => void (await held.get(target).release()),
+  release: async ({ target }) =>
+    void (await held
+      .get(target)
+      .release()
+      .finally(() => held.delete(target))),
   async headers(source) {
     held.set(source.id, source.shape ? received(source) : await leaseOf(source));
     const headers = Object.entries(fencingHeaders(held.get(source.id)));

@@ -8,7 +8,7 @@ import { Adapter, type Message } from '../../process/conformance/adapter.js';
 import { buildGuardAdapter } from '../../process/go/toolchain.js';
 import { javaGuardAdapter } from '../../process/java/toolchain.js';
 import { PACKAGE, pythonWith } from '../../process/python/environment.js';
-import { type Route, TTL_MS } from './route.js';
+import { ofDomain, type Route, TTL_MS } from './route.js';
 
 export const DOMAINS = Array.from({ length: 50 }, (_, at) => `accounts/${at}`);
 export const BATCH_SIZE = 20;
@@ -36,6 +36,7 @@ function payment(random: Random, domain: string): string {
 export class Producers {
   readonly adapters: readonly Adapter[];
   readonly batches: Batch[] = [];
+  domains: readonly string[] = DOMAINS;
   readonly #route: Route;
 
   private constructor(route: Route, adapters: readonly Adapter[]) {
@@ -43,13 +44,18 @@ export class Producers {
     this.adapters = adapters;
   }
 
-  static async start(route: Route): Promise<Producers> {
+  /** The adapters are those of TypeScript, Python, Go and Java, in this order. */
+  static async start(route: Route, go = { race: true }): Promise<Producers> {
     await route.pool.query(`create table batches (id integer primary key, position bigint generated always as identity);
       grant insert on batches to app`);
     const start = async (GUARD_LIBRARY: string, port: 'clientAddress' | 'apiAddress', ...command: string[]) => {
-      const variables = { GUARD_LIBRARY, GUARD_URL: route.url('app'), PYTHONPATH: join(PACKAGE, 'src') };
-      const endpoints = route.cluster.nodes.map((node) => node[port]);
-      return endWithTest(await Adapter.start(command, endpoints, variables));
+      const variables = {
+        ...route.variables,
+        GUARD_LIBRARY,
+        GUARD_URL: route.url('app'),
+        PYTHONPATH: join(PACKAGE, 'src'),
+      };
+      return endWithTest(await Adapter.start(command, route.endpoints[port], variables));
     };
     return new Producers(route, [
       await start(
@@ -59,21 +65,37 @@ export class Producers {
         join(import.meta.dirname, '../fenced/typescript-adapter.mjs'),
       ),
       await start('psycopg', 'clientAddress', await pythonWith(), '-B', join(PACKAGE, 'tests/guard_adapter.py')),
-      await start('pgx', 'apiAddress', endWithTest(await buildGuardAdapter()).path),
+      await start('pgx', 'apiAddress', endWithTest(await buildGuardAdapter(go)).path),
       await start('jdbc', 'clientAddress', ...(await javaGuardAdapter())),
     ]);
   }
 
-  /** The committed batches in their order, by the record of the database and not that of the outbox. */
-  async committed(): Promise<Batch[]> {
+  /** Compares the received payments with the committed batches, by the database's record and not that of the outbox. */
+  async verify(): Promise<{ committed: Batch[]; received: string[] }> {
     const { rows } = await this.#route.pool.query<{ id: number }>('select id from batches order by position');
-    return rows.map(({ id }) => this.batches[id] ?? expect.unreachable());
+    const committed = rows.map(({ id }) => this.batches[id] ?? expect.unreachable());
+    const received = this.#route.received();
+    expect(received.length).toBe(committed.length * BATCH_SIZE);
+    const payments = committed.flatMap((batch) => batch.payments);
+    for (const domain of this.domains) expect(ofDomain(received, domain), domain).toEqual(ofDomain(payments, domain));
+    for (const [id, batch] of this.batches.entries())
+      if (batch.outcome !== 'failed')
+        expect(committed.includes(batch), `batch ${id}: ${batch.outcome}`).toBe(batch.outcome === 'committed');
+    return { committed, received };
+  }
+
+  /** Drops all records of the verified payments. */
+  async forget(): Promise<void> {
+    await this.#route.pool.query('truncate batches');
+    this.#route.forgetReceived();
+    this.batches.length = 0;
+    for (const adapter of this.adapters) adapter.forgetMessages();
   }
 
   /** Commits `count` batches in short tenures. Some further transactions fail after their last `enqueue`. */
   async produce(random: Random, count: number): Promise<void> {
     for (let left = count; left > 0;) {
-      const tenure = await acquire(pick(random, this.adapters), pick(random, DOMAINS));
+      const tenure = await acquire(pick(random, this.adapters), pick(random, this.domains));
       if (chance(random, 100)) await this.#send(random, tenure, 'fenced', { fail: true });
       do if ((await this.#settle(random, tenure, pick(random, CALLS))) === 'committed') left--;
       while (left > 0 && chance(random, 600));
@@ -83,7 +105,7 @@ export class Producers {
 
   /** Pauses a holder until another language has written under its domain. Both of its calls must then be rejected. */
   async pausePastTtl(random: Random, adapter: Adapter): Promise<void> {
-    const former = await acquire(adapter, pick(random, DOMAINS));
+    const former = await acquire(adapter, pick(random, this.domains));
     await this.#settle(random, former, 'write');
     adapter.signal('SIGSTOP');
     const others = this.adapters.filter((each) => each !== adapter);

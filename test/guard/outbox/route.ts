@@ -8,6 +8,7 @@ import { CURRENT } from '../../compat/build.js';
 import { confined, startDaemon } from '../../servers/daemon.js';
 import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
 import type { Child } from '../../process/harness/child.js';
 import { ProcessCluster } from '../../process/harness/cluster.js';
 import { ENVIRONMENT, fencepost, ROOT } from '../../process/harness/package.js';
@@ -16,31 +17,49 @@ export const TTL_MS = 3_000;
 
 export type Route = Awaited<ReturnType<typeof startRoute>>;
 
-export async function startRoute(context: TestContext, nodes: number) {
+/** `config` has settings of the nodes. The nodes, producers and dispatchers get the `variables`. */
+export async function startRoute(context: TestContext, nodes: number, { config = {}, variables = {} } = {}) {
   const kind = POSTGRES.findLast(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
   const database = endWithTest(await PostgresServer.start(kind));
-  const cluster = endWithTest(await ProcessCluster.started({ nodes }));
+  const environment = Object.fromEntries(Array.from({ length: nodes }, (_, at) => [`n${at + 1}`, variables]));
+  const cluster = endWithTest(await ProcessCluster.started({ nodes, config, environment }));
+  const proxies: TcpProxy[] = [];
+  const endpoints = { clientAddress: [] as string[], apiAddress: [] as string[] };
+  for (const node of cluster.nodes)
+    for (const port of ['clientAddress', 'apiAddress'] as const) {
+      const proxy = await TcpProxy.start(Number(node[port].split(':')[1]));
+      context.onTestFinished(() => proxy.close());
+      proxies.push(proxy);
+      endpoints[port].push(proxy.address);
+    }
   const pool = database.pool();
   await pool.query('create role app login');
   const url = (user: string): string => `postgres://${user}@127.0.0.1:${database.connection.port}/postgres`;
   const [port, file] = [await freePort(), join(temporaryFolder(), 'received')];
   writeFileSync(file, '');
   const [receiverUrl, secret] = [`http://127.0.0.1:${port}`, `whsec_${randomBytes(32).toString('base64')}`];
-  const env = { ...ENVIRONMENT, FENCEPOST_ENDPOINTS: cluster.endpoints.join(), FENCEPOST_WEBHOOK_SECRET: secret };
+  const env = { ...ENVIRONMENT, FENCEPOST_ENDPOINTS: endpoints.clientAddress.join(), FENCEPOST_WEBHOOK_SECRET: secret };
   const receiver = confined(process.execPath, [join(import.meta.dirname, 'receiver.mjs'), String(port), file]);
   const run = ['outbox', 'run', 'pay', '--at', url('app'), '--post', receiverUrl, '--ttl-ms', String(TTL_MS)];
   return {
     database,
     cluster,
+    proxies,
+    /** The addresses of the proxies in front of the nodes. */
+    endpoints,
+    variables,
     pool,
     url,
     receiverUrl,
     secret,
     migrate: (build = CURRENT) => build.command(['fence', 'migrate', '--grant', 'app', '--at', url('postgres')], ROOT),
     startReceiver: async () => endWithTest(await startDaemon(receiver, /listening/, { env })),
-    startDispatcher: (): Child => endWithTest(fencepost(run, { env })),
+    startDispatcher: (): Child => endWithTest(fencepost(run, { env: { ...env, ...variables } })),
     /** The bodies that the receiver has accepted, oldest first. */
     received: (): string[] => readFileSync(file, 'utf8').match(/\{.*\}$/gm) ?? [],
+    forgetReceived: (): void => {
+      writeFileSync(file, '');
+    },
     isEmpty: async () => (await pool.query('select from fencing.outbox limit 1')).rowCount === 0,
   };
 }

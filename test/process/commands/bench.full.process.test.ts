@@ -28,46 +28,6 @@ function countRows(output: string, system: string): number {
   return output.match(new RegExp(`\\| ${system} +\\| 1 +\\| \\d`, 'g'))?.length ?? 0;
 }
 
-// This check compiles the clients of all peers, so it is not in the gate.
-test('the Go driver passes go vet', async (context) => {
-  if (goMissing !== undefined) context.skip(goMissing);
-  await expect(run(['go', 'vet', './...'], join(ROOT, 'scripts/bench/load/go'))).resolves.not.toContain('.go:');
-});
-
-test('the benchmark measures each installed system, names the others, and leaves no files', async (context) => {
-  if (goMissing !== undefined) context.skip(goMissing);
-  const home = temporaryFolder();
-  const rows = {
-    fencepost: 13,
-    go: 6,
-    unary: 4,
-    java: javaMissing === undefined ? 6 : 0,
-    python: pythonMissing === undefined ? 6 : 0,
-    etcd: ETCD.isHere ? 8 : 0,
-    zookeeper: existsSync('/usr/share/java/zookeeper.jar') ? 8 : 0,
-    redis: REDIS_MISSING === undefined ? 8 : 0,
-  };
-
-  const output = await bench('cycles open-loop contended follower watchers --loads 1x4,3x1', { TMPDIR: home });
-
-  for (const [system, count] of Object.entries(rows)) {
-    expect(countRows(output, system), output).toBe(count);
-    expect(output.includes(`Skipping ${system}`), output).toBe(count === 0);
-  }
-  expect(await readdir(home)).toEqual([]);
-});
-
-test('the benchmark measures whole jobs in each language, beside etcd and the advisory lock', async (context) => {
-  const missing = goMissing ?? pythonMissing ?? javaMissing ?? POSTGRES.find(({ bin }) => bin === undefined)?.name;
-  if (missing !== undefined) context.skip(missing);
-
-  const output = await bench('jobs', {});
-
-  for (const system of ['fencepost', 'go', 'python', 'java', 'go-column', 'advisory'])
-    expect(countRows(output, system), output).toBe(4);
-  expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 4 : 0);
-});
-
 test('with only Node, the benchmark measures the TypeScript client and names all that it skips', async () => {
   const output = await bench('cycles watchers --loads 1x1', { PATH: temporaryFolder() });
 
@@ -97,22 +57,64 @@ test('the benchmark measures a takeover, and a fleet with lifelines keeps its le
   expect(output.match(/\| fencepost +\| 1 +\| 0 /g), output).toHaveLength(9);
 });
 
-test.for([
-  {
-    line: 'fleet --settings network',
-    harmless: ['idle', 'leader paused', 'leader killed', 'rolling restart', 'idle again'],
-  },
-  // A change may still be on its way at the end of a short phase.
-  { line: 'fleet-watch --settings local', harmless: ['idle again'] },
-])('no client loses a lease or a change in $line', async ({ line, harmless }, context) => {
-  const missing = goMissing ?? pythonMissing ?? javaMissing;
-  if (missing !== undefined) context.skip(missing);
-  const clients = ['fencepost', 'go', 'python', 'java'];
+// The other clients and systems take minutes to compile and start, so only `npm run soak` has them.
+if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
+  test('the Go driver passes go vet', async (context) => {
+    if (goMissing !== undefined) context.skip(goMissing);
+    await expect(run(['go', 'vet', './...'], join(ROOT, 'scripts/bench/load/go'))).resolves.not.toContain('.go:');
+  });
 
-  const output = await bench(`${line} --systems ${clients.join()},etcd`, {});
+  test('the benchmark measures each installed system, names the others, and leaves no files', async (context) => {
+    if (goMissing !== undefined) context.skip(goMissing);
+    const home = temporaryFolder();
+    const rows = {
+      fencepost: 13,
+      go: 6,
+      unary: 4,
+      java: javaMissing === undefined ? 6 : 0,
+      python: pythonMissing === undefined ? 6 : 0,
+      etcd: ETCD.isHere ? 8 : 0,
+      zookeeper: existsSync('/usr/share/java/zookeeper.jar') ? 8 : 0,
+      redis: REDIS_MISSING === undefined ? 8 : 0,
+    };
 
-  for (const client of clients)
-    for (const phase of harmless) expect(output).toMatch(new RegExp(`\\| ${phase} +\\| ${client} +\\| 1 +\\| 0 `));
-  expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 5 : 0);
-  expect(output.includes('nodes ÷ etcd'), output).toBe(ETCD.isHere);
-});
+    const output = await bench('cycles open-loop contended follower watchers --loads 1x4,3x1', { TMPDIR: home });
+
+    for (const [system, count] of Object.entries(rows)) {
+      expect(countRows(output, system), output).toBe(count);
+      expect(output.includes(`Skipping ${system}`), output).toBe(count === 0);
+    }
+    expect(await readdir(home)).toEqual([]);
+  });
+
+  test('the benchmark measures whole jobs in each language, beside etcd and the advisory lock', async (context) => {
+    const missing = goMissing ?? pythonMissing ?? javaMissing ?? POSTGRES.find(({ bin }) => bin === undefined)?.name;
+    if (missing !== undefined) context.skip(missing);
+
+    const output = await bench('jobs', {});
+
+    for (const system of ['fencepost', 'go', 'python', 'java', 'go-column', 'advisory'])
+      expect(countRows(output, system), output).toBe(4);
+    expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 4 : 0);
+  });
+
+  test.for([
+    {
+      line: 'fleet --settings network',
+      harmless: ['idle', 'leader paused', 'leader killed', 'rolling restart', 'idle again'],
+    },
+    // A change may still be on its way at the end of a short phase.
+    { line: 'fleet-watch --settings local', harmless: ['idle again'] },
+  ])('no client loses a lease or a change in $line', async ({ line, harmless }, context) => {
+    const missing = goMissing ?? pythonMissing ?? javaMissing;
+    if (missing !== undefined) context.skip(missing);
+    const clients = ['fencepost', 'go', 'python', 'java'];
+
+    const output = await bench(`${line} --systems ${clients.join()},etcd`, {});
+
+    for (const client of clients)
+      for (const phase of harmless) expect(output).toMatch(new RegExp(`\\| ${phase} +\\| ${client} +\\| 1 +\\| 0 `));
+    expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 5 : 0);
+    expect(output.includes('nodes ÷ etcd'), output).toBe(ETCD.isHere);
+  });
+}

@@ -113,6 +113,12 @@ export class Adapter extends Child {
     return this.#find(({ event, target }) => event === 'lost' && target === id) !== undefined;
   }
 
+  /** Drops the messages so far, because every wait of a long test would search them. */
+  forgetMessages(): void {
+    this.output = this.stdout = this.stdout.slice(this.#parsedLength);
+    this.#parsed.length = this.#parsedLength = 0;
+  }
+
   /** Returns the latest message that matches. */
   #find(matches: (message: Message) => boolean): Message | undefined {
     return this.#messages().findLast(matches);

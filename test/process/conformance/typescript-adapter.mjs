@@ -66,6 +66,10 @@ const OPERATIONS = {
       throw new FenceError({ status: 'stale', fence: lease.token + 1n });
     }),
   finish: () => finish(),
+  forget() {
+    cancels.clear();
+    leases.clear();
+  },
   close: () => client.close(),
   async acquire({ id, domain, ttlMs, waitMs, slots, shared, coolDownMs, crashGraceMs, progressTimeoutMs }) {
     const options = { ttlMs, waitMs, slots, shared, coolDownMs, crashGraceMs, progressTimeoutMs };

@@ -84,13 +84,13 @@ async function built(build: (folder: string) => Promise<unknown>): Promise<Tempo
 const BUILD = ['go', 'build', '-race', '-o'];
 
 /** Builds the adapter of test/process/conformance/README.md. `path` is the executable. */
-export async function buildAdapter(): Promise<Temporary> {
-  return built((folder) => run([...BUILD, join(folder, 'program'), './internal/conformance']));
+export async function buildAdapter({ race } = { race: true }): Promise<Temporary> {
+  return built((folder) => run([...BUILD, join(folder, 'program'), `-race=${race}`, './internal/conformance']));
 }
 
 /** Builds the adapter of test/guard/fenced/README.md. `path` is the executable. */
-export async function buildGuardAdapter(): Promise<Temporary> {
-  return built((folder) => run([...BUILD, join(folder, 'program'), './adapter'], DRIVER_TESTS));
+export async function buildGuardAdapter({ race } = { race: true }): Promise<Temporary> {
+  return built((folder) => run([...BUILD, join(folder, 'program'), `-race=${race}`, './adapter'], DRIVER_TESTS));
 }
 
 /** Builds that adapter with other versions of its modules, and with one more source file. */

@@ -116,6 +116,10 @@ func (a *adapter) start(c command) {
 	case c.Op == "finish":
 		close(a.finish)
 		go a.write(message{"id": c.ID})
+	case c.Op == "forget":
+		clear(a.cancels)
+		clear(a.leases)
+		go a.write(message{"id": c.ID})
 	case c.Op == "close":
 		go func() { a.respond(c, message{}, a.client.Close()) }()
 	case c.Op == "shardOf":

@@ -113,6 +113,10 @@ final class Adapter {
         throw new FenceRejectedException("stale", "the token is stale");
       });
       case "finish" -> FINISH.complete(null);
+      case "forget" -> {
+        THREADS.clear();
+        HELD.clear();
+      }
       case "close" -> CLIENT.close();
       case "cancel" -> THREADS.get(command.target()).interrupt();
       case "progress" -> ((Lease) HELD.get(command.target())).progress();
