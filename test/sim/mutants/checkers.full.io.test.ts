@@ -1,7 +1,7 @@
-/** A short version of `npm run mutants`. It tests a few mutants, starting with their recorded killing seeds. */
+/** Tests which checkers kill a mutant. */
 import { afterEach, expect, it } from 'vitest';
 import { removeBundles } from '../runner/bundle.js';
-import { testMutant, main } from './main.js';
+import { testMutant } from './main.js';
 import type { Mutant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
@@ -12,20 +12,6 @@ function named(name: string): Mutant {
   if (found === undefined) throw new Error(`unknown mutant ${name}`);
   return found;
 }
-
-it('the quick mutants are killed', async () => {
-  const lines: string[] = [];
-  const code = await main(
-    ['--quick', '--known-seeds', '--clean-seeds', '20', '--max-seeds', '2000', '--jobs', '2'],
-    (line) => {
-      lines.push(line);
-    },
-  );
-  const text = lines.join('\n');
-  expect(code, text).toBe(0);
-  expect(text).not.toContain('relation');
-  expect(text).toMatch(/(\d+) of \1 mutants killed/);
-}, 240_000);
 
 it('a check that restates the rule is not a kill: a wrong deadline counts once there are two holders', async () => {
   const wrong = named('deadline-from-receipt');
