@@ -1,6 +1,6 @@
 /**
- * The workload `outage`: the time from a fault of the leader to the grant of a queued waiter. Each client has default
- * options and all endpoints. The holder releases through a follower, as soon as the cluster lets it.
+ * The workload `outage`: the time from a fault of the leader to the grant of a queued waiter. Each client has all
+ * endpoints, and ours have default options. The holder releases through a follower, as soon as it can.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,8 +12,9 @@ import { until } from '../processes.js';
 import { etcd } from '../systems/etcd.js';
 
 const FAULTS = /** @type {const} */ (['killed', 'partitioned', 'frozen']);
-/** A waiter that has no grant after this time counts with it. */
-const LIMIT_MS = 15_000;
+/** A run fails if a waiter has no grant after this time. */
+const LIMIT_MS = 60_000;
+const ETCD_PING_MS = 10_000;
 const DEFAULT_TTL_MS = 15_000;
 
 const base64 = (/** @type {string} */ text) => Buffer.from(text).toString('base64');
@@ -64,7 +65,7 @@ async function inFencepost(programs, fault) {
       pending.catch(() => undefined);
       waiters.push({ name: domain, granted: pending, release: () => call('Release', { lease: { domain, token } }) });
     }
-    await settle();
+    await settle(2_000);
     const leader = await cluster.leader();
     follower = cluster.apiEndpoints.find((_, at) => cluster.ids[at] !== leader);
     const faults = {
@@ -94,7 +95,7 @@ async function inEtcd(driver, fault) {
     granted.catch(() => undefined);
     const range = { key: base64('outage/'), range_end: base64('outage0') };
     await until('the waiter', async () => (await post(`${kv}/range`, range)).count === '2');
-    await settle();
+    await settle(ETCD_PING_MS);
     const inject = () =>
       fault === 'partitioned' ? cluster.isolate(leader) : leader.child.kill(fault === 'killed' ? 'SIGKILL' : 'SIGSTOP');
     return await timeGrants([{ name: 'etcd', granted, release: () => post(`${kv}/deleterange`, { key }) }], inject);
@@ -104,9 +105,12 @@ async function inEtcd(driver, fault) {
   }
 }
 
-/** The fault must meet the clients' timers at any phase. */
-function settle() {
-  return sleep(1_000 + 2_000 * Math.random());
+/**
+ * The fault must meet the clients' timers at any phase.
+ * @param {number} periodMs
+ */
+function settle(periodMs) {
+  return sleep(1_000 + periodMs * Math.random());
 }
 
 /**
@@ -126,8 +130,11 @@ async function timeGrants(waiters, inject) {
         );
       const timer = setInterval(attempt, 100);
       void attempt();
-      await Promise.race([granted, sleep(LIMIT_MS, undefined, { ref: false })]).finally(() => clearInterval(timer));
-      return { name, ms: Math.min(performance.now() - start, LIMIT_MS) };
+      const limit = sleep(LIMIT_MS, undefined, { ref: false }).then(() => {
+        throw new Error(`the waiter of ${name} had no grant after ${LIMIT_MS} ms`);
+      });
+      await Promise.race([granted, limit]).finally(() => clearInterval(timer));
+      return { name, ms: performance.now() - start };
     }),
   );
 }

@@ -56,9 +56,20 @@ func openEtcd(endpoints []string, secure *tls.Config) (recipe, error) {
 	}, nil
 }
 
-// lockEtcd waits for concurrency.Mutex with default options, and tries again after an error.
+// lockEtcd waits for concurrency.Mutex, and tries again after an error. The client leaves a failed member as early as
+// its options allow.
 func lockEtcd(endpoints []string) error {
-	client, err := etcd.New(etcd.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+	// etcd advises this against a watch that is stuck on a partitioned member.
+	ctx := etcd.WithRequireLeader(ctx)
+	client, err := etcd.New(etcd.Config{
+		Endpoints: endpoints,
+		Logger:    zap.NewNop(),
+		// A failed Lock deletes its key under the client's context.
+		Context: ctx,
+		// grpc-go allows no shorter interval, and etcd allows no pings on a connection without calls.
+		DialKeepAliveTime:    10 * time.Second,
+		DialKeepAliveTimeout: 100 * time.Millisecond,
+	})
 	if err != nil {
 		return err
 	}
