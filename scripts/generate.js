@@ -1,6 +1,6 @@
 /**
  * `npm run generate`: writes the types, codecs and descriptors of the `.proto` files. They are source files, so that a
- * bundle needs no other files. It also copies the guards' SQL and Lua into the other clients.
+ * bundle needs no other files. It also copies the guards' SQL and Lua into the Go module.
  * With `--check`, the command writes nothing and fails if a file is stale.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,11 +1,9 @@
-/** The guards' SQL and Lua, in the form that the Python, Go and Java packages ship. See docs/internals/fenced.md. */
+/** The guards' SQL and Lua for the Go module. The Python and Java builds copy them. See docs/internals/fenced.md. */
 import { join } from 'node:path';
 import { runnerImport } from 'vite';
 import { root } from '../prepare.js';
 
 const NOTICE = '-- Generated from src/guard by `npm run generate`. Do not edit.\n';
-const PYTHON = 'clients/python/src/fencepost/fencing';
-const JAVA = 'clients/java/client/src/main/resources/dev/fencepost/fencing';
 
 /**
  * @param {string} path relative to `src/guard`
@@ -41,9 +39,9 @@ export async function guardFiles() {
     'redis.lua': `${preparedCommands([]).script.lua}\n${NOTICE}`,
   };
   return Object.fromEntries(
-    Object.entries(contents).flatMap(([name, text]) => {
+    Object.entries(contents).map(([name, text]) => {
       const go = `clients/go/${name.endsWith('.sql') ? 'sqlfence' : 'redisfence'}/fencing`;
-      return [PYTHON, go, JAVA].map((folder) => [`${folder}/${name}`, Buffer.from(text)]);
+      return [`${go}/${name}`, Buffer.from(text)];
     }),
   );
 }

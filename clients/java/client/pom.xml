@@ -76,6 +76,20 @@
   </dependencies>
 
   <build>
+    <resources>
+      <resource>
+        <directory>src/main/resources</directory>
+      </resource>
+      <!-- The Go module has the guards' SQL and Lua committed, because Go has no build step. -->
+      <resource>
+        <directory>../../go/sqlfence/fencing</directory>
+        <targetPath>dev/fencepost/fencing</targetPath>
+      </resource>
+      <resource>
+        <directory>../../go/redisfence/fencing</directory>
+        <targetPath>dev/fencepost/fencing</targetPath>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <groupId>io.github.ascopes</groupId>

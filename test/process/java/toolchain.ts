@@ -8,6 +8,12 @@ import { execute } from '../harness/child.js';
 import { ROOT } from '../harness/package.js';
 
 const SOURCES = ['clients/java', 'cluster/examples/java', 'proto'];
+/** The jar's SQL and Lua. A release before 0.4.0 lacks these folders. */
+const GUARD_FILES = ['clients/go/sqlfence/fencing', 'clients/go/redisfence/fencing'];
+
+function sourcesIn(root: string): string[] {
+  return [...SOURCES, ...GUARD_FILES.filter((folder) => existsSync(join(root, folder)))];
+}
 
 /** Why the tests that need Java must be skipped, or undefined if they can run. */
 export const javaMissing =
@@ -34,14 +40,14 @@ function sourceHash(root: string): string {
       else if (!['target', 'build'].includes(entry.name)) add(path);
     }
   };
-  for (const folder of SOURCES) add(join(root, folder));
+  for (const folder of sourcesIn(root)) add(join(root, folder));
   return hash.digest('hex');
 }
 
 /** Builds a fresh copy, unless the last build had the same sources. Several test files may ask at once. */
 const BUILD = `test -e "java/$2" && exit
 rm -rf java && mkdir java
-tar -c -C "$1" --exclude=target --exclude=build ${SOURCES.join(' ')} | tar -x -C java
+tar -c -C "$1" --exclude=target --exclude=build $3 | tar -x -C java
 cd java/clients/java
 # The example gets the same checks. The linter requires a package.
 sed '1s/^/package dev.fencepost.example; /' ../../cluster/examples/java/Worker.java >tests/src/test/java/Worker.java
@@ -53,7 +59,8 @@ export async function javaCommand(root = ROOT): Promise<string[]> {
   const cwd = join(root, '.cache');
   mkdirSync(cwd, { recursive: true });
   const env = { ...process.env, ...QUICK_JAVA };
-  await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', root, sourceHash(root)], { cwd, env });
+  const operands = [root, sourceHash(root), sourcesIn(root).join(' ')];
+  await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', ...operands], { cwd, env });
   const target = join(cwd, 'java/clients/java/tests/target');
   const classPath = `${join(target, 'test-classes')}:${readFileSync(join(target, 'classpath'), 'utf8')}`;
   return ['java', ...QUICK_JAVA.JAVA_TOOL_OPTIONS.split(' '), '-cp', classPath];

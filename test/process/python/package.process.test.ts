@@ -124,7 +124,8 @@ describe.concurrent('the installed wheel', () => {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-git-'));
     context.onTestFinished(() => rm(home, { recursive: true }));
     // A repository of its own also has the uncommitted changes.
-    await cp(PACKAGE, join(home, 'clients/python'), { recursive: true });
+    for (const client of ['python', 'go'])
+      await cp(join(PACKAGE, '..', client), join(home, 'clients', client), { recursive: true });
     const [install = 'false'] = /pip install "git\+.*/.exec(await readFile(join(PACKAGE, 'README.md'), 'utf8')) ?? [];
     const script = `git init
       git add .
