@@ -46,6 +46,7 @@ func newClient(s settings, now clock) *Client {
 	c := &Client{transport: t, renewer: newRenewer(t)}
 	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
+	t.liveness.connected = c.connected
 	c.lifeline = &lifeline{transport: t, renewer: c.renewer, connected: c.connected, linger: lifelineLinger}
 	if s.tokens != nil {
 		s.tokens.connected = c.connected
@@ -78,6 +79,8 @@ func (c *Client) Close() error {
 		}()
 		sleep(c.connected, closeTimeout)
 		c.disconnect(ErrClosed)
+		c.transport.liveness.awaitStop()
+		c.lifeline.stopLingering()
 		for _, each := range c.transport.endpoints.all {
 			each.pool.Load().CloseIdleConnections()
 			each.renewalPool.Load().CloseIdleConnections()

@@ -89,7 +89,7 @@ func (l *lifeline) use(ctx context.Context) string {
 func (l *lifeline) done() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.users--; l.users > 0 {
+	if l.users--; l.users > 0 || l.connected.Err() != nil {
 		return
 	}
 	uses := l.uses
@@ -102,6 +102,15 @@ func (l *lifeline) done() {
 			l.run = nil
 		}
 	})
+}
+
+// stopLingering stops the timer, which would keep a closed client in memory.
+func (l *lifeline) stopLingering() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.idle != nil {
+		l.idle.Stop()
+	}
 }
 
 func (l *lifeline) warnOfOldNode() {

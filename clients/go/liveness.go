@@ -39,6 +39,9 @@ var errMoved = errors.New("the node is silent or has no leader, and another node
 // docs/other-languages.md states the rule for all clients.
 type liveness struct {
 	transport *transport
+	// connected ends after the releases of [Client.Close].
+	connected context.Context
+	ticking   sync.WaitGroup
 
 	// mu also guards the health of each endpoint.
 	mu      sync.Mutex
@@ -69,8 +72,9 @@ func (l *liveness) track(ctx context.Context, at *endpoint, request any) (_ cont
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	at.health.open[&cancel] = request
-	if !l.running {
+	if !l.running && l.connected.Err() == nil {
 		l.running = true
+		l.ticking.Add(1)
 		go l.run()
 	}
 	return ctx, func() {
@@ -108,19 +112,33 @@ func (l *liveness) isCrowded() bool {
 func (l *liveness) checkTicks() int { return max(minCheckTicks, l.pace) }
 
 func (l *liveness) run() {
-	ctx, cancel := context.WithCancel(context.Background())
+	defer l.ticking.Done()
+	ctx, cancel := context.WithCancel(l.connected)
 	defer cancel()
 	for running := true; running; running = l.tick(ctx) {
-		time.Sleep(livenessTick)
+		sleep(ctx, livenessTick)
 	}
 }
 
-// tick reports whether any call is open.
+// awaitStop waits for the last tick, after connected has ended.
+func (l *liveness) awaitStop() {
+	l.mu.Lock()
+	running := l.running
+	l.mu.Unlock()
+	if running {
+		l.ticking.Wait()
+	}
+}
+
+// tick reports whether any call of a connected client is open.
 func (l *liveness) tick(ctx context.Context) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ticks++
 	l.running = false
+	if ctx.Err() != nil {
+		return false
+	}
 	all := l.transport.endpoints.all
 	for index, at := range all {
 		h := &at.health
