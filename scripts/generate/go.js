@@ -113,7 +113,12 @@ function decodeField(field) {
   if (resolvedType instanceof protobuf.Enum) return [`${value} = from.Enum(namesOf${type})`];
   const decode = '.Decode(from, from.End())';
   if (field.repeated) return [`${value} = append(${value}, ${type}{})`, `${value}[len(${value})-1]${decode}`];
-  return [...(oneofOf(field) === undefined ? [] : [`${value} = new(${type})`]), value + decode];
+  if (oneofOf(field) === undefined) return [value + decode];
+  // The last member of a oneof wins, and repetitions of one member are merged.
+  const members = field.partOf?.fieldsArray ?? [];
+  const targets = members.map((each) => `m.${goName(each)}`).join(', ');
+  const values = members.map((each) => (each === field ? `new(${type})` : 'nil')).join(', ');
+  return [...block(`if ${value} == nil`, [`${targets} = ${values}`]), value + decode];
 }
 
 /** @type {(head: string, body: string[]) => string[]} */

@@ -94,6 +94,10 @@ describe('the Go client', () => {
     expect(await run(['go', 'list', '-m', 'all'])).toBe('fencepost.invalid/fencepost\n');
   });
 
+  it('reads the seeds of the fuzz tests as other libraries do', { tags: ['full'] }, async () => {
+    expect(await goTest(join(MODULE, 'internal/fuzz'), {})).toContain('FuzzProtobuf');
+  });
+
   it('fails the run if a Go test is skipped', async () => {
     await expect(goTest(DRIVER_TESTS, {})).rejects.toThrow('needs real databases');
   });

@@ -267,16 +267,24 @@ func (m *AcquireResponse) Decode(from *protobuf.Reader, end int) {
 		case 2<<3 | protobuf.Delimited:
 			m.RequestID = from.String()
 		case 3<<3 | protobuf.Delimited:
-			m.Granted = new(Lease)
+			if m.Granted == nil {
+				m.Granted, m.Queued, m.NotGranted, m.Ended = new(Lease), nil, nil, nil
+			}
 			m.Granted.Decode(from, from.End())
 		case 4<<3 | protobuf.Delimited:
-			m.Queued = new(Queued)
+			if m.Queued == nil {
+				m.Granted, m.Queued, m.NotGranted, m.Ended = nil, new(Queued), nil, nil
+			}
 			m.Queued.Decode(from, from.End())
 		case 5<<3 | protobuf.Delimited:
-			m.NotGranted = new(NotGranted)
+			if m.NotGranted == nil {
+				m.Granted, m.Queued, m.NotGranted, m.Ended = nil, nil, new(NotGranted), nil
+			}
 			m.NotGranted.Decode(from, from.End())
 		case 6<<3 | protobuf.Delimited:
-			m.Ended = new(Ended)
+			if m.Ended == nil {
+				m.Granted, m.Queued, m.NotGranted, m.Ended = nil, nil, nil, new(Ended)
+			}
 			m.Ended.Decode(from, from.End())
 		default:
 			from.Skip(tag)
@@ -447,10 +455,14 @@ func (m *RenewResult) Decode(from *protobuf.Reader, end int) {
 	for from.Before(end) {
 		switch tag := from.Tag(); tag {
 		case 1<<3 | protobuf.Delimited:
-			m.Live = new(Live)
+			if m.Live == nil {
+				m.Live, m.Ended = new(Live), nil
+			}
 			m.Live.Decode(from, from.End())
 		case 2<<3 | protobuf.Delimited:
-			m.Ended = new(Ended)
+			if m.Ended == nil {
+				m.Live, m.Ended = nil, new(Ended)
+			}
 			m.Ended.Decode(from, from.End())
 		default:
 			from.Skip(tag)
@@ -753,16 +765,24 @@ func (m *Operation) Decode(from *protobuf.Reader, end int) {
 		case 2<<3 | protobuf.Varint:
 			m.TimeoutMs = from.Uint32()
 		case 3<<3 | protobuf.Delimited:
-			m.Acquire = new(AcquireRequest)
+			if m.Acquire == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw = new(AcquireRequest), nil, nil, nil
+			}
 			m.Acquire.Decode(from, from.End())
 		case 4<<3 | protobuf.Delimited:
-			m.Renew = new(RenewRequest)
+			if m.Renew == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw = nil, new(RenewRequest), nil, nil
+			}
 			m.Renew.Decode(from, from.End())
 		case 5<<3 | protobuf.Delimited:
-			m.Release = new(ReleaseRequest)
+			if m.Release == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw = nil, nil, new(ReleaseRequest), nil
+			}
 			m.Release.Decode(from, from.End())
 		case 6<<3 | protobuf.Delimited:
-			m.Withdraw = new(WithdrawRequest)
+			if m.Withdraw == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw = nil, nil, nil, new(WithdrawRequest)
+			}
 			m.Withdraw.Decode(from, from.End())
 		case 7<<3 | protobuf.Varint:
 			m.Unordered = from.Bool()
@@ -836,19 +856,29 @@ func (m *OperationResult) Decode(from *protobuf.Reader, end int) {
 		case 1<<3 | protobuf.Varint:
 			m.ID = from.Uint32()
 		case 2<<3 | protobuf.Delimited:
-			m.Acquire = new(AcquireResponse)
+			if m.Acquire == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw, m.Error = new(AcquireResponse), nil, nil, nil, nil
+			}
 			m.Acquire.Decode(from, from.End())
 		case 3<<3 | protobuf.Delimited:
-			m.Renew = new(RenewResponse)
+			if m.Renew == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw, m.Error = nil, new(RenewResponse), nil, nil, nil
+			}
 			m.Renew.Decode(from, from.End())
 		case 4<<3 | protobuf.Delimited:
-			m.Release = new(ReleaseResponse)
+			if m.Release == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw, m.Error = nil, nil, new(ReleaseResponse), nil, nil
+			}
 			m.Release.Decode(from, from.End())
 		case 5<<3 | protobuf.Delimited:
-			m.Withdraw = new(WithdrawResponse)
+			if m.Withdraw == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw, m.Error = nil, nil, nil, new(WithdrawResponse), nil
+			}
 			m.Withdraw.Decode(from, from.End())
 		case 6<<3 | protobuf.Delimited:
-			m.Error = new(OperationError)
+			if m.Error == nil {
+				m.Acquire, m.Renew, m.Release, m.Withdraw, m.Error = nil, nil, nil, nil, new(OperationError)
+			}
 			m.Error.Decode(from, from.End())
 		default:
 			from.Skip(tag)

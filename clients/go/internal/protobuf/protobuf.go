@@ -15,6 +15,8 @@ const (
 	fixed32   = 5
 )
 
+const maxFieldID = 1<<29 - 1
+
 // Enum is the name of an enum value, or "" for a value that has only a number.
 type Enum string
 
@@ -117,7 +119,7 @@ func (r *Reader) Uint32() uint32 { return uint32(r.varint()) }
 func (r *Reader) Bool() bool     { return r.varint() != 0 }
 
 func (r *Reader) Enum(names []Enum) Enum {
-	if number := r.varint(); number < uint64(len(names)) {
+	if number := r.Uint32(); number < uint32(len(names)) {
 		return names[number]
 	}
 	return ""
@@ -150,6 +152,9 @@ func (r *Reader) MapEntry(into *map[string]string) {
 
 // Skip passes over the value of an unknown field.
 func (r *Reader) Skip(tag uint64) {
+	if id := tag >> 3; id == 0 || id > maxFieldID {
+		r.Malformed = true
+	}
 	switch tag & 7 {
 	case Varint:
 		r.varint()

@@ -21,6 +21,7 @@ import (
 // The first two bytes of a frame (§5.2).
 const (
 	final          = 0x80
+	control        = 0x8
 	opContinuation = 0x0
 	opText         = 0x1
 	opBinary       = 0x2
@@ -34,8 +35,9 @@ const (
 )
 
 const (
-	maxHeaderBytes = 14
-	normalClosure  = 1000
+	maxHeaderBytes  = 14
+	maxControlBytes = 125
+	normalClosure   = 1000
 	// closeTimeout limits the write of the close frame, because the peer may have stopped reading.
 	closeTimeout = 100 * time.Millisecond
 )
@@ -107,10 +109,15 @@ func (c *Conn) Read(maxBytes int) (message []byte, isText bool, err error) {
 // appendFrame adds the payload of the next frame to the message, and returns the frame's first byte.
 func (c *Conn) appendFrame(maxBytes int) (first byte, err error) {
 	head, err := c.readNumber(2)
-	size := head & 0xff
+	first, size := byte(head>>8), head&0xff
 	switch {
 	case size&masked != 0:
 		err = errors.New("a WebSocket frame from the server is masked")
+	case first&control != 0 && (first&final == 0 || size > maxControlBytes):
+		err = errors.New("a WebSocket control frame is fragmented or too long")
+	case first&control != 0:
+		// A control frame is no part of the message that it interrupts (§5.5).
+		maxBytes = maxControlBytes
 	case size == size16:
 		size, err = c.readNumber(2)
 	case size == size64:
@@ -125,7 +132,7 @@ func (c *Conn) appendFrame(maxBytes int) (first byte, err error) {
 	before := len(c.message)
 	c.message = append(c.message, make([]byte, size)...)
 	_, err = io.ReadFull(c.from, c.message[before:])
-	return byte(head >> 8), err
+	return first, err
 }
 
 func (c *Conn) readNumber(bytes int) (number uint64, err error) {
