@@ -46,6 +46,11 @@ export default defineConfig(
     },
   },
   {
+    // Deprecated calls must keep working, so they keep their tests.
+    files: ['test/**/*.ts'],
+    rules: { '@typescript-eslint/no-deprecated': ['error', { allow: ['run', 'open'] }] },
+  },
+  {
     files: pure,
     rules: {
       'no-restricted-globals': [

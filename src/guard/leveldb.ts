@@ -90,6 +90,8 @@ export interface LevelFence<K, V> {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
    */
   open(lease: LeaseInput): Promise<LevelOutcome<Tenure<K, V>>>;
   /**
@@ -97,6 +99,8 @@ export interface LevelFence<K, V> {
    * stale or rejected, `work` is not called. If `work` throws or exceeds `workTimeoutMs`, nothing is written and `run`
    * rejects. Runs on one database are serialised. With several leases, one per domain, all fences are checked and
    * raised, or none.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: LevelWork<K, V, T>): Promise<LevelOutcome<T>>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */

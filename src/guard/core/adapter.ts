@@ -59,6 +59,9 @@ export interface TransactionFence<Tx> {
    * throws a TypeError for an invalid lease or adapter, and a {@link SetupError} if the database is not set up. If the
    * connection is lost during the commit, `run` throws although the transaction may have committed. The same holds if
    * a hook of the library throws after the commit, unless the guard knows of that commit and returns `applied`.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
+   * On MySQL and MariaDB, `fenced` throws after contention in the work, so repeat the call yourself.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
   /**

@@ -92,6 +92,8 @@ export interface DynamoFence<W> {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this first, then read with `ConsistentRead`.
    * Otherwise the previous holder can still write between your first read and your first write.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
    */
   open(lease: LeaseInput): Promise<Outcome<DynamoTenure<W>>>;
   /**
@@ -103,6 +105,8 @@ export interface DynamoFence<W> {
    * If a response is lost, the AWS client retries with the same request token, and DynamoDB applies the transaction
    * once. If the client gives up, `run` throws and the result is unknown: read the data before you retry. Other
    * DynamoDB errors are rethrown.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<Outcome<T>>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */

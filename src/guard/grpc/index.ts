@@ -3,7 +3,7 @@
  * return outcomes, and handler wrappers that pass the leases to a guard.
  *
  * The wrapper alone protects nothing, because it cannot check the fence atomically with a write. It parses the leases
- * of a call and rejects calls that cannot succeed. The guard of the store (`guard.run(leases, work)`) makes the final
+ * of a call and rejects calls that cannot succeed. The guard of the store (`guard.fenced(leases, work)`) makes the final
  * decision. A stream is checked when it starts, and each message that changes data must go through the guard again.
  *
  * Reads are not fenced. The metadata is not a credential, so authenticate the callers.

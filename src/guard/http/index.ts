@@ -4,7 +4,7 @@
  *
  * The middleware alone protects nothing, because it cannot check the fence atomically with a write. It parses the
  * leases of a request and rejects requests that cannot succeed. The handler passes the leases to the guard of its store
- * (`guard.run(leases, work)`), which makes the final decision, and sends the outcome to the client. A single-instance
+ * (`guard.fenced(leases, work)`), which makes the final decision, and sends the outcome to the client. A single-instance
  * service that keeps its data in memory uses `fencepost/guard/memory`.
  *
  * Reads and writes that bypass the guard are not protected, whatever the headers say. The headers are not credentials:

@@ -115,6 +115,8 @@ export interface MysqlFence {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
    */
   open(lease: LeaseInput): Promise<Outcome<MysqlTenure>>;
   /**
@@ -131,6 +133,9 @@ export interface MysqlFence {
    * - The connection is lost or `max_statement_time` expires during the commit. Check the data before retrying.
    * - `work` commits indirectly, for example in a procedure. The writes before that commit persist and were fenced.
    *   Any further writes that the procedure commits also persist, but were not fenced.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
+   * On MySQL and MariaDB, `fenced` throws after contention in the work, so repeat the call yourself.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<Outcome<T>>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */

@@ -119,6 +119,8 @@ export interface PostgresFence {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
    */
   open(lease: LeaseInput): Promise<Outcome<PostgresTenure>>;
   /**
@@ -132,6 +134,8 @@ export interface PostgresFence {
    * It throws a TypeError for an invalid lease, and a {@link SetupError} if the database is not set up. If the
    * connection is lost during the commit, `run` throws although the transaction
    * may have committed: check the data before retrying.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<Outcome<T>>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */

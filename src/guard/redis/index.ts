@@ -120,6 +120,8 @@ export interface RedisFence {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
    */
   open(lease: LeaseInput): Promise<RedisOutcome<RedisTenure>>;
   /**
@@ -134,6 +136,8 @@ export interface RedisFence {
    * - The server's error if it rejects the whole script (out of memory, replica, full disk). Nothing is changed.
    * - An Error if the stored fence is damaged. Nothing is changed.
    * - The driver's error if the connection is lost. The result is unknown, so read the data before you retry.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
   run(
     lease: LeaseInput | readonly LeaseInput[],
@@ -142,6 +146,8 @@ export interface RedisFence {
   /**
    * Atomically checks the fence, raises it and runs a script created by {@link fencedScript}. The outcome's value is
    * the script's return value. If the lease is stale or rejected, the script does not run.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
   run(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<RedisOutcome<unknown>>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
@@ -173,14 +179,26 @@ export interface RedisClusterTenure extends Omit<RedisTenure, 'run'> {
  * the driver's error instead, and changes nothing.
  */
 export interface RedisClusterFence extends Omit<RedisFence, 'open' | 'run'> {
-  /** Starts a tenure, like `open` of {@link RedisFence}. It also works while the domain's hash slot moves. */
+  /**
+   * Starts a tenure, like `open` of {@link RedisFence}. It also works while the domain's hash slot moves.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
+   */
   open(lease: LeaseInput): Promise<RedisClusterOutcome<RedisClusterTenure>>;
-  /** Runs a list of commands, like `run` of {@link RedisFence}. No command runs while the domain's hash slot moves. */
+  /**
+   * Runs a list of commands, like `run` of {@link RedisFence}. No command runs while the domain's hash slot moves.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
+   */
   run(
     lease: LeaseInput | readonly LeaseInput[],
     commands: readonly RedisCommand[],
   ): Promise<RedisClusterOutcome<readonly unknown[]>>;
-  /** Runs a script, like `run` of {@link RedisFence}. The script does not start while the domain's hash slot moves. */
+  /**
+   * Runs a script, like `run` of {@link RedisFence}. The script does not start while the domain's hash slot moves.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
+   */
   run(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<RedisClusterOutcome<unknown>>;
 }
 

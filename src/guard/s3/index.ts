@@ -93,6 +93,8 @@ export interface S3Fence {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
    * can still write between your first read and your first write.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
    */
   open(lease: LeaseInput): Promise<S3Outcome<S3Tenure>>;
   /**
@@ -107,6 +109,8 @@ export interface S3Fence {
    * not settle the result, for example because S3 is unreachable, `run` throws: read the data before you retry. `run`
    * also throws for other S3 errors and for a corrupt manifest. It throws a RangeError before it calls `work` if the
    * domain is too long for the store. MinIO allows 249 bytes.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
   run<T>(lease: LeaseInput, work: S3Work<T>): Promise<S3Outcome<T>>;
   /**

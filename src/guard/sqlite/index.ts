@@ -66,6 +66,8 @@ export interface SqliteFence<D> {
   /**
    * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
    * holder can still write between your first read and your first write.
+   *
+   * @deprecated Read inside `fenced`, which raises the fence itself.
    */
   open(lease: LeaseInput): SqliteOutcome<SqliteTenure<D>>;
   /**
@@ -75,6 +77,8 @@ export interface SqliteFence<D> {
    * If `work` throws or returns a promise, `run` rolls back and throws. It also throws if a lease is invalid or the
    * connection is already in a transaction.
    * If an error that `work` catches has ended the transaction, every further statement throws, and so does `run`.
+   *
+   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
   run<T>(lease: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): SqliteOutcome<T>;
   /** Returns the domain's fence, or undefined if it has none. Throws if the stored row is invalid. */
