@@ -3,9 +3,12 @@ package dev.fencepost.spring;
 import dev.fencepost.BearerTokenCallback;
 import dev.fencepost.FencepostClient;
 import dev.fencepost.LeaseListener;
+import dev.fencepost.internal.Guards;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.ObjectProvider;
@@ -20,6 +23,8 @@ import org.springframework.boot.context.properties.bind.UnboundConfigurationProp
 import org.springframework.boot.context.properties.bind.handler.NoUnboundElementsBindHandler;
 import org.springframework.boot.ssl.SslBundles;
 import org.springframework.core.env.Environment;
+import org.springframework.core.env.PropertySource;
+import org.springframework.core.env.StandardEnvironment;
 import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.util.Assert;
 import org.springframework.util.StringUtils;
@@ -58,17 +63,26 @@ record FencepostProperties(
 
   /**
    * Rejects unknown properties. Spring's own check would log their values, which may be secrets. Variables are exempt,
-   * because the command and Kubernetes have others with this prefix.
+   * because the command and Kubernetes have others with this prefix. A system property only causes a warning, because
+   * Maven passes its own flags to the tests.
    */
   static void rejectUnknown(Environment environment) {
-    var strict = new NoUnboundElementsBindHandler(
-        BindHandler.DEFAULT, source -> !(source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource));
+    Predicate<Object> isSystemProperties = source -> source instanceof PropertySource<?> named
+        && named.getName().equals(StandardEnvironment.SYSTEM_PROPERTIES_PROPERTY_SOURCE_NAME);
+    var problem = describeUnknown(environment, isSystemProperties.or(SystemEnvironmentPropertySource.class::isInstance).negate());
+    if (problem.isPresent()) throw new IllegalArgumentException(problem.get());
+    describeUnknown(environment, isSystemProperties).ifPresent(Guards::warnOnce);
+  }
+
+  private static Optional<String> describeUnknown(Environment environment, Predicate<Object> sources) {
+    var strict = new NoUnboundElementsBindHandler(BindHandler.DEFAULT, source -> sources.test(source.getUnderlyingSource()));
     try {
       Binder.get(environment).bind("fencepost", Bindable.of(FencepostProperties.class), strict);
+      return Optional.empty();
     } catch (BindException error) {
       if (!(error.getCause() instanceof UnboundConfigurationPropertiesException unbound)) throw error;
       var unknown = unbound.getUnboundProperties().stream().map(each -> each.getName().toString()).toList();
-      throw new IllegalArgumentException(
+      return Optional.of(
           "The properties " + unknown + " are unknown. Use one of " + namesOf("fencepost", FencepostProperties.class) + ".");
     }
   }

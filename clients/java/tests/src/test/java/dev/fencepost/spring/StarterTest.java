@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.logging.Logger;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -116,6 +117,20 @@ final class StarterTest {
       String message = NestedExceptionUtils.getMostSpecificCause(context.getStartupFailure()).getMessage();
       assertTrue(message.contains(expected) && !message.contains("secret"), message);
     });
+  }
+
+  @Test
+  void anUnknownSystemPropertyOnlyWarns() {
+    var warnings = new CopyOnWriteArrayList<String>();
+    var logger = Logger.getLogger("dev.fencepost");
+    logger.setFilter(record -> warnings.add(record.getMessage()));
+    try {
+      lazy.withSystemProperties("fencepost.release=secret").run(context -> context.getBean(FencepostClient.class));
+    } finally {
+      logger.setFilter(null);
+    }
+    assertTrue(warnings.toString().contains("[fencepost.release] are unknown"));
+    assertFalse(warnings.toString().contains("secret"));
   }
 
   /** The client makes no call here, so it never looks the name up. */
