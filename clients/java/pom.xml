@@ -33,6 +33,20 @@
     <spring-boot.version>3.5.6</spring-boot.version>
   </properties>
 
+  <dependencies>
+    <!--
+      Only compilers need the annotations. Public types are @NullMarked, and NullAway checks their code. A part is
+      @NullUnmarked where Kotlin would otherwise reject working code, such as `fenced<Void, Exception>(…) { null }`,
+      an override with a nullable parameter, or a test's record with null in it.
+    -->
+    <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+      <version>1.0.0</version>
+      <scope>provided</scope>
+    </dependency>
+  </dependencies>
+
   <build>
     <plugins>
       <plugin>
@@ -46,6 +60,14 @@
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <version>3.4.2</version>
+        <configuration>
+          <archive>
+            <manifestEntries>
+              <!-- Each name is the one that the JDK derives from the file's name, which programs may already require. -->
+              <Automatic-Module-Name>${module.name}</Automatic-Module-Name>
+            </manifestEntries>
+          </archive>
+        </configuration>
       </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
@@ -118,7 +140,7 @@
                 <arg>-XDcompilePolicy=simple</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
                 <!-- Many futures here are only signals. Their stages have no result, and sets hold them by identity. -->
-                <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/generated-sources/.* -Xep:FutureReturnValueIgnored:OFF -Xep:CollectionUndefinedEquality:OFF -Xep:RemoveUnusedImports:WARN</arg>
+                <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/generated-sources/.* -Xep:FutureReturnValueIgnored:OFF -Xep:CollectionUndefinedEquality:OFF -Xep:RemoveUnusedImports:WARN -XepOpt:NullAway:OnlyNullMarked -XepOpt:NullAway:JSpecifyMode</arg>
               </compilerArgs>
               <annotationProcessorPaths>
                 <path>
@@ -126,6 +148,11 @@
                   <artifactId>error_prone_core</artifactId>
                   <!-- Newer versions need JDK 21. -->
                   <version>2.42.0</version>
+                </path>
+                <path>
+                  <groupId>com.uber.nullaway</groupId>
+                  <artifactId>nullaway</artifactId>
+                  <version>0.12.10</version>
                 </path>
               </annotationProcessorPaths>
             </configuration>

@@ -10,6 +10,10 @@
   <artifactId>fencepost</artifactId>
   <description>The Fencepost client and its guards</description>
 
+  <properties>
+    <module.name>fencepost</module.name>
+  </properties>
+
   <dependencies>
     <!-- The jar contains gRPC, and the published pom omits it. "optional" hides it from the other modules too. -->
     <dependency>

@@ -10,6 +10,10 @@
   <artifactId>fencepost-junit</artifactId>
   <description>A JUnit extension that runs a temporary cluster</description>
 
+  <properties>
+    <module.name>fencepost.junit</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.fencepost</groupId>

@@ -10,6 +10,10 @@
   <artifactId>fencepost-shedlock</artifactId>
   <description>A ShedLock provider that gives the job its lease</description>
 
+  <properties>
+    <module.name>fencepost.shedlock</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.fencepost</groupId>

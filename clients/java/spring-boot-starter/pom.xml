@@ -10,6 +10,10 @@
   <artifactId>fencepost-spring-boot-starter</artifactId>
   <description>The client, the guard, the ShedLock provider and a health indicator for Spring Boot 3.5 and 4</description>
 
+  <properties>
+    <module.name>fencepost.spring.boot.starter</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.fencepost</groupId>

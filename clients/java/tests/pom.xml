@@ -10,6 +10,10 @@
   <artifactId>fencepost-tests</artifactId>
   <description>The tests of all modules, and the conformance adapter. test/process/java runs them.</description>
 
+  <properties>
+    <module.name>fencepost.tests</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.fencepost</groupId>

@@ -87,9 +87,13 @@ describe('programs of earlier releases', () => {
       for (const [page, text] of pages) {
         const current = programsIn(readFileSync(join(ROOT, page), 'utf8'));
         // The SQL guide has since locked the row that it reads, which involves no call of ours.
-        const changed = programsIn(text).filter(
-          (code) =>
-            !current.includes(code.replace('select balance from ledger', '$& for update')) && !current.includes(code),
+        // The test of the jar compiles the released `catch` of the Java quick start.
+        const changed = programsIn(text).filter((code) =>
+          [
+            code,
+            code.replace('select balance from ledger', '$& for update'),
+            code.replace('FenceRejectedException | FenceLimitException', 'GuardException'),
+          ].every((form) => !current.includes(form)),
         );
         expect(changed, `${page} changed these blocks: make the page's test run their released text too`).toEqual([]);
       }

@@ -1,5 +1,5 @@
 /** The client's jar needs no other, and shares no name with the libraries of an application. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -68,6 +68,36 @@ describe.skipIf(javaMissing)("the Java client's jar (needs a JDK and Maven)", ()
     const { stdout, stderr } = await runMain(ACQUIRE, '-cp', jar);
     expect(stdout).toBe('true\n');
     expect(stderr.replace(/^Picked up .*\n/gm, '')).toBe('');
+  });
+
+  it('works on the module path beside the other jars, under any file name', async () => {
+    for (const folder of ['app', 'modules']) await mkdir(join(cwd, folder));
+    const others = ['junit', 'shedlock', 'spring-boot-starter'];
+    const jars = [
+      jar,
+      ...others.map((name) => jar.replace('client/target/fencepost', `${name}/target/fencepost-${name}`)),
+    ];
+    for (const [at, file] of jars.entries()) await copyFile(file, join(cwd, `modules/renamed${at}.jar`));
+    const requires = others.map((name) => `requires fencepost.${name.replaceAll('-', '.')};`).join(' ');
+    await writeFile(join(cwd, 'app/module-info.java'), `module app { requires fencepost; ${requires} }`);
+    const code = `package app; class Main { public static void main(String[] args) throws Exception {
+      ${ACQUIRE.replace('"a"', '"modular"')} } }`;
+    await writeFile(join(cwd, 'app/Main.java'), code);
+    // Both commands fail if two jars share a package.
+    await run('javac', '-p', 'modules', '-d', 'modules/app', 'app/module-info.java', 'app/Main.java');
+    expect((await run('java', '-p', 'modules', '-m', 'app/app.Main')).stdout).toBe('true\n');
+  });
+
+  it("compiles a program's catches in any order, without a warning", async () => {
+    const code = `import dev.fencepost.*; import dev.fencepost.jdbc.*; import dev.fencepost.redis.*;
+      class Catches { void write(java.sql.Connection db, Lease lease) throws Exception {
+        try { Fence.fenced(db, lease, tx -> null); Fence.advance(db, lease); }
+        catch (FencepostException | IllegalStateException error) {}
+        catch (FenceRejectedException | FenceLimitException | FenceMovedBackException | RedisCommandException error) {
+          GuardException base = error;
+        } } }`;
+    await writeFile(join(cwd, 'Catches.java'), code);
+    expect((await run('javac', '-Xlint:all', '-cp', jar, 'Catches.java')).stderr).not.toContain('warning');
   });
 
   it('keeps the bearer token out of the debug log', async () => {

@@ -23,9 +23,12 @@ export async function observeJava(root: string): Promise<string[]> {
       .map((file) => join(folder, file)),
   );
   const text = (await linesOf('javap', '-protected', ...files)).join('\n').replaceAll('java.lang.', '');
+  const bases = new Map([...text.matchAll(/class ([\w.]+) extends ([\w.]+)/g)].map(([, name, base]) => [name, base]));
   return [...text.matchAll(/^(public .*?(?:class|interface) ([\w.$]+).*) \{\n([^}]*)/gm)].flatMap(
     ([, header = '', name, body = '']) => [
       header,
+      // A class may gain a base class below its old one.
+      header.replace(/(?<= extends )[\w.]+$/, (base) => bases.get(base) ?? base),
       // A class may gain interfaces, so each shorter list of them is a fact too.
       ...[...header.matchAll(/(?<= implements [^<]*),/g)].map(({ index }) => header.slice(0, index)),
       ...(body.match(/\S.*(?=;)/g) ?? []).map((member) => `${name}: ${member}`),

@@ -9,6 +9,8 @@ import javax.net.ssl.KeyManager;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509TrustManager;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of a client. Without {@link #endpoints} and {@link #clientDir}, the FENCEPOST_ variables fill in the
@@ -17,17 +19,18 @@ import javax.net.ssl.X509TrustManager;
  * <p>The last call of {@link #caFile}, {@link #trustStore} or {@link #trustManagers} decides whom the client trusts. The
  * last call of {@link #certificate}, {@link #keyStore} or {@link #keyManagers} decides its identity.
  */
+@NullMarked
 public final class ClientBuilder {
-  String endpoints;
-  Path clientDir;
-  String holder;
-  Supplier<TrustManager[]> trust;
-  Supplier<KeyManager[]> keys;
-  String bearerToken;
-  Path bearerTokenFile;
-  BearerTokenCallback bearerTokenCallback;
+  @Nullable String endpoints;
+  @Nullable Path clientDir;
+  @Nullable String holder;
+  @Nullable Supplier<TrustManager[]> trust;
+  @Nullable Supplier<KeyManager[]> keys;
+  @Nullable String bearerToken;
+  @Nullable Path bearerTokenFile;
+  @Nullable BearerTokenCallback bearerTokenCallback;
   long callTimeoutMs = 30_000;
-  LeaseListener listener;
+  @Nullable LeaseListener listener;
 
   ClientBuilder() {}
 
@@ -63,7 +66,7 @@ public final class ClientBuilder {
   }
 
   /** Like {@link #caFile}, for a PKCS #12 or JKS file. The password is null if the store has none. */
-  public ClientBuilder trustStore(Path file, char[] password) {
+  public ClientBuilder trustStore(Path file, char @Nullable [] password) {
     trust = Tls.storedTrust(Objects.requireNonNull(file), password == null ? null : password.clone());
     return this;
   }

@@ -4,8 +4,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 
 /** A lease as the guards take it: a {@link Lease} of this process, or one that another process has sent. */
+@NullMarked
 public sealed interface FencedLease permits Lease, RemoteLease {
   /** Returns the values that a guard checks. */
   Grant grant();
@@ -25,6 +28,7 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * @param header returns a header's value or null, as {@code request::getHeader} and {@code map::get} do
    * @throws IllegalArgumentException with every header that is missing or invalid
    */
+  @NullUnmarked
   static FencedLease fromHeaders(UnaryOperator<String> header) {
     return RemoteLease.parse(header);
   }
@@ -37,6 +41,7 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * @param headers the headers, or null if the message has none
    * @throws IllegalArgumentException with every header that is missing, repeated or invalid
    */
+  @NullUnmarked
   static FencedLease fromHeaders(Map<String, ?> headers) {
     Map<String, ?> given = headers == null ? Map.of() : headers;
     return fromHeaders(given.entrySet(), Map.Entry::getKey, Map.Entry::getValue);
@@ -46,6 +51,7 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * Reads one lease from a sequence of headers, by the rules of {@link #fromHeaders(Map)}. For Kafka, call
    * {@code fromHeaders(record.headers(), Header::key, Header::value)}.
    */
+  @NullUnmarked
   static <H> FencedLease fromHeaders(Iterable<H> headers, Function<? super H, String> name, Function<? super H, ?> value) {
     return RemoteLease.parse(headers == null ? List.<H>of() : headers, name, value);
   }

@@ -14,6 +14,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The client of one cluster. It is safe for concurrent use, and a program needs only one.
@@ -21,9 +24,11 @@ import java.util.function.Supplier;
  * <p>Every call blocks, and retries across the endpoints for up to the call timeout. It throws a
  * {@link FencepostException} if it fails, and an {@link IllegalArgumentException} for an invalid option.
  */
+@NullMarked
 public final class FencepostClient implements AutoCloseable {
   /** The work of an elected leader. An interrupt tells it to stop. */
   @FunctionalInterface
+  @NullUnmarked
   public interface Leader<T> {
     /** Leads for one term. */
     T lead(Lease lease) throws Exception;
@@ -31,6 +36,7 @@ public final class FencepostClient implements AutoCloseable {
 
   /** The work on one shard of a group. An interrupt tells it to stop. */
   @FunctionalInterface
+  @NullUnmarked
   public interface ShardWork {
     /** Works on a shard, which is numbered from 0. The group releases the lease. */
     void run(int shard, Lease lease) throws Exception;
@@ -98,7 +104,7 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Returns the listener's context of the current thread, or null. */
-  Supplier<LeaseListener.Scope> captureContext() {
+  @Nullable Supplier<LeaseListener.Scope> captureContext() {
     return settings.listener == null ? null : Reporter.orNull(settings.listener::captureContext);
   }
 
@@ -130,6 +136,7 @@ public final class FencepostClient implements AutoCloseable {
    * @throws InterruptedException after the interrupt was forwarded, the leader has ended and the lease is released
    * @throws ExecutionException if the leader throws under a lease that is not lost
    */
+  @NullUnmarked
   public <T> T elect(String domain, LeaseOptions options, Leader<T> leader)
       throws InterruptedException, ExecutionException {
     return Elect.run(this, domain, options, Objects.requireNonNull(leader));

@@ -1,8 +1,11 @@
 package dev.fencepost;
 
 import java.util.Arrays;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** A failed call. It is unchecked, so Spring rolls a transaction back on it. */
+@NullMarked
 public class FencepostException extends RuntimeException {
   private static final long serialVersionUID = 1;
   static final String UNREACHABLE = "UNREACHABLE";
@@ -16,7 +19,7 @@ public class FencepostException extends RuntimeException {
   /** For REQUEST_TOO_OLD, the revision that the next request must name. */
   final long revision;
 
-  FencepostException(String code, String message, boolean outcomeUnknown, long retryDelayMs, long revision) {
+  FencepostException(String code, @Nullable String message, boolean outcomeUnknown, long retryDelayMs, long revision) {
     super(message);
     this.code = code;
     this.outcomeUnknown = outcomeUnknown;

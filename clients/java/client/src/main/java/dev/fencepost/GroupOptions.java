@@ -4,11 +4,13 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.NullMarked;
 
 /**
  * The immutable options of {@link FencepostClient#group}. Each method returns a copy, or throws an
  * {@link IllegalArgumentException} for a value outside its range.
  */
+@NullMarked
 public final class GroupOptions {
   final int shards;
   final LeaseOptions lease;

@@ -14,11 +14,14 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A granted lease, which the client renews until {@link #close}. Any thread may use it. Every query reads the clock, so
  * the result is right even just after a pause. A lease keeps its token for life, and is not reentrant.
  */
+@NullMarked
 public final class Lease implements AutoCloseable, FencedLease {
   /** The states of a lease. The last two are final. */
   public enum State {
@@ -46,7 +49,7 @@ public final class Lease implements AutoCloseable, FencedLease {
   /** Completes under the lock, at the loss or the release. */
   final CompletableFuture<Void> ended = new CompletableFuture<>();
   /** The error of the last renewal, or null. */
-  volatile FencepostException renewalError;
+  volatile @Nullable FencepostException renewalError;
   private volatile boolean endedBeforeRelease;
   private final LeaseInfo info;
   private final Grant grant;
@@ -54,7 +57,7 @@ public final class Lease implements AutoCloseable, FencedLease {
   private final Cleanup cleanup;
   private final long releaseWaitMs;
   /** It is null without a listener. */
-  private final Reporter reporter;
+  private final @Nullable Reporter reporter;
   private final CompletableFuture<LeaseLostException> loss = new CompletableFuture<>();
   /** The lock is private, so a user who synchronizes on the lease cannot block the renewer. */
   private final Object lock = new Object();
@@ -71,11 +74,11 @@ public final class Lease implements AutoCloseable, FencedLease {
   private boolean hasCoolDown;
   private CompletableFuture<Void> release = CompletableFuture.completedFuture(null);
   /** Completes with true when the work under this lease ends. It is null unless the client runs such work. */
-  private CompletableFuture<Boolean> work;
+  private @Nullable CompletableFuture<Boolean> work;
 
   Lease(
       Retry.Reply<AcquireResponse> reply, Clock.Moment confirmedAt, Supplier<Clock.Moment> clock, Cleanup cleanup,
-      long callTimeoutMs, Reporter reporter) {
+      long callTimeoutMs, @Nullable Reporter reporter) {
     this.reporter = reporter;
     this.confirmedAt = confirmedAt;
     this.clock = clock;
@@ -190,7 +193,7 @@ public final class Lease implements AutoCloseable, FencedLease {
    * Releases the lease although its holder may still be working, as a watchdog would. The holder sees a loss with the
    * reason {@code abandoned}, and with {@code why} in its message. It does not wait, and ignores an ended lease.
    */
-  public void abandon(String why) {
+  public void abandon(@Nullable String why) {
     revoke("abandoned", why);
   }
 
@@ -199,7 +202,7 @@ public final class Lease implements AutoCloseable, FencedLease {
    * before {@link #close}, which cannot see an exception. {@code elect} and {@code group} call it themselves. It ignores
    * an interrupt and a jeopardy, which only tell the work to stop.
    */
-  public void reportFailure(Throwable error) {
+  public void reportFailure(@Nullable Throwable error) {
     boolean obeyed = error instanceof LeaseLostException lost ? lost.reason().equals("jeopardy") : Elect.isStop(error);
     if (reporter != null && !obeyed) reporter.setWorkError(error);
   }
@@ -285,12 +288,12 @@ public final class Lease implements AutoCloseable, FencedLease {
   }
 
   /** Releases the lease for someone other than its holder, who therefore sees a loss. */
-  void revoke(String reason, String detail) {
+  void revoke(String reason, @Nullable String detail) {
     synchronized (lock) {
       update(clock.get());
       if (!isAlive()) return;
       lose(reason, "", detail);
-      release = work != null && reason.equals("closed") ? releaseAfterWork() : sendRelease();
+      release = work != null && reason.equals("closed") ? releaseAfter(work) : sendRelease();
     }
   }
 
@@ -346,7 +349,7 @@ public final class Lease implements AutoCloseable, FencedLease {
     lose(Views.reason(end.getReason()), end.getBy(), end.getNote());
   }
 
-  private void lose(String reason, String by, String detail) {
+  private void lose(String reason, String by, @Nullable String detail) {
     synchronized (lock) {
       if (!isAlive()) return;
       state = State.LOST;
@@ -389,7 +392,7 @@ public final class Lease implements AutoCloseable, FencedLease {
     return Clock.safeMs(ttlMs) - now.msSince(confirmedAt);
   }
 
-  private CompletableFuture<Void> releaseAfterWork() {
+  private CompletableFuture<Void> releaseAfter(CompletableFuture<Boolean> work) {
     var pending = cleanup.begin();
     return work.completeOnTimeout(false, STOP_MS, MILLISECONDS).thenComposeAsync(inTime -> {
       var sent = sendRelease();

@@ -4,6 +4,8 @@ import com.google.common.collect.MapMaker;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The end of a wait, the end of a lease, or a rejection at a fence.
@@ -13,7 +15,10 @@ import java.util.Optional;
  * @param reason a fixed word, such as held, cancelled, deadline or stale; empty for a grant and a release
  * @param duration the length of the wait or the hold that the event ends, or else zero
  */
+@NullMarked
 public record LeaseEvent(Type type, String domain, Optional<Lease> lease, String reason, Duration duration) {
+  @NullUnmarked public LeaseEvent {}
+
   /** A further component would break the record patterns of programs. Weak keys are compared by identity. */
   private static final Map<LeaseEvent, Throwable> ERRORS = new MapMaker().weakKeys().makeMap();
 

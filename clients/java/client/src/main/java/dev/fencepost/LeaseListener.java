@@ -1,12 +1,14 @@
 package dev.fencepost;
 
 import java.util.function.Supplier;
+import org.jspecify.annotations.NullUnmarked;
 
 /**
  * Gets the events of all leases of a client. It must be safe for concurrent use. It never delays a renewal, and its
  * exception is only logged.
  */
 @FunctionalInterface
+@NullUnmarked
 public interface LeaseListener {
   /** A change to the context of a thread. The same thread undoes it with {@link #close}. */
   @FunctionalInterface

@@ -1,14 +1,18 @@
 package dev.fencepost;
 
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
 /** The lease is not held. Stop its work; new work needs a new lease. The code is {@code LEASE_LOST}. */
+@NullMarked
 public final class LeaseLostException extends FencepostException {
   private static final long serialVersionUID = 1;
 
   private final String reason;
   private final String by;
-  final String detail;
+  final @Nullable String detail;
 
-  LeaseLostException(Lease lease, String reason, String by, String detail) {
+  LeaseLostException(Lease lease, String reason, String by, @Nullable String detail) {
     super("LEASE_LOST", ("The " + lease + " is not held (" + reason + "). " + detail).strip(), false, 0, 0);
     this.reason = reason;
     this.by = by;

@@ -5,11 +5,13 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
 
 /**
  * The immutable options of an acquire. Each method returns a copy, or throws an {@link IllegalArgumentException} for a
  * value outside its range.
  */
+@NullMarked
 public final class LeaseOptions {
   /** A wait that never ends, and to which a clock reading can still be added. */
   static final long ENDLESS_MS = Long.MAX_VALUE / 2;

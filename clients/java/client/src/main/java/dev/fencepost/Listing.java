@@ -1,10 +1,15 @@
 package dev.fencepost;
 
 import java.util.List;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The domains under a prefix, in byte order.
  *
  * @param revision the revision of the first page; observe from the next one to miss no change
  */
-public record Listing(long revision, List<DomainInfo> domains) {}
+@NullMarked
+public record Listing(long revision, List<DomainInfo> domains) {
+  @NullUnmarked public Listing {}
+}

@@ -4,8 +4,10 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import org.jspecify.annotations.NullMarked;
 
 /** Maps texts to domains and shards, with the same results as the other clients. */
+@NullMarked
 public final class Names {
   private static final int MAX_ENCODED = 247;
   private static final int KEPT_BEFORE_HASH = 180;

@@ -1,13 +1,16 @@
 package dev.fencepost;
 
 import java.util.Optional;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** The domain was not available within the wait. The code is {@code NOT_GRANTED}. */
+@NullMarked
 public final class NotGrantedException extends FencepostException {
   private static final long serialVersionUID = 1;
 
   private final String reason;
-  private final LeaseInfo current;
+  private final @Nullable LeaseInfo current;
 
   NotGrantedException(String domain, String reason, Optional<LeaseInfo> current) {
     super("NOT_GRANTED", describe(domain, reason, current), false, reason.equals("slots_differ") ? 0 : 1, 0);

@@ -6,8 +6,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import org.jspecify.annotations.NullMarked;
 
 /** The leases of {@link FencepostClient#acquireAll}. Each has its own token, and can be lost on its own. */
+@NullMarked
 public final class Several implements AutoCloseable {
   private final List<String> domains;
   private final Map<String, Lease> held = new HashMap<>();

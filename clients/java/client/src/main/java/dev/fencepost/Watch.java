@@ -12,11 +12,15 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The changes under a prefix, each once and in order. After a failure the watch resumes on another node. One thread
  * reads it, and any thread may close it.
  */
+@NullMarked
 public final class Watch implements AutoCloseable {
   /** A node reports progress at least every 10 s. */
   private static final long SILENCE_MS = 15_000;
@@ -31,19 +35,21 @@ public final class Watch implements AutoCloseable {
    *
    * @param revision all changes up to this revision have been reported
    */
-  public record Observation(long revision, List<Change> changes) {}
+  public record Observation(long revision, List<Change> changes) {
+    @NullUnmarked public Observation {}
+  }
 
   private final Settings settings;
   private final Endpoints endpoints;
   private final String prefix;
   private final Consumer<Watch> onClose;
   private final Scope scope = new Scope();
-  private Reader reader;
+  private @Nullable Reader reader;
   private int turn;
   /** The first revision that is not complete, or 0 for the present. */
   private long next;
-  private String incarnation;
-  private Observation first;
+  private @Nullable String incarnation;
+  private @Nullable Observation first;
 
   Watch(Settings settings, Endpoints endpoints, String prefix, long from, Consumer<Watch> onClose) {
     this.settings = settings;
@@ -161,7 +167,7 @@ public final class Watch implements AutoCloseable {
     private final WatchRequest request = WatchRequest.newBuilder().setPrefix(prefix).setStartRevision(next).build();
     private final ClientCall<WatchRequest, WatchResponse> call;
     private volatile CompletableFuture<WatchResponse> wanted = new CompletableFuture<>();
-    private volatile FencepostException end;
+    private volatile @Nullable FencepostException end;
 
     Reader(Endpoint endpoint, String token) {
       this.token = token;

@@ -11,8 +11,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import javax.sql.DataSource;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 
 /** Fences a JDBC transaction on PostgreSQL, MySQL or MariaDB. The database needs {@link #migrate}. */
+@NullMarked
 public final class Fence {
   /** One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit. */
   private static final String POSTGRES =
@@ -23,6 +26,7 @@ public final class Fence {
 
   /** The reads and writes of one transaction. The connection and its statements are valid until the work ends. */
   @FunctionalInterface
+  @NullUnmarked
   public interface Work<T, E extends Exception> {
     T run(Connection connection) throws SQLException, E;
   }
@@ -33,12 +37,14 @@ public final class Fence {
   private Fence() {}
 
   /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, with the default options. */
+  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       DataSource source, FencedLease lease, Work<T, E> work) throws SQLException, E {
     return fenced(source, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, for one lease. */
+  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       DataSource source, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
     return fenced(source, List.of(lease), options, work);
@@ -56,6 +62,7 @@ public final class Fence {
    *     transaction or writes under a shared lease
    * @throws SQLException for any other error. If the connection is lost during the commit, the result is unknown.
    */
+  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws SQLException, E {
@@ -65,12 +72,14 @@ public final class Fence {
   }
 
   /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, with the default options. */
+  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       Connection connection, FencedLease lease, Work<T, E> work) throws SQLException, E {
     return fenced(connection, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, for one lease. */
+  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       Connection connection, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
     return fenced(connection, List.of(lease), options, work);
@@ -80,6 +89,7 @@ public final class Fence {
    * Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, on a connection without an open transaction. The
    * connection keeps its settings, and stays open unless the limit passes.
    */
+  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       Connection connection, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws SQLException, E {

@@ -1,10 +1,15 @@
 package dev.fencepost.jdbc;
 
+import dev.fencepost.GuardException;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
 /** The work of {@code fenced} outlasted its limit, and was rolled back. Its connection may be closed. */
-public final class FenceLimitException extends RuntimeException {
+@NullMarked
+public final class FenceLimitException extends GuardException {
   private static final long serialVersionUID = 1;
 
-  FenceLimitException(int limitMs, Throwable cause) {
+  FenceLimitException(int limitMs, @Nullable Throwable cause) {
     super("The fenced work did not finish within its limit of " + limitMs + " ms, and was rolled back. Shorten the "
         + "work, or raise the limit with FenceOptions.withLimit. The default is Spring's transaction timeout, or else "
         + "the lease's TTL.", cause);

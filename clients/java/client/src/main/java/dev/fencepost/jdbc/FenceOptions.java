@@ -2,21 +2,24 @@ package dev.fencepost.jdbc;
 
 import java.sql.Connection;
 import java.time.Duration;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** The options of {@code fenced}. Each method returns a copy, or throws an {@link IllegalArgumentException}. */
+@NullMarked
 public final class FenceOptions {
   static final Duration MAX_LIMIT = Duration.ofDays(1);
 
   /** Each option is null at its default. */
-  final Duration limit;
-  final Integer isolation;
+  final @Nullable Duration limit;
+  final @Nullable Integer isolation;
 
   /** Uses the defaults. */
   public FenceOptions() {
     this(null, null);
   }
 
-  private FenceOptions(Duration limit, Integer isolation) {
+  private FenceOptions(@Nullable Duration limit, @Nullable Integer isolation) {
     this.limit = limit;
     this.isolation = isolation;
   }

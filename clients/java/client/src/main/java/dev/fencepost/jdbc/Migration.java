@@ -8,11 +8,15 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** What {@link Fence#migrate} sets up beside the guard's schema. Each method returns a copy with one more step. */
+@NullMarked
 public final class Migration {
   /** A null list stands for all columns or operations. */
-  private record Table(String name, boolean byColumn, String value, List<String> columns, List<String> operations) {
+  private record Table(
+      String name, boolean byColumn, String value, @Nullable List<String> columns, @Nullable List<String> operations) {
     String json() {
       return "{\"table\":%s,\"%s\":%s,\"columns\":%s,\"operations\":%s}".formatted(Json.quote(name),
           byColumn ? "domain_column" : "domain", Json.quote(value), Json.array(columns), Json.array(operations));

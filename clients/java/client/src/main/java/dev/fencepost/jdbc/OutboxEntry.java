@@ -5,8 +5,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Objects;
+import org.jspecify.annotations.NullMarked;
 
 /** A message for {@link Fence#enqueue}. The command {@code fencepost outbox run} delivers it after the commit. */
+@NullMarked
 public final class OutboxEntry {
   static final String SQL = "select fencing.enqueue(?, ?, ?, ?)";
 

@@ -21,8 +21,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import org.jspecify.annotations.NullMarked;
 
 /** Turns the events of a client into the spans and metrics of docs/guides/telemetry.md. Several clients may share it. */
+@NullMarked
 public final class OpenTelemetryListener implements LeaseListener {
   private static final String VERSION = "0.5.0";
   private static final String LOSS = "The lease was lost before its release.";

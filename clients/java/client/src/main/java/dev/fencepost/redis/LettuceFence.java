@@ -16,8 +16,10 @@ import io.lettuce.core.protocol.CommandType;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.List;
+import org.jspecify.annotations.NullMarked;
 
 /** Creates guards for Lettuce. They need no change to its reconnection. */
+@NullMarked
 public final class LettuceFence {
   private LettuceFence() {}
 

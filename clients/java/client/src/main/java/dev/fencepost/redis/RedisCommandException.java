@@ -1,7 +1,11 @@
 package dev.fencepost.redis;
 
+import dev.fencepost.GuardException;
+import org.jspecify.annotations.NullMarked;
+
 /** A command of a list failed. Redis does not roll back, so the fence stays raised and earlier commands stay applied. */
-public final class RedisCommandException extends RuntimeException {
+@NullMarked
+public final class RedisCommandException extends GuardException {
   private static final long serialVersionUID = 1;
 
   private final int index;

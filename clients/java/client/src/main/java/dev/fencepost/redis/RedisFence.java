@@ -20,11 +20,13 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NullUnmarked;
 
 /**
  * A guard for Redis 7 or later and Valkey, from {@link JedisFence} or {@link LettuceFence}. Share one between all
  * threads, because it remembers the committed tokens. On a cluster, every key needs the domain as its hash tag.
  */
+@NullUnmarked // A reply may be null, but Kotlin callers may rely on the command that they sent.
 public final class RedisFence {
   private static final String COMMANDS = Guards.file("redis.lua");
   private static final String MARK = "--[[work]]";

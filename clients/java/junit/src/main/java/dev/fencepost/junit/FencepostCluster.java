@@ -9,6 +9,8 @@ import java.io.UncheckedIOException;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -20,6 +22,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
  * cluster, and an instance field gives each test its own. The nodes are n1, n2 and so on. A method throws an
  * {@link IllegalStateException} if its command fails.
  */
+@NullMarked
 public final class FencepostCluster
     implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback {
   /** The owner is the class or test that started the cluster. Its nested classes and tests share the cluster. */
@@ -28,7 +31,7 @@ public final class FencepostCluster
   private static final Map<Integer, FencepostCluster> SHARED = new ConcurrentHashMap<>();
 
   private final int nodes;
-  private volatile Running running;
+  private volatile @Nullable Running running;
 
   /** Describes a cluster of three nodes. */
   public FencepostCluster() {

@@ -15,12 +15,14 @@ import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import org.jspecify.annotations.NullMarked;
 
 /**
  * Backs each ShedLock lock with a lease on {@code Names.encodeDomain("shedlock/" + name)}. {@code lockAtLeastFor} is
  * its minimum hold, up to a day. The lease is renewed until the job ends or {@code lockAtMostFor} has passed.
  * An earlier loss of the lease interrupts the thread that took the lock.
  */
+@NullMarked
 public final class FencepostLockProvider implements LockProvider, ExtensibleLockProvider, AutoCloseable {
   /** This limit outlasts a failover. It is short, because Spring Boot runs all scheduled jobs on one thread. */
   private static final Duration CALL_TIMEOUT = Duration.ofSeconds(5);

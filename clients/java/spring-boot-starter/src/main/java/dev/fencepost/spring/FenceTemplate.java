@@ -5,9 +5,11 @@ import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.SpringFence;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.NullUnmarked;
 import org.springframework.transaction.PlatformTransactionManager;
 
 /** The guard of one transaction manager. Its calls have the promises and errors of those in {@link SpringFence}. */
+@NullUnmarked
 public final class FenceTemplate {
   private final PlatformTransactionManager manager;
 

@@ -1,5 +1,6 @@
 package dev.fencepost.spring;
 
+import org.jspecify.annotations.NullMarked;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigureOrder;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
@@ -14,6 +15,7 @@ import org.springframework.core.Ordered;
   Beans.Client.class, Beans.Telemetry.class, Beans.Guard.class, Beans.Locks.class,
   HealthIndicators.Boot3.class, HealthIndicators.Boot4.class
 })
+@NullMarked
 public final class FencepostAutoConfiguration {
   FencepostAutoConfiguration() {}
 }
