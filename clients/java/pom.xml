@@ -37,7 +37,8 @@
     <!--
       Only compilers need the annotations. Public types are @NullMarked, and NullAway checks their code. A part is
       @NullUnmarked where Kotlin would otherwise reject working code, such as `fenced<Void, Exception>(…) { null }`,
-      an override with a nullable parameter, or a test's record with null in it.
+      an override with a nullable parameter, or a test's record with null in it. A class with a generic method marks its
+      other methods singly, because Kotlin ignores a method's @NullUnmarked for its type parameters.
     -->
     <dependency>
       <groupId>org.jspecify</groupId>

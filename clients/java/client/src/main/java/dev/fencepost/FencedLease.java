@@ -5,18 +5,18 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /** A lease as the guards take it: a {@link Lease} of this process, or one that another process has sent. */
-@NullMarked
 public sealed interface FencedLease permits Lease, RemoteLease {
   /** Returns the values that a guard checks. */
+  @NullMarked
   Grant grant();
 
   /** Returns whether this is a reader's lease, under which {@code fenced} cannot write. */
   boolean isShared();
 
   /** Returns the HTTP headers that carry this lease, such as {@code Fencing-Token}. */
+  @NullMarked
   default Map<String, String> toHeaders() {
     return RemoteLease.headersOf(this);
   }
@@ -28,7 +28,6 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * @param header returns a header's value or null, as {@code request::getHeader} and {@code map::get} do
    * @throws IllegalArgumentException with every header that is missing or invalid
    */
-  @NullUnmarked
   static FencedLease fromHeaders(UnaryOperator<String> header) {
     return RemoteLease.parse(header);
   }
@@ -41,7 +40,6 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * @param headers the headers, or null if the message has none
    * @throws IllegalArgumentException with every header that is missing, repeated or invalid
    */
-  @NullUnmarked
   static FencedLease fromHeaders(Map<String, ?> headers) {
     Map<String, ?> given = headers == null ? Map.of() : headers;
     return fromHeaders(given.entrySet(), Map.Entry::getKey, Map.Entry::getValue);
@@ -51,12 +49,12 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * Reads one lease from a sequence of headers, by the rules of {@link #fromHeaders(Map)}. For Kafka, call
    * {@code fromHeaders(record.headers(), Header::key, Header::value)}.
    */
-  @NullUnmarked
   static <H> FencedLease fromHeaders(Iterable<H> headers, Function<? super H, String> name, Function<? super H, ?> value) {
     return RemoteLease.parse(headers == null ? List.<H>of() : headers, name, value);
   }
 
   /** Returns the exclusive lease of a grant, such as that of a test's successor. */
+  @NullMarked
   static FencedLease of(Grant grant) {
     Checks.require(grant.token() > 0, "The token must be positive, not %d.", grant.token());
     return new RemoteLease(grant, false, RemoteLease.clusterOf(grant));

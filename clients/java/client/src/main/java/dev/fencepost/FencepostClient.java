@@ -15,8 +15,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The client of one cluster. It is safe for concurrent use, and a program needs only one.
@@ -24,11 +22,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Every call blocks, and retries across the endpoints for up to the call timeout. It throws a
  * {@link FencepostException} if it fails, and an {@link IllegalArgumentException} for an invalid option.
  */
-@NullMarked
 public final class FencepostClient implements AutoCloseable {
   /** The work of an elected leader. An interrupt tells it to stop. */
   @FunctionalInterface
-  @NullUnmarked
   public interface Leader<T> {
     /** Leads for one term. */
     T lead(Lease lease) throws Exception;
@@ -36,7 +32,6 @@ public final class FencepostClient implements AutoCloseable {
 
   /** The work on one shard of a group. An interrupt tells it to stop. */
   @FunctionalInterface
-  @NullUnmarked
   public interface ShardWork {
     /** Works on a shard, which is numbered from 0. The group releases the lease. */
     void run(int shard, Lease lease) throws Exception;
@@ -60,16 +55,19 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Creates a client from the FENCEPOST_ variables of the environment. */
+  @NullMarked
   public static FencepostClient connect() {
     return builder().connect();
   }
 
   /** Starts the settings of a client. */
+  @NullMarked
   public static ClientBuilder builder() {
     return new ClientBuilder();
   }
 
   /** Acquires a lease with the {@linkplain LeaseOptions#LeaseOptions() default options}. */
+  @NullMarked
   public Lease acquire(String domain) throws InterruptedException {
     return acquire(domain, new LeaseOptions());
   }
@@ -81,6 +79,7 @@ public final class FencepostClient implements AutoCloseable {
    * @param domain segments of {@code [A-Za-z0-9._~:@+=-]} between single slashes, at most 255 bytes
    * @throws NotGrantedException if the domain is not available within the wait
    */
+  @NullMarked
   public Lease acquire(String domain, LeaseOptions options) throws InterruptedException {
     return acquire(domain, options, new Acquire.Listener() {});
   }
@@ -104,11 +103,12 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Returns the listener's context of the current thread, or null. */
-  @Nullable Supplier<LeaseListener.Scope> captureContext() {
+  Supplier<LeaseListener.Scope> captureContext() {
     return settings.listener == null ? null : Reporter.orNull(settings.listener::captureContext);
   }
 
   /** Works like {@code acquire}, but returns nothing if the domain is not available. A wrong slot count throws. */
+  @NullMarked
   public Optional<Lease> tryAcquire(String domain, LeaseOptions options) throws InterruptedException {
     try {
       return Optional.of(acquire(domain, options));
@@ -125,6 +125,7 @@ public final class FencepostClient implements AutoCloseable {
    * @throws NotGrantedException if a domain is not available within the wait
    * @throws LeaseLostException if one lease is lost during the wait for another
    */
+  @NullMarked
   public Several acquireAll(Collection<String> domains, LeaseOptions options) throws InterruptedException {
     return new Several(this, domains, options);
   }
@@ -136,7 +137,6 @@ public final class FencepostClient implements AutoCloseable {
    * @throws InterruptedException after the interrupt was forwarded, the leader has ended and the lease is released
    * @throws ExecutionException if the leader throws under a lease that is not lost
    */
-  @NullUnmarked
   public <T> T elect(String domain, LeaseOptions options, Leader<T> leader)
       throws InterruptedException, ExecutionException {
     return Elect.run(this, domain, options, Objects.requireNonNull(leader));
@@ -150,23 +150,27 @@ public final class FencepostClient implements AutoCloseable {
    * @throws InterruptedException after the worker has left and released its shards
    * @throws IllegalArgumentException if another worker has a different number of shards
    */
+  @NullMarked
   public void group(String name, GroupOptions options, ShardWork work) throws InterruptedException {
     new Group(this, name, options, work).run();
   }
 
   /** Reads a domain or a slot linearizably. An unused domain has no lease, which is not an error. */
+  @NullMarked
   public DomainInfo get(String domain) throws InterruptedException {
     var request = GetRequest.newBuilder().setDomain(domain).build();
     return Views.domain(retry.call(Rpc.GET, request, settings.callTimeoutMs).body().getDomain());
   }
 
   /** Returns whether a token is current. The result may be stale at once, so it does not replace a guard. */
+  @NullMarked
   public boolean verify(String domain, long token) throws InterruptedException {
     var request = VerifyRequest.newBuilder().setLease(LeaseRef.newBuilder().setDomain(domain).setToken(token)).build();
     return retry.call(Rpc.VERIFY, request, settings.callTimeoutMs).body().hasCurrent();
   }
 
   /** Lists the domains under a prefix that are held, in cool-down or have waiters. The pages are not one snapshot. */
+  @NullMarked
   public Listing list(String prefix) throws InterruptedException {
     var request = ListRequest.newBuilder().setPrefix(prefix).setPageSize(1_000);
     List<DomainInfo> domains = new ArrayList<>();
@@ -186,16 +190,19 @@ public final class FencepostClient implements AutoCloseable {
    * @param timeout the limit in place of the call timeout, from 100 ms to an hour
    * @throws FencepostException if the check fails
    */
+  @NullMarked
   public void ping(Duration timeout) throws InterruptedException {
     Ping.run(retry, Checks.millis("timeout", timeout, 100, Checks.HOUR_MS));
   }
 
   /** Starts a watch of the changes under a prefix. It reports every change after this call has returned. */
+  @NullMarked
   public Watch observe(String prefix) throws InterruptedException {
     return observe(prefix, 0);
   }
 
   /** Starts a watch at a revision, such as that of a listing plus 1. It fails like {@link Watch#next}. */
+  @NullMarked
   public Watch observe(String prefix, long fromRevision) throws InterruptedException {
     var watch = new Watch(settings, retry.endpoints, Objects.requireNonNull(prefix), fromRevision, watches::remove);
     watches.add(watch);

@@ -12,10 +12,8 @@ import java.util.List;
 import java.util.Map;
 import javax.sql.DataSource;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /** Fences a JDBC transaction on PostgreSQL, MySQL or MariaDB. The database needs {@link #migrate}. */
-@NullMarked
 public final class Fence {
   /** One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit. */
   private static final String POSTGRES =
@@ -26,7 +24,6 @@ public final class Fence {
 
   /** The reads and writes of one transaction. The connection and its statements are valid until the work ends. */
   @FunctionalInterface
-  @NullUnmarked
   public interface Work<T, E extends Exception> {
     T run(Connection connection) throws SQLException, E;
   }
@@ -37,14 +34,12 @@ public final class Fence {
   private Fence() {}
 
   /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, with the default options. */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       DataSource source, FencedLease lease, Work<T, E> work) throws SQLException, E {
     return fenced(source, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, for one lease. */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       DataSource source, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
     return fenced(source, List.of(lease), options, work);
@@ -62,7 +57,6 @@ public final class Fence {
    *     transaction or writes under a shared lease
    * @throws SQLException for any other error. If the connection is lost during the commit, the result is unknown.
    */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws SQLException, E {
@@ -72,14 +66,12 @@ public final class Fence {
   }
 
   /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, with the default options. */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       Connection connection, FencedLease lease, Work<T, E> work) throws SQLException, E {
     return fenced(connection, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, for one lease. */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       Connection connection, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
     return fenced(connection, List.of(lease), options, work);
@@ -89,7 +81,6 @@ public final class Fence {
    * Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, on a connection without an open transaction. The
    * connection keeps its settings, and stays open unless the limit passes.
    */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       Connection connection, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws SQLException, E {
@@ -122,6 +113,7 @@ public final class Fence {
   }
 
   /** Works like {@link #write(DataSource, List, FenceOptions, List)}, for one lease and with the default options. */
+  @NullMarked
   public static long[] write(DataSource source, FencedLease lease, SqlStatement... statements) throws SQLException {
     return write(source, List.of(lease), new FenceOptions(), List.of(statements));
   }
@@ -134,6 +126,7 @@ public final class Fence {
    * <p>With pgjdbc it takes one round trip. The statements travel in turn with another driver, or if one has a
    * question mark that is no placeholder.
    */
+  @NullMarked
   public static long[] write(
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
       throws SQLException {
@@ -143,11 +136,13 @@ public final class Fence {
   }
 
   /** Works like {@link #write(Connection, List, FenceOptions, List)}, for one lease and with the default options. */
+  @NullMarked
   public static long[] write(Connection connection, FencedLease lease, SqlStatement... statements) throws SQLException {
     return write(connection, List.of(lease), new FenceOptions(), List.of(statements));
   }
 
   /** Works like {@link #write(DataSource, List, FenceOptions, List)}, on a connection without an open transaction. */
+  @NullMarked
   public static long[] write(
       Connection connection, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
       throws SQLException {
@@ -164,6 +159,7 @@ public final class Fence {
    * @throws IllegalArgumentException if the database is not PostgreSQL
    * @throws IllegalStateException if the database is not set up for this role and version
    */
+  @NullMarked
   public static String enqueue(Connection connection, OutboxEntry entry) throws SQLException {
     return OutboxEntry.enqueue(connection, entry.values());
   }
@@ -185,6 +181,7 @@ public final class Fence {
    *
    * @throws IllegalStateException if the connection has an open transaction
    */
+  @NullMarked
   public static void migrate(Connection connection, Migration migration) throws SQLException {
     try (var borrowed = new BorrowedConnection(connection)) {
       migration.apply(borrowed.connection);
@@ -192,6 +189,7 @@ public final class Fence {
   }
 
   /** Works like {@link #advance(Connection, Grant, Duration)}, with the lease's TTL as the limit. */
+  @NullMarked
   public static void advance(Connection connection, Lease lease) throws SQLException {
     advance(connection, lease.grant(), lease.info().ttl());
   }
@@ -210,6 +208,7 @@ public final class Fence {
    * @throws IllegalStateException if the connection is in autocommit mode, or the database is not set up
    * @throws IllegalArgumentException for another database, or a limit outside its range
    */
+  @NullMarked
   public static void advance(Connection connection, Grant grant, Duration limit) throws SQLException {
     advance(connection, grant, limit, 0);
   }

@@ -11,8 +11,6 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
-import org.jspecify.annotations.Nullable;
 import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -24,14 +22,12 @@ import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.ClassUtils;
 
 /** Fences Spring transactions, with {@code JdbcTemplate} or with JPA on Hibernate. It needs spring-jdbc. */
-@NullMarked
 public final class SpringFence {
   static final boolean HAS_HIBERNATE = Stream.of("org.hibernate.Session", "org.springframework.orm.jpa.JpaDialect")
       .allMatch(name -> ClassUtils.isPresent(name, SpringFence.class.getClassLoader()));
 
   /** The reads and writes of one transaction. Templates, repositories and {@code @Transactional} methods join it. */
   @FunctionalInterface
-  @NullUnmarked
   public interface Work<T, E extends Exception> {
     T run() throws E;
   }
@@ -39,21 +35,18 @@ public final class SpringFence {
   private SpringFence() {}
 
   /** Works like {@link #fenced(PlatformTransactionManager, List, FenceOptions, Work)}, with the default options. */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       PlatformTransactionManager manager, FencedLease lease, Work<T, E> work) throws E {
     return fenced(manager, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(PlatformTransactionManager, List, FenceOptions, Work)}, for one lease. */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       PlatformTransactionManager manager, FencedLease lease, FenceOptions options, Work<T, E> work) throws E {
     return fenced(manager, List.of(lease), options, work);
   }
 
   /** Takes the manager and the isolation level from a template, and its timeout as the limit. */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       TransactionTemplate template, FencedLease lease, Work<T, E> work) throws E {
     if (template.isReadOnly() && !lease.isShared()) {
@@ -77,7 +70,6 @@ public final class SpringFence {
    * @throws IllegalArgumentException unless the manager is for JDBC, or for JPA on Hibernate
    * @throws ConcurrencyFailureException after a deadlock or a serialization failure
    */
-  @NullUnmarked
   public static <T, E extends Exception> T fenced(
       PlatformTransactionManager manager, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws E {
@@ -90,6 +82,7 @@ public final class SpringFence {
    *
    * @throws dev.fencepost.FenceMovedBackException if PostgreSQL has lost a raise that this lease has committed
    */
+  @NullMarked
   public static void advance(DataSource dataSource, Lease lease) {
     new JoinedFence(dataSource, lease.grant(), lease, lease.info().ttl()).advance();
   }
@@ -104,6 +97,7 @@ public final class SpringFence {
    * @throws ConcurrencyFailureException after a deadlock or a serialization failure; repeat the transaction
    * @throws UncategorizedSQLException for any other error of the database
    */
+  @NullMarked
   public static void advance(DataSource dataSource, Grant grant, Duration limit) {
     new JoinedFence(dataSource, grant, null, limit).advance();
   }
@@ -112,12 +106,13 @@ public final class SpringFence {
    * Calls {@link Fence#enqueue} in the current transaction, also under JPA. Pass the data source of the transaction
    * manager. An error of the database becomes a {@code DataAccessException}.
    */
+  @NullMarked
   public static String enqueue(DataSource dataSource, OutboxEntry entry) {
     String id = new JdbcTemplate(dataSource).execute((Connection connection) -> Fence.enqueue(connection, entry));
     return Objects.requireNonNull(id);
   }
 
-  static @Nullable DataSource targetOf(DataSource source) {
+  static DataSource targetOf(DataSource source) {
     return source instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : source;
   }
 
