@@ -12,7 +12,8 @@ export interface EventLoop {
 export const SYSTEM_LOOP: EventLoop = {
   nowMs: () => performance.now(),
   after(delayMs, fire) {
-    const timer = setTimeout(fire, delayMs).unref();
+    // Node warns of a negative delay.
+    const timer = setTimeout(fire, Math.max(0, delayMs)).unref();
     return () => {
       clearTimeout(timer);
     };

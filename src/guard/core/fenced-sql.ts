@@ -190,7 +190,8 @@ class Operation<Tx, T> {
     const abandoned = new Promise<never>((_, reject) => {
       const expire = (): void => {
         // A timer counts from the start of its turn of the event loop, and so can fire early.
-        if (performance.now() < deadline) timer = setTimeout(expire, deadline - performance.now());
+        const leftMs = deadline - performance.now();
+        if (leftMs > 0) timer = setTimeout(expire, leftMs);
         else if (session.cancel(report)) reject(limitError(this.#limitMs));
       };
       timer = setTimeout(expire, Math.max(deadline - performance.now(), 0));
