@@ -41,7 +41,7 @@ export class Timeline {
       const found = find();
       if (found !== undefined && found !== false) return found;
       if (performance.now() >= endMs) return undefined;
-      await this.sleep(Math.max(0, Math.min(POLL_MS, endMs - performance.now())));
+      await this.sleep(Math.min(POLL_MS, endMs - performance.now()));
     }
   }
 }
