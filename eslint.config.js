@@ -46,8 +46,8 @@ export default defineConfig(
     },
   },
   {
-    // Deprecated calls must keep working, so they keep their tests.
-    files: ['test/**/*.ts'],
+    // Deprecated calls must keep working, so the guards implement them and the tests call them.
+    files: ['src/guard/**/*.ts', 'test/**/*.ts'],
     rules: { '@typescript-eslint/no-deprecated': ['error', { allow: ['run', 'open'] }] },
   },
   {

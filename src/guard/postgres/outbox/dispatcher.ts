@@ -37,7 +37,6 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
 
   // The copy has no listener, so only `observe` counts a rejection.
   const transact = (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> =>
-    // eslint-disable-next-line @typescript-eslint/no-deprecated -- The dispatcher returns the outcomes of `run`.
     fence.run({ ...lease }, async (tx) => {
       const response = await exchange(tx, rules, request);
       // Nobody would send these messages, and their claims would use up attempts.
