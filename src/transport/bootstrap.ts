@@ -6,9 +6,8 @@ import type { NodeId } from '../base/ids.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { decodeFormResponse, encodeFormRequest } from '../wire/peer/hello.js';
-import { asBuffer, identity, PATHS } from './channel.js';
-import { Connection } from './connection.js';
-import type { PeerTls } from './peer-tls.js';
+import { asBuffer } from './channel.js';
+import type { Platform, Status } from './platform.js';
 
 /** A failed `Form` call. The kind `refused` means that the peer rejected the call or sent an unreadable response. */
 export class FormCallError extends Error {
@@ -52,19 +51,12 @@ export function identityOf({ hello: { cluster, incarnation, node, directory, for
 }
 
 /** Sends a `Form` request to `peer`. `timeoutMs` includes the time to connect. */
-export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number, tls: PeerTls | undefined): FormCall {
-  const connection = new Connection(peer, tls);
+export function ask(platform: Platform, peer: MemberAddress, request: FormRequest, timeoutMs: number): FormCall {
   let cancel: () => void = () => undefined;
   const response = new Promise<FormResponse>((resolve, reject) => {
-    const options = { deadline: Date.now() + timeoutMs };
-    const call = connection.client.makeUnaryRequest<Buffer, Buffer>(
-      PATHS.form,
-      identity,
-      identity,
-      asBuffer(encodeFormRequest(request)),
-      options,
+    cancel = platform.call(
+      { peer, method: 'form', bytes: asBuffer(encodeFormRequest(request)), timeoutMs },
       (error, bytes) => {
-        connection.close();
         if (error !== null) reject(failureOf(peer, error, timeoutMs));
         else {
           try {
@@ -75,19 +67,11 @@ export function ask(peer: MemberAddress, request: FormRequest, timeoutMs: number
         }
       },
     );
-    cancel = () => {
-      call.cancel();
-    };
   });
-  return {
-    response,
-    cancel: () => {
-      cancel();
-    },
-  };
+  return { response, cancel };
 }
 
-function failureOf(peer: MemberAddress, error: grpc.ServiceError, timeoutMs: number): FormCallError {
+function failureOf(peer: MemberAddress, error: Status, timeoutMs: number): FormCallError {
   const { code, details } = error;
   const handshake = handshakeProblemIn(details);
   if (handshake !== undefined) return new FormCallError(peer, 'handshake', handshake);

@@ -15,6 +15,8 @@ export const CLOSE_GRACE_MS = 500;
 
 /** The kinds of long-lived stream between two nodes. Each stream has its own connection. */
 export type StreamKind = 'control' | 'append' | 'forward';
+/** The streams of the peer service: the long-lived ones, and one for each snapshot transfer. */
+export type IncomingKind = StreamKind | 'snapshot';
 
 /** gRPC paths of the services in `proto/fencepost/internal/v1`. */
 export const PATHS = {
@@ -29,10 +31,8 @@ export const PATHS = {
   reportDivergence: '/fencepost.internal.v1.MonitorService/ReportDivergence',
 } as const;
 
-/** A server's view of a stream over raw bytes. */
-export type ServerStream = grpc.ServerDuplexStream<Buffer, Buffer>;
-/** A client's view of a stream over raw bytes. */
-export type ClientStream = grpc.ClientDuplexStream<Buffer, Buffer>;
+/** The methods with one request and one response. */
+export type UnaryMethod = Exclude<keyof typeof PATHS, IncomingKind>;
 
 const KEEPALIVE_MS = 5_000;
 

@@ -3,10 +3,8 @@ import * as grpc from '@grpc/grpc-js';
 import type { Hello } from '../replica/types.js';
 import { decodeFrame } from '../wire/peer/frames.js';
 import { decodeHello } from '../wire/peer/hello.js';
-import { asBuffer, CONNECT_TIMEOUT_MS, peerErrorMessage, type StreamKind, type ServerStream } from './channel.js';
-
-/** The streams of the peer service: the long-lived ones, and one for each snapshot transfer. */
-export type IncomingKind = StreamKind | 'snapshot';
+import { asBuffer, CONNECT_TIMEOUT_MS, peerErrorMessage, type IncomingKind } from './channel.js';
+import type { Platform, ServerStream } from './platform.js';
 
 /** The phases of a stream. After its hello, a stream is paused until the server admits or rejects it. */
 type Phase =
@@ -38,17 +36,17 @@ export class Incoming {
   readonly kind: IncomingKind;
   readonly #stream: ServerStream;
   readonly #owner: IncomingOwner;
-  readonly #helloTimer: NodeJS.Timeout;
+  readonly #cancelHelloTimer: () => void;
   #phase: Phase = { type: 'handshake' };
   #frames = 0;
 
-  constructor(kind: IncomingKind, stream: ServerStream, owner: IncomingOwner) {
+  constructor(platform: Platform, kind: IncomingKind, stream: ServerStream, owner: IncomingOwner) {
     this.kind = kind;
     this.#stream = stream;
     this.#owner = owner;
-    this.#helloTimer = setTimeout(() => {
+    this.#cancelHelloTimer = platform.after(CONNECT_TIMEOUT_MS, () => {
       this.reject(grpc.status.DEADLINE_EXCEEDED, `no hello within ${CONNECT_TIMEOUT_MS} ms`);
-    }, CONNECT_TIMEOUT_MS);
+    });
     // A rejection is emitted as an error on the stream, so the stream always needs an error listener.
     stream.on('error', () => undefined);
     stream.on('data', (bytes: Buffer) => {
@@ -134,7 +132,7 @@ export class Incoming {
         const { hello } = decodeFrame(bytes, 'first frame');
         if (hello === undefined) throw new Error('the first frame carries no hello');
         const decoded = decodeHello(hello);
-        clearTimeout(this.#helloTimer);
+        this.#cancelHelloTimer();
         this.#stream.pause();
         this.#phase = { type: 'admitting', hello: decoded };
         this.#owner.onHello(this, decoded);
@@ -153,7 +151,7 @@ export class Incoming {
     const phase = this.#phase;
     if (phase.type === 'ended') return;
     this.#phase = { type: 'ended' };
-    clearTimeout(this.#helloTimer);
+    this.#cancelHelloTimer();
     this.#owner.closed(this);
     if (phase.type === 'live') phase.handler.ended(replaced);
   }

@@ -17,10 +17,9 @@ import { GetHistoryRequest, GetHistoryResponse, GetStatusResponse } from '../wir
 import { METHOD_OF } from '../wire/public/methods.js';
 import { parseHistory } from '../wire/public/request-parse.js';
 import { readHistory, readStatus } from '../wire/public/response-decode.js';
-import { identity, PATHS } from './channel.js';
-import { Connection } from './connection.js';
+import type { UnaryMethod } from './channel.js';
 import { helloProblem } from './handshake.js';
-import type { PeerTls } from './peer-tls.js';
+import type { Platform, Status } from './platform.js';
 
 /** The time that a member gets to report its status, including the time to connect. */
 export const MEMBER_STATUS_MS = 2_000;
@@ -122,20 +121,20 @@ export function respondToDivergence(reporter: MemberReporter, request: Uint8Arra
 /** The {@link PeerMonitor} of the gRPC transport. */
 export class MonitorClient implements PeerMonitor {
   readonly #self: () => Hello | undefined;
-  readonly #tls: PeerTls | undefined;
-  readonly #calls = new Set<grpc.ClientUnaryCall>();
+  readonly #platform: Platform;
+  readonly #cancels = new Set<() => void>();
   #closed = false;
 
   /** `self` returns this node's hello once the transport is activated. */
-  constructor(self: () => Hello | undefined, tls: PeerTls | undefined) {
+  constructor(self: () => Hello | undefined, platform: Platform) {
     this.#self = self;
-    this.#tls = tls;
+    this.#platform = platform;
   }
 
   async status(peer: MemberAddress): Promise<Identified<MemberReport>> {
     const { hello, status, hashScheme, committed } = await this.#ask(
       peer,
-      PATHS.memberStatus,
+      'memberStatus',
       MEMBER_STATUS_MS,
       (self) => encode(proto.GetMemberStatusRequest, { hello: self }),
       (bytes) => decodeInternal(proto.GetMemberStatusResponse, bytes, 'member status response'),
@@ -147,7 +146,7 @@ export class MonitorClient implements PeerMonitor {
   hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>> {
     return this.#ask(
       peer,
-      PATHS.hashState,
+      'hashState',
       HASH_MS,
       (self) => encode(proto.HashStateRequest, { hello: self, ...request }),
       (bytes) => decodeInternal(proto.HashStateResponse, bytes, 'state hash response'),
@@ -157,7 +156,7 @@ export class MonitorClient implements PeerMonitor {
   async history(peer: MemberAddress, call: GetHistoryCall, floor: number): Promise<GetHistoryAnswer> {
     const { page } = await this.#ask(
       peer,
-      PATHS.readHistory,
+      'readHistory',
       MEMBER_STATUS_MS,
       (self) => encode(proto.ReadHistoryRequest, { hello: self, query: encode(GetHistoryRequest, call), floor }),
       (bytes) => decodeInternal(proto.ReadHistoryResponse, bytes, 'history response'),
@@ -168,7 +167,7 @@ export class MonitorClient implements PeerMonitor {
   async reportDivergence(peer: MemberAddress, compared: ComparedHashes): Promise<void> {
     await this.#ask(
       peer,
-      PATHS.reportDivergence,
+      'reportDivergence',
       MEMBER_STATUS_MS,
       (self) => encode(proto.ReportDivergenceRequest, { hello: self, ...compared }),
       (bytes) => decodeInternal(proto.ReportDivergenceResponse, bytes, 'divergence response'),
@@ -178,12 +177,12 @@ export class MonitorClient implements PeerMonitor {
   /** Cancels the calls in flight, and rejects all later ones. */
   close(): void {
     this.#closed = true;
-    for (const call of this.#calls) call.cancel();
+    for (const cancel of this.#cancels) cancel();
   }
 
   async #ask<T extends { readonly hello: Hello }>(
     peer: MemberAddress,
-    path: string,
+    method: UnaryMethod,
     timeoutMs: number,
     requestOf: (self: Hello) => Buffer,
     readResponse: (bytes: Uint8Array) => T,
@@ -192,28 +191,25 @@ export class MonitorClient implements PeerMonitor {
     if (peer.peerAddress === '') throw new Error('its peer address is unknown');
     const self = this.#self();
     assert(self !== undefined, 'the transport asked a member before it was activated');
-    const response = readResponse(await this.#send(peer, path, requestOf(self), timeoutMs));
+    const response = readResponse(await this.#send(peer, method, requestOf(self), timeoutMs));
     const problem = helloProblem(self, response.hello, peer.node);
     if (problem !== undefined) throw new Error(problem);
     return response;
   }
 
-  #send(peer: MemberAddress, path: string, request: Buffer, timeoutMs: number): Promise<Buffer> {
+  #send(peer: MemberAddress, method: UnaryMethod, request: Buffer, timeoutMs: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const connection = new Connection(peer, this.#tls);
-      const options = { deadline: Date.now() + timeoutMs };
-      const call = connection.client.makeUnaryRequest(path, identity, identity, request, options, (error, bytes) => {
-        this.#calls.delete(call);
-        connection.close();
+      const cancel = this.#platform.call({ peer, method, bytes: request, timeoutMs }, (error, bytes) => {
+        this.#cancels.delete(cancel);
         if (error === null) resolve(bytes ?? Buffer.alloc(0));
         else reject(errorOf(error, timeoutMs));
       });
-      this.#calls.add(call);
+      this.#cancels.add(cancel);
     });
   }
 }
 
-function errorOf({ code, details }: grpc.ServiceError, timeoutMs: number): Error {
+function errorOf({ code, details }: Status, timeoutMs: number): Error {
   if (code === grpc.status.UNIMPLEMENTED) return new UnsupportedByPeer('it runs an older version');
   if (code === grpc.status.DEADLINE_EXCEEDED) return new Error(`no response within ${timeoutMs} ms`);
   // The system error code, such as ECONNREFUSED, is the useful part of the grpc-js message.

@@ -1,17 +1,8 @@
 import * as grpc from '@grpc/grpc-js';
 import { HANDSHAKE_FAILED, handshakeProblemIn } from '../base/handshake.js';
-import {
-  asBuffer,
-  type ClientStream,
-  CLOSE_GRACE_MS,
-  CONNECT_TIMEOUT_MS,
-  peerErrorMessage,
-  identity,
-  type StreamKind,
-  PATHS,
-} from './channel.js';
-import type { Connection } from './connection.js';
+import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, peerErrorMessage } from './channel.js';
 import type { LinkFailure } from './outage-log.js';
+import type { Dial, Platform, Status } from './platform.js';
 import { SendQueue, type SendQueueLimits } from './send-queue.js';
 
 /** The delay after the first failed dial. It doubles up to {@link BACKOFF_MAX_MS}. */
@@ -64,8 +55,8 @@ export function backoffMs(failures: number): number {
 
 /** The callbacks of a link. `accepted` and `frame` throw to end the stream, on invalid bytes or the wrong peer. */
 export interface LinkOwner {
-  /** Creates a connection to the peer's current address. Called for every dial. */
-  connection(): Connection;
+  /** Opens a stream to the peer's current address. */
+  dial(): Dial;
   /** Returns the first frame of a new stream. */
   hello(): Uint8Array;
   /** Checks the peer's identity in its first frame. */
@@ -82,11 +73,6 @@ export interface LinkOwner {
   failed(failure: LinkFailure): void;
 }
 
-interface Dial {
-  readonly connection: Connection;
-  readonly stream: ClientStream;
-}
-
 /**
  * One outgoing stream to one peer, on its own connection, which reconnects for as long as the node runs.
  *
@@ -94,16 +80,16 @@ interface Dial {
  * dials again if the connect hangs (grpc-node #2785) or the peer never replies to the hello.
  */
 export class PeerLink {
-  readonly #kind: StreamKind;
+  readonly #platform: Platform;
   readonly #owner: LinkOwner;
   readonly #queue: SendQueue;
   #phase: LinkPhase = { type: 'idle' };
   #dial: Dial | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelTimer: (() => void) | undefined;
   #dropped = false;
 
-  constructor(kind: StreamKind, limits: SendQueueLimits, owner: LinkOwner) {
-    this.#kind = kind;
+  constructor(platform: Platform, limits: SendQueueLimits, owner: LinkOwner) {
+    this.#platform = platform;
     this.#owner = owner;
     this.#queue = new SendQueue(limits);
   }
@@ -156,9 +142,9 @@ export class PeerLink {
     this.#signal('close');
     if (dial === undefined) return;
     await new Promise<void>((resolve) => {
-      const grace = setTimeout(resolve, CLOSE_GRACE_MS);
+      const cancelGrace = this.#platform.after(CLOSE_GRACE_MS, resolve);
       dial.stream.on('status', () => {
-        clearTimeout(grace);
+        cancelGrace();
         resolve();
       });
       dial.stream.end();
@@ -171,8 +157,8 @@ export class PeerLink {
     const after = transition(before, signal);
     if (after === before) return;
     this.#phase = after;
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
     if (after.type !== 'open') this.#drop(before.type === 'open');
     switch (after.type) {
       case 'idle':
@@ -185,9 +171,9 @@ export class PeerLink {
         this.#open();
         return;
       case 'backoff':
-        this.#timer = setTimeout(() => {
+        this.#cancelTimer = this.#platform.after(backoffMs(after.failures), () => {
           this.#signal('retry');
-        }, backoffMs(after.failures));
+        });
         return;
     }
   }
@@ -205,12 +191,9 @@ export class PeerLink {
   }
 
   #connect(): void {
-    const connection = this.#owner.connection();
-    const stream = connection.client.makeBidiStreamRequest(PATHS[this.#kind], identity, identity);
-    const dial = { connection, stream };
+    const dial = this.#owner.dial();
+    const { stream } = dial;
     this.#dial = dial;
-    // Every ending arrives as a status, but the accompanying error event still needs a listener.
-    stream.on('error', () => undefined);
     stream.on('status', (status) => {
       this.#ended(dial, failureOf(status));
     });
@@ -218,10 +201,10 @@ export class PeerLink {
       this.#received(dial, frame);
     });
     stream.write(asBuffer(this.#owner.hello()));
-    this.#timer = setTimeout(() => {
+    this.#cancelTimer = this.#platform.after(CONNECT_TIMEOUT_MS, () => {
       this.#owner.failed({ reason: `no response within ${CONNECT_TIMEOUT_MS} ms of dialling`, transient: true });
       this.#signal('stuck');
-    }, CONNECT_TIMEOUT_MS);
+    });
   }
 
   #open(): void {
@@ -255,7 +238,7 @@ export class PeerLink {
   }
 }
 
-function failureOf({ code, details }: grpc.StatusObject): LinkFailure {
+function failureOf({ code, details }: Status): LinkFailure {
   const handshake = handshakeProblemIn(details);
   // A connection that breaks without a TLS error may have reached a process that is exiting.
   if (handshake !== undefined) return { reason: handshake, transient: !handshake.startsWith(HANDSHAKE_FAILED) };

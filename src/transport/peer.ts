@@ -8,13 +8,12 @@ import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer/fr
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { encodeMessage } from '../wire/peer/message.js';
 import type { StreamKind, Log } from './channel.js';
-import { Connection } from './connection.js';
 import { ForwardIds } from './forward-ids.js';
 import { helloProblem } from './handshake.js';
 import { receiveMessages } from './message-stream.js';
 import { OutageLog } from './outage-log.js';
 import { type LinkOwner, PeerLink } from './peer-link.js';
-import type { PeerTls } from './peer-tls.js';
+import type { Platform } from './platform.js';
 import type { SendQueueLimits } from './send-queue.js';
 
 /** The queue limits of each stream. Control messages are few and small, and the Raft windows already limit entries. */
@@ -29,7 +28,6 @@ type Forward = Extract<Effect, { readonly type: 'forward' }>;
 /** The options of the transport that a {@link Peer} uses. */
 interface PeerOptions {
   readonly log: Log;
-  readonly tls?: PeerTls | undefined;
   readonly lastPosition: () => Position | undefined;
 }
 
@@ -38,6 +36,7 @@ interface PeerOptions {
  * process, even if the peer changes its address or leaves the configuration.
  */
 export class Peer {
+  readonly #platform: Platform;
   readonly #self: Hello;
   readonly #node: NodeId;
   readonly #emit: (event: Event) => void;
@@ -50,7 +49,8 @@ export class Peer {
   /** Replaced when the address changes, because failures at the old address say nothing about the new one. */
   #outages: OutageLog | undefined;
 
-  constructor(self: Hello, node: NodeId, emit: (event: Event) => void, options: PeerOptions) {
+  constructor(platform: Platform, self: Hello, node: NodeId, emit: (event: Event) => void, options: PeerOptions) {
+    this.#platform = platform;
     this.#self = self;
     this.#node = node;
     this.#forwarded = new ForwardIds(self.boot);
@@ -113,9 +113,9 @@ export class Peer {
     const node = this.#node;
     const lost: Event = kind === 'forward' ? { type: 'forwardLost', node } : { type: 'unreachable', node };
     const owner: LinkOwner = {
-      connection: () => {
+      dial: () => {
         assert(this.#address !== undefined, () => `node ${node} is dialled without an address`);
-        return new Connection({ node, peerAddress: this.#address }, this.#options.tls);
+        return this.#platform.dial({ node, peerAddress: this.#address }, kind);
       },
       hello: () => helloFrame(encodeHello({ ...this.#self, last: this.#options.lastPosition() })),
       accepted: (frame) => {
@@ -152,10 +152,10 @@ export class Peer {
         this.#outages?.opened(kind);
       },
       failed: (failure) => {
-        this.#outages?.failed(kind, failure, performance.now());
+        this.#outages?.failed(kind, failure, this.#platform.nowMs());
       },
     };
-    return new PeerLink(kind, LIMITS[kind], owner);
+    return new PeerLink(this.#platform, { ...LIMITS[kind], ...this.#platform.queueLimits }, owner);
   }
 }
 

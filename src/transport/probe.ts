@@ -4,7 +4,7 @@ import { parsePeerAddress } from './address.js';
 import { lookUp } from './resolver.js';
 
 /** A probe that has no result after this long counts as `other`. */
-const PROBE_TIMEOUT_MS = 300;
+export const PROBE_TIMEOUT_MS = 300;
 
 /** A probe in flight. */
 export interface Probe {

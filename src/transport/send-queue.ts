@@ -12,6 +12,8 @@ export type Sink = (frame: Buffer, flushed: () => void) => void;
 export interface SendQueueLimits {
   readonly count: number;
   readonly bytes: number;
+  /** Replaces {@link WINDOW_BYTES}. */
+  readonly windowBytes?: number;
 }
 
 /**
@@ -88,7 +90,7 @@ export class SendQueue {
   flush(): void {
     const sink = this.#sink;
     if (sink === undefined) return;
-    while (this.#parts.length > 0 && sink.unflushed < WINDOW_BYTES) {
+    while (this.#parts.length > 0 && sink.unflushed < (this.#limits.windowBytes ?? WINDOW_BYTES)) {
       const frame = this.#take();
       sink.unflushed += frame.byteLength;
       sink.write(frame, () => {

@@ -6,10 +6,9 @@ import type { Hello } from '../replica/types.js';
 import { encodeChunk } from '../wire/peer/chunk.js';
 import { decodeDone, decodeFrame, helloFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
-import { asBuffer, type ClientStream, CONNECT_TIMEOUT_MS, peerErrorMessage, identity, PATHS } from './channel.js';
-import { Connection } from './connection.js';
+import { asBuffer, CONNECT_TIMEOUT_MS, peerErrorMessage } from './channel.js';
 import { helloProblem } from './handshake.js';
-import type { PeerTls } from './peer-tls.js';
+import type { Dial, Platform } from './platform.js';
 import { paceAfter, PACED_CHUNK_BYTES, QUIET_MS, speedUp } from './snapshot-pace.js';
 
 /** The parameters of one snapshot transfer. */
@@ -17,7 +16,6 @@ export interface SnapshotJob {
   readonly to: Member;
   /** `host:port` of the follower's peer listener. */
   readonly address: string;
-  readonly tls: PeerTls | undefined;
   readonly self: Hello;
   readonly term: number;
   readonly request: number;
@@ -40,8 +38,8 @@ export interface SnapshotOutcome {
 /** Sends one snapshot to one follower on its own connection. It reads a chunk only after the previous one is sent. */
 export class SnapshotSender {
   readonly #job: SnapshotJob;
-  readonly #connection: Connection;
-  readonly #stream: ClientStream;
+  readonly #platform: Platform;
+  readonly #dial: Dial;
   /** Resolves when the transfer has ended and its reader and connection are closed. */
   readonly finished: Promise<void>;
   #phase: 'handshake' | 'sending' | 'ended' = 'handshake';
@@ -52,10 +50,10 @@ export class SnapshotSender {
   #done = false;
 
   /** Starts the transfer. `onEnd` is called once when the transfer ends, and never from within the constructor. */
-  constructor(job: SnapshotJob, onEnd: (outcome: SnapshotOutcome) => void) {
+  constructor(platform: Platform, job: SnapshotJob, onEnd: (outcome: SnapshotOutcome) => void) {
     this.#job = job;
-    this.#connection = new Connection({ node: job.to.node, peerAddress: job.address }, job.tls);
-    this.#stream = this.#connection.client.makeBidiStreamRequest(PATHS.snapshot, identity, identity);
+    this.#platform = platform;
+    this.#dial = platform.dial({ node: job.to.node, peerAddress: job.address }, 'snapshot');
     this.#listen();
     const report = (reason: string, ended: 'done' | 'failed'): void => {
       onEnd({ type: this.#aborted ? 'aborted' : ended, index: this.#index, reason });
@@ -82,20 +80,20 @@ export class SnapshotSender {
   }
 
   async #run(): Promise<string> {
-    const watchdog = setTimeout(() => {
+    const cancelWatchdog = this.#platform.after(CONNECT_TIMEOUT_MS, () => {
       this.#end(`no response within ${CONNECT_TIMEOUT_MS} ms of dialling`);
-    }, CONNECT_TIMEOUT_MS);
+    });
     try {
-      this.#stream.write(asBuffer(helloFrame(encodeHello(this.#job.self))));
+      this.#dial.stream.write(asBuffer(helloFrame(encodeHello(this.#job.self))));
       await this.#until(() => this.#phase === 'sending');
-      clearTimeout(watchdog);
+      cancelWatchdog();
       if (this.#failure === undefined) await this.#sendAll();
       await this.#until(() => this.#done);
       return this.#failure ?? 'staged';
     } finally {
-      clearTimeout(watchdog);
+      cancelWatchdog();
       this.#end('ended');
-      this.#connection.close();
+      this.#dial.connection.close();
     }
   }
 
@@ -106,14 +104,14 @@ export class SnapshotSender {
       let complete = false;
       let chunkBytes = paced ? PACED_CHUNK_BYTES : SNAPSHOT_CHUNK_BYTES;
       for (let sequence = 0; this.#failure === undefined; sequence += 1) {
-        const began = performance.now();
+        const began = this.#platform.nowMs();
         const piece = await reader.next(chunkBytes);
         if (piece === undefined) break;
         this.#index = piece.meta.index;
         complete = piece.total !== undefined;
         await this.#write(asBuffer(partFrame(encodeChunk({ ...piece, term, request, sequence }))));
         if (!paced || complete) continue;
-        const now = performance.now();
+        const now = this.#platform.nowMs();
         const hasClients = now - this.#job.lastCallAt() < QUIET_MS;
         const pace = hasClients ? paceAfter(piece.records, chunkBytes, now - began) : speedUp(chunkBytes);
         chunkBytes = pace.chunkBytes;
@@ -129,7 +127,7 @@ export class SnapshotSender {
   async #write(frame: Buffer): Promise<void> {
     if (this.#failure !== undefined) return;
     let taken = false;
-    this.#stream.write(frame, () => {
+    this.#dial.stream.write(frame, () => {
       taken = true;
       this.#wake?.();
     });
@@ -139,12 +137,12 @@ export class SnapshotSender {
   /** Resolves after `ms`, or when the transfer fails. */
   async #sleep(ms: number): Promise<void> {
     let rested = false;
-    const timer = setTimeout(() => {
+    const cancelTimer = this.#platform.after(ms, () => {
       rested = true;
       this.#wake?.();
-    }, ms);
+    });
     await this.#until(() => rested);
-    clearTimeout(timer);
+    cancelTimer();
   }
 
   /** Waits until `condition` holds or the transfer fails. The condition is checked on every `#wake`. */
@@ -157,12 +155,10 @@ export class SnapshotSender {
   }
 
   #listen(): void {
-    // Every ending arrives as a status, but the accompanying error event still needs a listener.
-    this.#stream.on('error', () => undefined);
-    this.#stream.on('status', (status) => {
+    this.#dial.stream.on('status', (status) => {
       this.#end(`${status.details} (${grpc.status[status.code]})`);
     });
-    this.#stream.on('data', (bytes: Buffer) => {
+    this.#dial.stream.on('data', (bytes: Buffer) => {
       try {
         this.#received(bytes);
       } catch (error) {
@@ -191,7 +187,7 @@ export class SnapshotSender {
     if (this.#phase === 'ended') return;
     this.#phase = 'ended';
     if (!this.#done) this.#failure = reason;
-    this.#stream.cancel();
+    this.#dial.stream.cancel();
     this.#wake?.();
   }
 }

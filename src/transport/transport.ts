@@ -1,29 +1,29 @@
 /**
- * The gRPC transport between nodes. It performs the effects that are addressed to other members, and reports incoming
+ * The transport between nodes. It performs the effects that are addressed to other members, and reports incoming
  * traffic as events. Delivery is best effort: a message that cannot be sent is dropped, and Raft retries.
  *
  * Every node opens its own streams to every other node, so an incoming stream ends when its sender's process exits.
  * Without TLS, the peer port trusts any process that reaches it, including the principals in its forwarded calls.
  */
 import { assert } from '../base/assert.js';
-import type { ConnectionPool } from '../base/connection-pool.js';
 import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
 import type { NodeId } from '../base/ids.js';
 import type { Member, MemberAddress, Message, Position } from '../raft/types.js';
 import type { PeerEffect, PeerPort, SnapshotReader } from '../replica/ports.js';
 import type { Event, FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
-import { parsePeerAddress } from './address.js';
 import { type FormCall, ask, FormCallError, identityOf, identityRequest } from './bootstrap.js';
 import type { Log } from './channel.js';
 import { ForwardedStream } from './forwarded-stream.js';
+import type { GrpcOptions } from './grpc-listener.js';
+import { grpcPlatform } from './grpc-platform.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { isReply, MessageStream } from './message-stream.js';
 import { type MemberReporter, MonitorClient, type PeerMonitor } from './monitor.js';
 import { PeerServer } from './peer-server.js';
-import type { PeerTls } from './peer-tls.js';
 import { Peer } from './peer.js';
-import { type Probe, probe } from './probe.js';
+import type { Platform } from './platform.js';
+import type { Probe } from './probe.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 
@@ -34,12 +34,6 @@ const IDENTIFY_TIMEOUT_MS = 2_000;
 export interface TransportOptions {
   /** This node's id. */
   readonly node: NodeId;
-  /** `host:port` of this node's peer listener. */
-  readonly bind: string;
-  /** Caps the connections that the listener accepts. */
-  readonly pool: ConnectionPool;
-  /** Mutual TLS for the listener and for every dial. Without it, the transport uses plain TCP. */
-  readonly tls?: PeerTls | undefined;
   /** Receives every event, in order. It is never called from within `perform`. */
   readonly listener: (event: Event) => void;
   /** Handles a bootstrap request, before or after {@link Transport.activate}. The caller gets a rejection's message. */
@@ -54,7 +48,7 @@ export interface TransportOptions {
   readonly lastPosition: () => Position | undefined;
   /** Opens the latest durable snapshot for a follower. */
   readonly openSnapshot: () => SnapshotReader;
-  /** Returns the `performance.now()` of this node's last client call. A paced snapshot yields only to recent calls. */
+  /** Returns the monotonic time of this node's last client call. A paced snapshot yields only to recent calls. */
   readonly lastCallAt: () => number;
   readonly log: Log;
 }
@@ -75,13 +69,15 @@ export interface Transport extends PeerPort {
   close(): Promise<void>;
 }
 
-/** Creates a transport. Throws an Error if `options.bind` is not a valid address. */
-export function createTransport(options: TransportOptions): Transport {
-  return new GrpcTransport(options);
+/** Creates a transport over gRPC. Throws an Error if `options.bind` is not a valid address. */
+export function createTransport(options: TransportOptions & GrpcOptions): Transport {
+  return new PeerTransport(grpcPlatform(options), options);
 }
 
-class GrpcTransport implements Transport {
+/** The transport's rules, on any {@link Platform}. */
+export class PeerTransport implements Transport {
   readonly monitor: MonitorClient;
+  readonly #platform: Platform;
   readonly #options: TransportOptions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #server: PeerServer;
@@ -102,17 +98,14 @@ class GrpcTransport implements Transport {
   #closing = false;
   #closed: Promise<void> | undefined;
 
-  constructor(options: TransportOptions) {
+  constructor(platform: Platform, options: TransportOptions) {
+    this.#platform = platform;
     this.#options = options;
     this.#emit = (event) => {
       if (!this.#closing) options.listener(event);
     };
-    parsePeerAddress(options.bind);
-    this.monitor = new MonitorClient(() => this.#self, options.tls);
-    this.#server = new PeerServer({
-      bind: options.bind,
-      pool: options.pool,
-      tls: options.tls,
+    this.monitor = new MonitorClient(() => this.#self, platform);
+    this.#server = new PeerServer(platform, {
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
       onForm: options.onForm,
       onEarlyHello: options.onEarlyHello,
@@ -128,7 +121,7 @@ class GrpcTransport implements Transport {
 
   async ask(peer: MemberAddress, request: FormRequest, timeoutMs: number): Promise<FormResponse> {
     if (this.#closing) throw new FormCallError(peer, 'closed', 'this node is stopping');
-    const formCall = ask(peer, request, timeoutMs, this.#options.tls);
+    const formCall = ask(this.#platform, peer, request, timeoutMs);
     this.#formCalls.add(formCall);
     try {
       const response = await formCall.response;
@@ -268,7 +261,8 @@ class GrpcTransport implements Transport {
     assert(self !== undefined, 'the transport dialled peers before it was activated');
     const addresses = new Map(peers.map(({ node, peerAddress }) => [node, peerAddress]));
     for (const node of addresses.keys())
-      if (!this.#peers.has(node)) this.#peers.set(node, new Peer(self, node, this.#emit, this.#options));
+      if (!this.#peers.has(node))
+        this.#peers.set(node, new Peer(this.#platform, self, node, this.#emit, this.#options));
     for (const [node, peer] of this.#peers) {
       const address = addresses.get(node);
       if (address !== peer.address) this.#senders.get(node)?.fail('the node is no longer listed at this address');
@@ -302,7 +296,7 @@ class GrpcTransport implements Transport {
     const report = (outcome: Identity): void => {
       this.#emit({ type: 'identified', ...address, outcome });
     };
-    this.ask(address, identityRequest(self, Date.now()), IDENTIFY_TIMEOUT_MS).then(
+    this.ask(address, identityRequest(self, this.#platform.unixMs()), IDENTIFY_TIMEOUT_MS).then(
       (response) => {
         report(identityOf(response));
       },
@@ -318,7 +312,7 @@ class GrpcTransport implements Transport {
       this.#report({ type: 'probed', node, outcome: 'other' });
       return;
     }
-    const running = probe(address, (outcome) => {
+    const running = this.#platform.probe({ node, peerAddress: address }, (outcome) => {
       this.#probes.delete(running);
       this.#emit({ type: 'probed', node, outcome });
     });
@@ -333,9 +327,9 @@ class GrpcTransport implements Transport {
       this.#report({ type: 'snapshotSent', to, index: 0, ok: false });
       return;
     }
-    const { openSnapshot: open, tls, lastCallAt } = this.#options;
-    const job = { to, address, tls, self, term, request, paced, lastCallAt, open };
-    const sender = new SnapshotSender(job, ({ type, index, reason }) => {
+    const { openSnapshot: open, lastCallAt } = this.#options;
+    const job = { to, address, self, term, request, paced, lastCallAt, open };
+    const sender = new SnapshotSender(this.#platform, job, ({ type, index, reason }) => {
       this.#transfers.delete(sender);
       if (type === 'aborted') return;
       this.#senders.delete(to.node);

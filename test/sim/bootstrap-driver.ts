@@ -2,8 +2,8 @@ import type { Incarnation, NodeId } from '../../src/base/ids.js';
 import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../../src/bootstrap/machine.js';
 import type { Store } from '../../src/replica/ports.js';
 import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../../src/replica/types.js';
-import type { SimNetwork } from './network/network.js';
-import type { Disk, BootstrapEndpoint } from './ports.js';
+import type { Transport } from '../../src/transport/transport.js';
+import type { Disk } from './ports.js';
 
 /** The tick interval of the bootstrap, and the timeout of one request to a peer. */
 const BOOTSTRAP_TICK_MS = 50;
@@ -13,7 +13,7 @@ const ASK_TIMEOUT_MS = 1_000;
 export interface BootstrapPorts {
   readonly node: NodeId;
   readonly disk: Disk;
-  readonly network: SimNetwork;
+  readonly transport: Transport;
   readonly trace: (line: string) => void;
   /** Whether this run has an operator who replaces members that lost their disk. */
   readonly operatorReplacesMembers: boolean;
@@ -35,7 +35,7 @@ export interface BootstrapPorts {
 }
 
 /** Drives the production bootstrap state machine over the simulated network and disk, as `src/node` does. */
-export class SimBootstrap implements BootstrapEndpoint {
+export class SimBootstrap {
   readonly #bootstrap: Bootstrap;
   readonly #ports: BootstrapPorts;
   readonly #asked = new Map<number, (response: FormResponse) => void>();
@@ -55,13 +55,15 @@ export class SimBootstrap implements BootstrapEndpoint {
     });
   }
 
-  answer(request: FormRequest, respond: (response: FormResponse) => void): void {
-    const id = ++this.#asks;
-    this.#asked.set(id, respond);
-    this.#step({ type: 'asked', id, request });
+  respond(request: FormRequest): Promise<FormResponse> {
+    return new Promise((resolve) => {
+      const id = ++this.#asks;
+      this.#asked.set(id, resolve);
+      this.#step({ type: 'asked', id, request });
+    });
   }
 
-  dialled(hello: Hello): void {
+  dialled(hello: Hello | undefined): void {
     this.#step({ type: 'dialled', hello });
   }
 
@@ -77,14 +79,18 @@ export class SimBootstrap implements BootstrapEndpoint {
   }
 
   #perform(effect: BootstrapEffect): void {
-    const { node: self, network, trace, trueMs, alive } = this.#ports;
+    const { node: self, transport, trace, trueMs } = this.#ports;
     switch (effect.type) {
       case 'ask': {
         const { peer, request } = effect;
-        network.ask(self, peer.node, request, trueMs(ASK_TIMEOUT_MS), (response) => {
-          if (!alive()) return;
-          this.#step(response === undefined ? { type: 'unreachable', peer } : { type: 'answered', peer, response });
-        });
+        transport.ask(peer, request, trueMs(ASK_TIMEOUT_MS)).then(
+          (response) => {
+            this.#step({ type: 'answered', peer, response });
+          },
+          () => {
+            this.#step({ type: 'unreachable', peer });
+          },
+        );
         return;
       }
       case 'respond':

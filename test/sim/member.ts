@@ -9,6 +9,8 @@ import type { EntryCodec, Store } from '../../src/replica/ports.js';
 import { createReplica, type Replica } from '../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../src/replica/types.js';
 import type { RestoredState } from '../../src/storage/format/restore.js';
+import { isClientCall } from '../../src/transport/snapshot-pace.js';
+import type { Transport } from '../../src/transport/transport.js';
 import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
 import { lifelineMeter } from './coverage.js';
 import { Listener } from './listener.js';
@@ -16,6 +18,7 @@ import type { Machine } from './machine.js';
 import type { ProcessEnding as NetworkEnding, SimNetwork } from './network/network.js';
 import type { Observer, Process } from './observation.js';
 import type { Parameters } from './parameters.js';
+import { openPeerPort } from './peer-port.js';
 import type { CrashOptions, Disk, Server, SimRuntime } from './ports.js';
 import { CLUSTER, type ExitReason, type ProcessState } from './process.js';
 import { Processor } from './processor.js';
@@ -161,6 +164,7 @@ export class SimMember implements Server {
           this.#whenAwake(state, run);
         });
       }),
+      lastCallAt: -Infinity,
       paused: false,
       buffered: [],
       bootstrap: undefined,
@@ -264,8 +268,8 @@ export class SimMember implements Server {
       genesis: state.store?.loaded.genesis,
       restored: found.restored,
     });
-    state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state));
-    network.listen(this.node, state.boot, state.bootstrap);
+    const transport = openPeerPort(network, this, state, this.#dispatcher(state));
+    state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state, transport));
     state.bootstrap.tick();
   }
 
@@ -279,12 +283,12 @@ export class SimMember implements Server {
     );
   }
 
-  #bootstrapPorts(state: ProcessState): BootstrapPorts {
-    const { network, trace, decided, parameters } = this.#ports;
+  #bootstrapPorts(state: ProcessState, transport: Transport): BootstrapPorts {
+    const { trace, decided, parameters } = this.#ports;
     return {
       node: this.node,
       disk: this.disk,
-      network,
+      transport,
       trace,
       operatorReplacesMembers: parameters.clients.membersEveryMs > 0,
       time: () => this.#time(),
@@ -301,7 +305,7 @@ export class SimMember implements Server {
         state.store = store;
       },
       formed: (genesis) => {
-        this.#run(state, genesis);
+        this.#run(state, transport, genesis);
       },
       refused: (message) => {
         this.#exit(state, { type: 'refused', where: 'forming', message });
@@ -312,7 +316,7 @@ export class SimMember implements Server {
     };
   }
 
-  #run(state: ProcessState, genesis: Genesis): void {
+  #run(state: ProcessState, transport: Transport, genesis: Genesis): void {
     const { store } = state;
     const { parameters, network, codec, observer, scheduler } = this.#ports;
     const { member } = this;
@@ -338,25 +342,16 @@ export class SimMember implements Server {
         return effects;
       },
     };
-    const dispatch = (event: Event): void => {
-      if (this.#state !== state) return;
-      if (event.type === 'forwarded') state.processor.run(parameters.costs.messageMs);
-      this.dispatch(event);
-    };
     const listener = new Listener(replica.context, {
       ...this.#serverPorts(state),
       node: this.node,
       cluster: CLUSTER,
-      dispatch,
+      dispatch: this.#dispatcher(state),
     });
-    const peers = network.attach({
-      member,
-      boot: state.boot,
-      genesis,
-      maxClusterVersion,
-      dispatch,
-      openSnapshot: () => store.openSnapshot(),
-    });
+    const { cluster, incarnation } = genesis;
+    const hello = { cluster, incarnation, ...member, boot: state.boot, format: maxClusterVersion };
+    network.joined(hello);
+    transport.activate(hello);
     const executor = createExecutor(watched, {
       store,
       time: () => this.#time(),
@@ -367,7 +362,7 @@ export class SimMember implements Server {
         if (parameters.turnMs === 0) scheduler.soon(run);
         else scheduler.after(between(this.streams('turns'), 0, parameters.turnMs), run);
       },
-      peers,
+      peers: transport,
       clients: listener.calls,
       watchers: listener.watches,
       observer: {
@@ -378,7 +373,9 @@ export class SimMember implements Server {
         },
         stopped: () => {
           listener.drain();
-          this.#close(state, store);
+          transport.close().then(() => {
+            if (this.#state === state) this.#close(state, store);
+          }, network.raise);
         },
         failed: (cause, error) => {
           this.#exit(state, { type: cause, error });
@@ -389,6 +386,16 @@ export class SimMember implements Server {
     observer.started(process, store.loaded, replica.context);
     this.#tick(state);
     this.#checkFreeSpace(state);
+  }
+
+  /** Returns the function through which a process's two ports reach its replica. */
+  #dispatcher(state: ProcessState): (event: Event) => void {
+    return (event) => {
+      if (this.#state !== state) return;
+      if (event.type === 'forwarded') state.processor.run(this.#ports.parameters.costs.messageMs);
+      if (isClientCall(event)) state.lastCallAt = this.machine.monotonicMs;
+      this.dispatch(event);
+    };
   }
 
   #serverPorts(state: ProcessState): ServerPorts {

@@ -89,10 +89,10 @@ export interface Parameters {
   readonly nodes: number;
   /** The number of machines with empty disks that wait to be added. */
   readonly spares: number;
-  /** Every message and record goes through the real codecs, and the disk holds bytes. */
+  /** Every client call and record goes through the real codecs, and the disk holds bytes. */
   readonly codecs: boolean;
   readonly replica: ReplicaParameters;
-  readonly network: Omit<NetworkParameters, 'codecs'>;
+  readonly network: NetworkParameters;
   readonly disk: DiskParameters;
   readonly clients: ClientParameters;
   readonly costs: Costs;
@@ -301,10 +301,7 @@ function drawReplica(of: Streams, scale: number): Omit<ReplicaParameters, 'watch
   };
 }
 
-function drawNetwork(
-  of: Streams,
-  { electionMinMs }: Pick<ReplicaParameters, 'electionMinMs'>,
-): Omit<NetworkParameters, 'codecs'> {
+function drawNetwork(of: Streams, { electionMinMs }: Pick<ReplicaParameters, 'electionMinMs'>): NetworkParameters {
   const bad = chance(of('bad'), 600);
   return {
     latencyMs: [0.05, skewed(of('latencyMs'), 0.2, electionMinMs / 12)],

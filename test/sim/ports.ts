@@ -1,19 +1,10 @@
 /** The interfaces between the components of the simulator. */
 import type { Call, Header } from '../../src/base/api.js';
-import type { BootId, DirectoryId, NodeId } from '../../src/base/ids.js';
+import type { DirectoryId, NodeId } from '../../src/base/ids.js';
 import type { Random } from '../../src/base/random.js';
 import type { WatchCall } from '../../src/base/watch.js';
-import type { Member } from '../../src/raft/types.js';
-import type { SnapshotReader, Store } from '../../src/replica/ports.js';
-import type {
-  CallResult,
-  Event,
-  FormRequest,
-  FormResponse,
-  Genesis,
-  Hello,
-  Principal,
-} from '../../src/replica/types.js';
+import type { Store } from '../../src/replica/ports.js';
+import type { CallResult, Genesis, Principal } from '../../src/replica/types.js';
 import type { WatchSink } from '../../src/server/admission/watch-table.js';
 import type { RestoredState } from '../../src/storage/format/restore.js';
 import type { RestoreInfo } from '../../src/storage/restore.js';
@@ -85,25 +76,6 @@ export interface Disk {
    * bytes. Afterwards, `open` must either reject or load exactly what it would have loaded without the damage.
    */
   corruptByte(): boolean;
-}
-
-/** A running process of a member, as the network sees it. */
-export interface Endpoint {
-  readonly member: Member;
-  readonly boot: BootId;
-  readonly genesis: Genesis;
-  /** The highest cluster version that the process allows. The default is the latest. */
-  readonly maxClusterVersion?: number;
-  /** Queues an event for the executor. A paused process buffers it. */
-  dispatch(event: Event): void;
-  openSnapshot(): SnapshotReader;
-}
-
-/** The peer listener that serves bootstrap requests, during and after the bootstrap. */
-export interface BootstrapEndpoint {
-  answer(request: FormRequest, respond: (response: FormResponse) => void): void;
-  /** A peer tried to open a stream before this process had joined. */
-  dialled?(hello: Hello): void;
 }
 
 /** A process's client listener. */

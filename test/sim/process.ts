@@ -24,6 +24,8 @@ export interface ProcessState {
   readonly boot: BootId;
   readonly run: number;
   readonly processor: Processor;
+  /** The monotonic time of the last client call. */
+  lastCallAt: number;
   paused: boolean;
   /** The tasks that were buffered during a pause. `timer` tells timers from incoming events. */
   buffered: { readonly task: () => void; readonly timer: boolean }[];

@@ -109,7 +109,7 @@ export class World {
     const { nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
     this.#watches = new WatchChecker(this.report, this.coverage);
     this.#queues = new QueueChecker(this.report, this.coverage);
-    this.network = new SimNetwork(this.runtimeFor('network'), { ...parameters.network, codecs });
+    this.network = new SimNetwork(this.runtimeFor('network'), parameters.network);
     const names = Array.from({ length: nodes + spares }, (_, at) => `n${at + 1}` as NodeId);
     const addresses = names.map((node) => ({ node, peerAddress: `${node}:7201` }));
     const codec = createEntryCodec();

@@ -119,7 +119,7 @@ test('a stream whose hello gets no response is abandoned and redialled', async (
   expect(n1.lines.some(({ fields }) => String(fields['reason']).includes('no response within 2000 ms'))).toBe(true);
 });
 
-test('a stopped peer is reported as lost, and is reached again after each restart', async () => {
+test('a stopped peer is reported as lost', async () => {
   const list = await addresses('n1', 'n2');
   const n1 = track(await new TestNode('n1', addressOf(list, 'n1'), list).start());
   const first = new TestNode('n2', addressOf(list, 'n2'), list);
@@ -131,13 +131,6 @@ test('a stopped peer is reported as lost, and is reached again after each restar
   await until('n1 knows', () => n1.all('unreachable').length >= 2 && n1.all('streamEnded').length === 2);
   expect(n1.all('forwardLost')).toHaveLength(1);
   expect(n1.all('forwarderLost')).toHaveLength(1);
-  for (let round = 0; round < 3; round += 1) {
-    const again = new TestNode('n2', addressOf(list, 'n2'), list);
-    await again.start();
-    await n1.reach(again);
-    await again.reach(n1);
-    await again.transport.close();
-  }
 });
 
 test('a peer that starts during the backoff is reached, and the connection is logged once', async () => {

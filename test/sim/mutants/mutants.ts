@@ -15,6 +15,7 @@ import { REVISION_MUTANTS } from './revisions.js';
 import { SEMAPHORE_MUTANTS } from './semaphores.js';
 import { SHARE_MUTANTS } from './shares.js';
 import { STORAGE_MUTANTS } from './storage.js';
+import { TRANSPORT_MUTANTS } from './transport.js';
 import { WAITING_MUTANTS } from './waiting.js';
 import { WATCHING_MUTANTS } from './watching.js';
 
@@ -22,6 +23,7 @@ import { WATCHING_MUTANTS } from './watching.js';
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...MEMBERS_MUTANTS,
+  ...TRANSPORT_MUTANTS,
   ...LEASE_MUTANTS,
   ...GRANT_MUTANTS,
   ...REVISION_MUTANTS,

@@ -1,9 +1,8 @@
-/** Random message faults, partitions, bootstrap requests and determinism of the simulated network. */
+/** The faults of the simulated network. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { FormRequest, FormResponse } from '../../../src/replica/types.js';
 import { NetworkFaults } from './faults.js';
-import { member, type TestProcess, TestWorld } from './fixtures.js';
+import { QUIET, type TestProcess, TestWorld } from './fixtures.js';
 import type { NetworkParameters } from './parameters.js';
 
 const rounds = (process: TestProcess | undefined): number[] =>
@@ -20,9 +19,7 @@ async function thousand(parameters: Partial<NetworkParameters>, calm = false): P
       n1.beat(n2, round);
     });
   }
-  // No promises are pending, so running the scheduler's tasks is enough.
-  const end = world.scheduler.now + 2_000;
-  while (world.scheduler.runNext(end));
+  await world.run(2_000);
   return [world, rounds(n2)];
 }
 
@@ -110,9 +107,8 @@ describe('Raft messages', () => {
       ['n2', n2],
     ] as const)
       world.network.detach(node as NodeId, boot, 'closed');
-    const history = { ...world.genesis, incarnation: 'c'.repeat(32) as never };
-    const other = world.start('n2', 1, history);
-    const from = world.start('n1', 1, history);
+    const other = world.start('n2', 2);
+    const from = world.start('n1', 2);
     for (const round of upTo(50)) from.beat(other, 2_000 + round);
     await world.run(500);
     expect(rounds(other).length).toBeGreaterThan(50);
@@ -228,77 +224,37 @@ describe('partitions', () => {
   });
 });
 
-describe.each([true, false])('during bootstrap, with codecs %s', (codecs) => {
-  const boot = '7'.repeat(32) as never;
-  const request = (world: TestWorld): FormRequest => ({
-    hello: { cluster: 'test', incarnation: '', ...member('n1'), boot, format: 1 },
-    initialMembersDigest: '0'.repeat(16),
-    unixUs: 1_796_000_000_000_000,
-    stateDigest: '',
-    genesis: world.genesis,
-    listedDirectory: '',
-  });
+test.each([
+  ['closed', 'refused', 2],
+  ['power', 'other', 0],
+  ['paused', 'other', 0],
+  ['partitioned', 'other', 0],
+] as const)(
+  'after the fault "%s", a probe gives "%s" and %i streams end before the keepalive',
+  async (how, outcome, early) => {
+    const world = new TestWorld(['n1', 'n2']);
+    const [n1, n2] = (await world.cluster('n1', 'n2')) as [TestProcess, TestProcess];
+    const { node } = n2.member;
+    const ended = (): number => n1.events.filter(({ type }) => type === 'streamEnded').length;
+    if (how === 'paused') world.network.pause(node, n2.boot);
+    else if (how === 'partitioned') world.network.partition(node, n1.member.node);
+    else world.network.detach(node, n2.boot, how);
+    n1.peers.perform({ type: 'probe', node });
+    await world.run(1_000);
+    expect(n1.events).toContainEqual({ type: 'probed', node, outcome });
+    expect(ended()).toBe(early);
+    await world.run(QUIET.keepAliveMs);
+    expect(ended()).toBe(2);
+  },
+);
 
-  test('a request gets a response only from a node that is listening and reachable', async () => {
-    const world = new TestWorld(['n1', 'n2'], { codecs });
-    const asked: FormRequest[] = [];
-    const answers: (FormResponse | undefined)[] = [];
-    const ask = (): (() => void) =>
-      world.network.ask('n1' as NodeId, 'n2' as NodeId, request(world), 300, (response) => answers.push(response));
-    ask();
-    await world.run(50);
-    expect(answers).toEqual([undefined]);
-
-    const n2 = 'n2' as NodeId;
-    const listen = (): void => {
-      world.network.listen(n2, boot, {
-        answer: (question, respond) => {
-          asked.push(question);
-          world.scheduler.after(5, () => {
-            respond({ ...question, bootstrapping: true });
-          });
-        },
-      });
-    };
-    listen();
-    ask();
-    await world.run(50);
-    expect(asked).toEqual([request(world)]);
-    expect(answers).toEqual([undefined, { ...request(world), bootstrapping: true }]);
-
-    world.network.partition(n2, 'n1' as NodeId);
-    ask();
-    await world.run(200);
-    expect(answers).toHaveLength(2);
-    await world.run(200);
-    expect(answers).toHaveLength(3);
-    expect(world.coverage.counts.get('forming ask timed out')).toBe(1);
-    world.network.heal();
-
-    ask()();
-    await world.run(400);
-    expect(answers).toHaveLength(3);
-    ask();
-    world.network.detach(n2, boot, 'closed');
-    await world.run(50);
-    expect(answers.slice(3)).toEqual([undefined]);
-    listen();
-    world.network.detach(n2, boot, 'power');
-    ask();
-    await world.run(290);
-    expect(answers).toHaveLength(4);
-    await world.run(50);
-    expect(answers.slice(4)).toEqual([undefined]);
-  });
-
-  test('a node rejects peer streams, and the messages queued for them are lost', async () => {
-    const world = new TestWorld(['n1', 'n2'], { codecs });
-    world.network.listen('n2' as NodeId, boot, { answer: () => undefined });
-    const n1 = world.start('n1');
-    n1.peers.perform({ type: 'send', message: n1.heartbeat(member('n2'), 1) });
-    n1.peers.perform({ type: 'probe', node: 'n2' as NodeId });
-    await world.run(500);
-    expect(n1.events.map(({ type }) => type).toSorted()).toEqual(['probed', 'unreachable']);
-    expect(n1.all('probed')[0]?.outcome).toBe('other');
-  });
+test('a second process on a machine dials its peers, which can challenge the first', async () => {
+  const world = new TestWorld(['n1', 'n2']);
+  const [first] = (await world.cluster('n1', 'n2')) as [TestProcess];
+  const { counts } = world.coverage;
+  await world.cluster('n1');
+  expect([counts.has('second process refused'), counts.has('silent process replaced')]).toEqual([true, false]);
+  world.network.pause(first.member.node, first.boot);
+  await world.run(1_900);
+  expect(counts.has('silent process replaced')).toBe(true);
 });

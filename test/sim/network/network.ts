@@ -1,33 +1,19 @@
 import type { BootId, NodeId } from '../../../src/base/ids.js';
 import type { Message } from '../../../src/raft/types.js';
-import type { PeerPort } from '../../../src/replica/ports.js';
-import type { FormRequest, FormResponse } from '../../../src/replica/types.js';
-import type { IncomingKind } from '../../../src/transport/incoming.js';
-import type { Endpoint, BootstrapEndpoint, SimRuntime } from '../ports.js';
-import { ask } from './bootstrap.js';
-import { type PeerCodec, createPeerCodec } from './codec.js';
-import type { Dialled, DialOwner, ConnectResult, Network } from './dialling.js';
+import type { Event, Hello } from '../../../src/replica/types.js';
+import type { IncomingKind } from '../../../src/transport/channel.js';
+import type { PeerService } from '../../../src/transport/platform.js';
+import type { SimRuntime } from '../ports.js';
 import { MessageFaults } from './message-faults.js';
 import type { NetworkParameters } from './parameters.js';
-import type { Part } from './part.js';
-import { SimPeers } from './peers.js';
 import { SimProcess } from './process.js';
-import { Stream } from './stream.js';
+import { type End, Stream } from './stream.js';
 import { Pipe, Wire } from './wire.js';
-
-/** A process at a member's peer address. */
-interface HostedProcess {
-  readonly boot: BootId;
-  /** The handler of bootstrap requests, once the process listens. */
-  listener: BootstrapEndpoint | undefined;
-  /** Undefined until the process has joined an incarnation. */
-  peers: SimPeers | undefined;
-}
 
 /** The machine at a member's peer address. */
 interface Host {
   /** The oldest process accepts connections. Any other runs on a cloned directory; it dials but cannot be reached. */
-  readonly processes: HostedProcess[];
+  readonly processes: SimProcess[];
   /** The machine has no power, so connects get no response. */
   poweredOff: boolean;
   /** Connections are refused even if a process is listening. */
@@ -41,43 +27,49 @@ interface Host {
 export type ProcessEnding = 'stopped' | 'closed' | 'power';
 
 /**
- * The network between the members of a simulated cluster. Each process gets the same events as from the production
- * transport (`src/transport`). It opens three streams (control, append and forward) to every other node in its
- * configuration. The parameters and the injected faults decide how those streams misbehave.
+ * The machines of a simulated cluster and the connections between them. The parameters and the injected faults decide
+ * how those connections misbehave.
  */
-export class SimNetwork implements Network {
+export class SimNetwork {
   readonly wire: Wire;
-  readonly codec: PeerCodec;
-  readonly #messageFaults: MessageFaults;
+  readonly messageFaults: MessageFaults;
   readonly #hosts = new Map<NodeId, Host>();
   readonly #streams = new Set<Stream>();
-  #askEpoch = 0;
+  /** A unary call is reset if this number changes while its request is in flight. */
+  callEpoch = 0;
 
   constructor(runtime: SimRuntime, parameters: NetworkParameters) {
     this.wire = new Wire(runtime, parameters);
-    this.codec = createPeerCodec(parameters.codecs);
-    this.#messageFaults = new MessageFaults(this.wire);
+    this.messageFaults = new MessageFaults(this.wire);
   }
 
-  /** Opens a process's peer listener, before {@link attach}. It serves bootstrap requests until {@link detach}. */
-  listen(node: NodeId, boot: BootId, listener: BootstrapEndpoint): void {
-    this.#hostedProcess(node, boot).listener = listener;
+  /** Adds a process, and powers its machine on. */
+  attach(node: NodeId, boot: BootId, dispatch: (event: Event) => void): SimProcess {
+    const host = this.#host(node);
+    const process = new SimProcess(this.wire.runtime, node, boot, dispatch);
+    if (host.processes.length > 0) this.#count('two processes of one member');
+    host.processes.push(process);
+    if (host.poweredOff) this.#powerOn(node, host);
+    return process;
   }
 
-  /** Connects a process to the other members of its incarnation. No event is dispatched before this returns. */
-  attach(endpoint: Endpoint): PeerPort {
-    const process = new SimProcess(this.wire.runtime, endpoint);
-    const hosted = this.#hostedProcess(process.node, endpoint.boot);
-    hosted.peers = new SimPeers(this, process);
-    return hosted.peers;
+  /** Records that a process has joined an incarnation. */
+  joined({ incarnation, node, directory, boot }: Hello): void {
+    const process = this.#processOf(node, boot);
+    if (process !== undefined) process.identity = `${incarnation} ${node} ${directory}`;
   }
 
-  /** Removes a process that has ended. Does nothing if it neither listened nor was attached. */
+  /** Returns the process that owns a machine's peer port. */
+  listenerAt(node: NodeId): SimProcess | undefined {
+    return this.#host(node).processes[0];
+  }
+
+  /** Removes a process that has ended. Does nothing if it was not attached. */
   detach(node: NodeId, boot: BootId, how: ProcessEnding): void {
     const host = this.#host(node);
     const at = host.processes.findIndex((each) => each.boot === boot);
     if (at < 0) return;
-    const process = host.processes.splice(at, 1)[0]?.peers?.process;
+    const process = host.processes.splice(at, 1)[0];
     if (how === 'power' && host.processes.length === 0) host.poweredOff = true;
     if (process === undefined) return;
     process.die();
@@ -85,7 +77,7 @@ export class SimNetwork implements Network {
       const side = stream.sideOf(process);
       if (side === undefined) continue;
       if (how === 'power') this.#startKeepAliveTimers(stream, () => true);
-      else stream.close(side, how === 'stopped' ? 'flushed' : 'reset', 'the process ended');
+      else stream.close(side, how === 'stopped' ? 'flushed' : 'reset');
     }
   }
 
@@ -103,24 +95,9 @@ export class SimNetwork implements Network {
     this.#processOf(node, boot)?.resume();
   }
 
-  /** Sends a bootstrap request. `done` gets undefined if no response arrives. Returns a function that cancels it. */
-  ask(
-    from: NodeId,
-    to: NodeId,
-    request: FormRequest,
-    timeoutMs: number,
-    done: (response: FormResponse | undefined) => void,
-  ): () => void {
-    const target = this.#host(to);
-    const epoch = this.#askEpoch;
-    const listener = (): BootstrapEndpoint | undefined =>
-      epoch === this.#askEpoch ? target.processes[0]?.listener : undefined;
-    return ask(this, { from, to, request, timeoutMs, done, listener });
-  }
-
   /** Resets the bootstrap requests in flight. */
   resetAsks(): void {
-    this.#askEpoch++;
+    this.callEpoch++;
   }
 
   /** Blocks the link from `from` to `to`. Streams between the two stay open until each end's keepalive times out. */
@@ -153,20 +130,20 @@ export class SimNetwork implements Network {
     this.wire.runtime.trace(`${on ? 'refuse' : 'accept'} ${node}`);
     if (!on) return;
     this.#count('refused but alive');
-    for (const stream of this.#streams) if (stream.touches(node)) stream.reset('reset by the network');
+    for (const stream of this.#streams) if (stream.touches(node)) stream.reset();
   }
 
   /** Breaks all connections of a machine. Both ends notice at once, and all data in flight is lost. */
   sever(node: NodeId): void {
     this.#count('connections severed');
     this.wire.runtime.trace(`sever ${node}`);
-    for (const stream of [...this.#streams]) if (stream.touches(node)) stream.sever('severed by the network');
+    for (const stream of [...this.#streams]) if (stream.touches(node)) stream.sever();
   }
 
   /** Delivers an earlier message now, despite any partition, as if its stream had stalled. */
   deliverLate(message: Message): void {
     const { to } = message;
-    this.#host(to.node).processes[0]?.peers?.process.emit({ type: 'message', message });
+    this.listenerAt(to.node)?.dispatch({ type: 'message', message });
   }
 
   /** Ends all partitions and stalls, and lets every machine accept connections again. */
@@ -178,7 +155,7 @@ export class SimNetwork implements Network {
 
   /** No message that was sent so far will be replayed. */
   forgetMessages(): void {
-    this.#messageFaults.forget();
+    this.messageFaults.forget();
   }
 
   /** Ends the random faults. From now on Raft messages arrive once, in order and without latency spikes. */
@@ -194,59 +171,44 @@ export class SimNetwork implements Network {
     };
   }
 
-  dial(process: SimProcess, to: NodeId, kind: IncomingKind, owner: DialOwner): Dialled {
-    const lost = (reason: string): void => {
-      owner.lost(reason);
-    };
-    const stream = new Stream(this.wire, kind, { process, lost }, to, (over) => this.#streams.delete(over));
+  /** Creates a connection that has not been dialled yet. */
+  createStream(kind: IncomingKind, dialer: End, to: NodeId): Stream {
+    const stream = new Stream(this.wire, kind, dialer, to, (over) => this.#streams.delete(over));
     this.#streams.add(stream);
-    const hello = this.codec.hello(process.hello);
-    let acceptor: SimPeers | undefined;
+    return stream;
+  }
+
+  /** Dials `stream`. Calls `accepted` if the connect reaches a listener, even one whose process is paused. */
+  connect(stream: Stream, to: NodeId, accepted: (process: SimProcess, service: PeerService) => void): void {
     stream.connect(() => {
       const host = this.#host(to);
       if (host.poweredOff) return;
-      acceptor = host.processes[0]?.peers;
-      if (isRefusing(host) || acceptor === undefined) {
-        // A real hello follows the connect, so a process that has died since sends none.
-        if (!isRefusing(host) && process.alive) host.processes[0]?.listener?.dialled?.(hello());
-        stream.refuse(isRefusing(host) ? 'connection refused' : 'not bootstrapped yet');
-        return;
-      }
-      const { incoming, process: target } = acceptor;
-      stream.accept({ process: target, lost: () => undefined });
-      target.run(() => {
-        incoming.onHello(stream, hello, owner);
-      });
+      const [process] = host.processes;
+      if (host.refusing || process?.service === undefined) stream.refuse();
+      else accepted(process, process.service);
     });
-    const take = (part: Part): void => {
-      acceptor?.incoming.onPart(stream, part);
-    };
-    return {
-      stream,
-      send: (part) => {
-        this.#messageFaults.send(stream, process.hello.incarnation, part, take);
-      },
-    };
   }
 
-  tryConnect(from: NodeId, to: NodeId, done: (result: ConnectResult) => void): void {
+  /** Connects and disconnects again. `done` is never called if the machine is unreachable. */
+  tryConnect(from: NodeId, to: NodeId, done: (result: 'refused' | 'accepted') => void): void {
     const there = new Pipe(this.wire, from, to, 'dial');
     const back = new Pipe(this.wire, to, from, 'dial');
     there.send(() => {
       const host = this.#host(to);
       if (host.poweredOff) return;
-      const result = isRefusing(host) ? 'refused' : 'accepted';
+      const result = host.refusing || host.processes[0]?.service === undefined ? 'refused' : 'accepted';
       back.send(() => {
         done(result);
       });
     }, 'connect');
   }
 
-  raise(error: Error): void {
+  /** Fails the run with an error that was caught in a promise. */
+  readonly raise = (error: unknown): void => {
     this.wire.runtime.scheduler.after(0, () => {
       throw error;
     });
-  }
+  };
 
   #host(node: NodeId): Host {
     let host = this.#hosts.get(node);
@@ -257,20 +219,8 @@ export class SimNetwork implements Network {
     return host;
   }
 
-  /** Returns the process with this boot id. An unknown id adds a process and powers the machine on. */
-  #hostedProcess(node: NodeId, boot: BootId): HostedProcess {
-    const host = this.#host(node);
-    let hosted = host.processes.find((each) => each.boot === boot);
-    if (hosted !== undefined) return hosted;
-    hosted = { boot, listener: undefined, peers: undefined };
-    if (host.processes.length > 0) this.#count('two processes of one member');
-    host.processes.push(hosted);
-    if (host.poweredOff) this.#powerOn(node, host);
-    return hosted;
-  }
-
   #processOf(node: NodeId, boot: BootId): SimProcess | undefined {
-    return this.#host(node).processes.find((each) => each.boot === boot)?.peers?.process;
+    return this.#host(node).processes.find((each) => each.boot === boot);
   }
 
   /** Closes each end of `stream` after its keepalive timeout, if `lasts` reports that the outage still continues. */
@@ -287,16 +237,11 @@ export class SimNetwork implements Network {
     host.poweredOff = false;
     for (const stream of [...this.#streams]) {
       const side = stream.deadSide(node);
-      if (side !== undefined) stream.notifyClosed(side, 'reset', 'the machine was restarted');
+      if (side !== undefined) stream.notifyClosed(side, 'reset');
     }
   }
 
   #count(name: string): void {
     this.wire.runtime.coverage.count(name);
   }
-}
-
-/** A connection is refused if no process listens, or if that fault is injected. */
-function isRefusing(host: Host): boolean {
-  return host.refusing || host.processes.length === 0;
 }

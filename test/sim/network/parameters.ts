@@ -21,10 +21,8 @@ export interface NetworkParameters {
   readonly keepAliveMs: number;
   /** The approximate size of the records in a snapshot chunk, in bytes. */
   readonly chunkBytes: number;
-  /** A peer link allows this many parts in flight, and as many queued behind them. Further parts are dropped. */
+  /** A connection is full with this many parts in flight. The transport queues as many again, and drops the rest. */
   readonly room: number;
-  /** Whether all traffic passes through the production codecs. Otherwise it travels as objects. */
-  readonly codecs: boolean;
 }
 
 /** See {@link NetworkParameters.spikeChance}. */

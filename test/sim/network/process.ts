@@ -1,44 +1,36 @@
-import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
-import type { NodeId } from '../../../src/base/ids.js';
-import type { Event, Hello } from '../../../src/replica/types.js';
-import type { Endpoint, SimRuntime } from '../ports.js';
+import type { BootId, NodeId } from '../../../src/base/ids.js';
+import type { Event } from '../../../src/replica/types.js';
+import type { PeerService } from '../../../src/transport/platform.js';
+import type { SimRuntime } from '../ports.js';
 
 /**
  * A member's process as the network sees it: running, paused or dead. All its work goes through {@link run}, which
  * defers the work while the process is paused and drops it once the process is dead.
  */
 export class SimProcess {
-  readonly endpoint: Endpoint;
   readonly node: NodeId;
-  /** The identity that the process sends on every stream. */
-  readonly hello: Hello;
+  readonly boot: BootId;
+  /** Dispatches an event to the process's executor, past its transport. */
+  readonly dispatch: (event: Event) => void;
+  /** The handler of the peer port, while the process listens. */
+  service: PeerService | undefined;
+  /** The incarnation and the member, once the process has joined. A message is replayed only under the same identity. */
+  identity: string | undefined;
   readonly #runtime: SimRuntime;
   #alive = true;
   /** The deferred tasks while the process is paused; otherwise undefined. */
   #deferred: (() => void)[] | undefined;
   #pauses = 0;
 
-  constructor(runtime: SimRuntime, endpoint: Endpoint) {
-    const { member, boot, genesis } = endpoint;
+  constructor(runtime: SimRuntime, node: NodeId, boot: BootId, dispatch: (event: Event) => void) {
     this.#runtime = runtime;
-    this.endpoint = endpoint;
-    this.node = member.node;
-    this.hello = {
-      cluster: genesis.cluster,
-      incarnation: genesis.incarnation,
-      node: member.node,
-      directory: member.directory,
-      boot,
-      format: endpoint.maxClusterVersion ?? LATEST_CLUSTER_VERSION,
-    };
+    this.node = node;
+    this.boot = boot;
+    this.dispatch = dispatch;
   }
 
   get alive(): boolean {
     return this.#alive;
-  }
-
-  get paused(): boolean {
-    return this.#deferred !== undefined;
   }
 
   run(task: () => void): void {
@@ -66,12 +58,6 @@ export class SimProcess {
     return new Promise((resolve) => {
       this.run(resolve);
     });
-  }
-
-  /** Dispatches an event to the process's executor. */
-  emit(event: Event): void {
-    if (!this.#alive) return;
-    this.endpoint.dispatch(event);
   }
 
   /** Pauses the process. Returns a function that reports whether this same pause still lasts. */

@@ -1,9 +1,13 @@
+import { status } from '@grpc/grpc-js';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Random } from '../../../src/base/random.js';
-import type { IncomingKind } from '../../../src/transport/incoming.js';
+import type { IncomingKind } from '../../../src/transport/channel.js';
+import type { Status } from '../../../src/transport/platform.js';
 import { chance } from '../random.js';
 import type { SimProcess } from './process.js';
 import { type Delivery, Pipe, type Wire } from './wire.js';
+
+const BROKEN: Status = { code: status.UNAVAILABLE, details: 'the connection failed' };
 
 /** The two ends of a stream. */
 export type Side = 'dialer' | 'acceptor';
@@ -12,7 +16,7 @@ export type Side = 'dialer' | 'acceptor';
 export interface End {
   readonly process: SimProcess;
   /** Reports that the other end has gone, or seems to have. Runs at most once, and never after a local close. */
-  readonly lost: (reason: string) => void;
+  readonly lost: (reason: Status) => void;
 }
 
 /** One connection between two processes, which carries one stream. Holds the state of both ends. */
@@ -93,9 +97,9 @@ export class Stream {
   }
 
   /** Makes the accepting machine refuse the connection. */
-  refuse(reason: string): void {
+  refuse(): void {
     this.#pipes.acceptor.send(() => {
-      this.#lose('dialer', reason);
+      this.#lose('dialer', BROKEN);
     });
   }
 
@@ -108,7 +112,7 @@ export class Stream {
   }
 
   /** Closes this end and notifies the other. After a `reset`, packets in flight may be lost. */
-  close(side: Side, how: 'flushed' | 'reset', reason: string): void {
+  close(side: Side, how: 'flushed' | 'reset', reason = BROKEN): void {
     if (this.#ends[side] === undefined) return;
     this.#ends[side] = undefined;
     this.notifyClosed(side, how, reason);
@@ -116,7 +120,7 @@ export class Stream {
   }
 
   /** Sends the end opposite `side` a notice that the stream has ended. */
-  notifyClosed(side: Side, how: 'flushed' | 'reset', reason: string): void {
+  notifyClosed(side: Side, how: 'flushed' | 'reset', reason = BROKEN): void {
     const other = otherSide(side);
     if (this.#ends[other] === undefined) return;
     const lose = (): void => {
@@ -127,15 +131,15 @@ export class Stream {
   }
 
   /** Resets the connection from outside. Both ends are notified after the usual latency. */
-  reset(reason: string): void {
-    this.notifyClosed('dialer', 'reset', reason);
-    this.notifyClosed('acceptor', 'reset', reason);
+  reset(): void {
+    this.notifyClosed('dialer', 'reset');
+    this.notifyClosed('acceptor', 'reset');
   }
 
   /** Like {@link reset}, but both ends are notified at once and all packets in flight are lost. */
-  sever(reason: string): void {
-    this.#lose('dialer', reason);
-    this.#lose('acceptor', reason);
+  sever(): void {
+    this.#lose('dialer', BROKEN);
+    this.#lose('acceptor', BROKEN);
   }
 
   /** Closes this end because its keepalive has timed out. */
@@ -143,13 +147,13 @@ export class Stream {
     this.#runAt(side, (end) => {
       this.#wire.runtime.coverage.count('stream ended by keep-alive');
       this.#ends[side] = undefined;
-      this.notifyClosed(side, 'reset', 'the keepalive of the other end timed out');
-      end.lost('keep-alive');
+      this.notifyClosed(side, 'reset');
+      end.lost(BROKEN);
       this.#settle();
     });
   }
 
-  #lose(side: Side, reason: string): void {
+  #lose(side: Side, reason: Status): void {
     this.#runAt(side, (end) => {
       this.#ends[side] = undefined;
       end.lost(reason);
