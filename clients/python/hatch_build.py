@@ -9,7 +9,7 @@ class CopyGuardFiles(BuildHookInterface):
     def initialize(self, version, build_data):
         root = Path(self.root)
         # An editable install reads the files in place, and a source archive already has them.
-        if version == "editable" or (root / "src/fencepost/fencing/postgres.sql").exists():
+        if version == "editable" or (root / "PKG-INFO").exists():
             return
         target = "src/fencepost/fencing" if self.target_name == "sdist" else "fencepost/fencing"
         for guard in ("sqlfence", "redisfence"):
