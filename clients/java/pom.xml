@@ -35,10 +35,11 @@
 
   <dependencies>
     <!--
-      Only compilers need the annotations. Public types are @NullMarked, and NullAway checks their code. A part is
-      @NullUnmarked where Kotlin would otherwise reject working code, such as `fenced<Void, Exception>(…) { null }`,
-      an override with a nullable parameter, or a test's record with null in it. A class with a generic method marks its
-      other methods singly, because Kotlin ignores a method's @NullUnmarked for its type parameters.
+      Only compilers need the annotations. Public types are @NullMarked, and NullAway checks the marked code. A method
+      of 0.4.0 with a reference parameter is unmarked, because Kotlin would reject a nullable argument that it used to
+      accept. So is a method or record with a generic result, which Kotlin code may assign to an Optional<T?>.
+      A class with a generic method marks its other methods singly, because Kotlin ignores a method's
+      @NullUnmarked for its type parameters.
     -->
     <dependency>
       <groupId>org.jspecify</groupId>

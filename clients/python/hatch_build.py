@@ -1,12 +1,13 @@
 """Copies the guards' SQL and Lua from the Go module, which has them committed because Go has no build step."""
 
 from pathlib import Path
+from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 
 class CopyGuardFiles(BuildHookInterface):
-    def initialize(self, version, build_data):
+    def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         root = Path(self.root)
         # An editable install reads the files in place, and a source archive already has them.
         if version == "editable" or (root / "PKG-INFO").exists():

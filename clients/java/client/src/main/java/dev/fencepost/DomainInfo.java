@@ -3,7 +3,6 @@ package dev.fencepost;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.NullUnmarked;
 
 /**
@@ -12,9 +11,7 @@ import org.jspecify.annotations.NullUnmarked;
  * @param remaining the time until the lease expires without a renewal
  * @param waiters the holder names of the first 100 waiters; empty in a {@link Listing}
  */
-@NullMarked
+@NullUnmarked
 public record DomainInfo(
     String name, Optional<LeaseInfo> lease, Duration remaining, int queueLength, List<String> waiters,
-    Duration coolDownRemaining) {
-  @NullUnmarked public DomainInfo {}
-}
+    Duration coolDownRemaining) {}

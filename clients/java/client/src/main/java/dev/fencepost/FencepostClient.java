@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -67,8 +68,7 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Acquires a lease with the {@linkplain LeaseOptions#LeaseOptions() default options}. */
-  @NullMarked
-  public Lease acquire(String domain) throws InterruptedException {
+  public @NonNull Lease acquire(String domain) throws InterruptedException {
     return acquire(domain, new LeaseOptions());
   }
 
@@ -79,8 +79,7 @@ public final class FencepostClient implements AutoCloseable {
    * @param domain segments of {@code [A-Za-z0-9._~:@+=-]} between single slashes, at most 255 bytes
    * @throws NotGrantedException if the domain is not available within the wait
    */
-  @NullMarked
-  public Lease acquire(String domain, LeaseOptions options) throws InterruptedException {
+  public @NonNull Lease acquire(String domain, LeaseOptions options) throws InterruptedException {
     return acquire(domain, options, new Acquire.Listener() {});
   }
 
@@ -108,8 +107,7 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Works like {@code acquire}, but returns nothing if the domain is not available. A wrong slot count throws. */
-  @NullMarked
-  public Optional<Lease> tryAcquire(String domain, LeaseOptions options) throws InterruptedException {
+  public @NonNull Optional<Lease> tryAcquire(String domain, LeaseOptions options) throws InterruptedException {
     try {
       return Optional.of(acquire(domain, options));
     } catch (NotGrantedException error) {
@@ -125,8 +123,7 @@ public final class FencepostClient implements AutoCloseable {
    * @throws NotGrantedException if a domain is not available within the wait
    * @throws LeaseLostException if one lease is lost during the wait for another
    */
-  @NullMarked
-  public Several acquireAll(Collection<String> domains, LeaseOptions options) throws InterruptedException {
+  public @NonNull Several acquireAll(Collection<String> domains, LeaseOptions options) throws InterruptedException {
     return new Several(this, domains, options);
   }
 
@@ -150,28 +147,24 @@ public final class FencepostClient implements AutoCloseable {
    * @throws InterruptedException after the worker has left and released its shards
    * @throws IllegalArgumentException if another worker has a different number of shards
    */
-  @NullMarked
   public void group(String name, GroupOptions options, ShardWork work) throws InterruptedException {
     new Group(this, name, options, work).run();
   }
 
   /** Reads a domain or a slot linearizably. An unused domain has no lease, which is not an error. */
-  @NullMarked
-  public DomainInfo get(String domain) throws InterruptedException {
+  public @NonNull DomainInfo get(String domain) throws InterruptedException {
     var request = GetRequest.newBuilder().setDomain(domain).build();
     return Views.domain(retry.call(Rpc.GET, request, settings.callTimeoutMs).body().getDomain());
   }
 
   /** Returns whether a token is current. The result may be stale at once, so it does not replace a guard. */
-  @NullMarked
   public boolean verify(String domain, long token) throws InterruptedException {
     var request = VerifyRequest.newBuilder().setLease(LeaseRef.newBuilder().setDomain(domain).setToken(token)).build();
     return retry.call(Rpc.VERIFY, request, settings.callTimeoutMs).body().hasCurrent();
   }
 
   /** Lists the domains under a prefix that are held, in cool-down or have waiters. The pages are not one snapshot. */
-  @NullMarked
-  public Listing list(String prefix) throws InterruptedException {
+  public @NonNull Listing list(String prefix) throws InterruptedException {
     var request = ListRequest.newBuilder().setPrefix(prefix).setPageSize(1_000);
     List<DomainInfo> domains = new ArrayList<>();
     long revision = 0;
@@ -190,20 +183,17 @@ public final class FencepostClient implements AutoCloseable {
    * @param timeout the limit in place of the call timeout, from 100 ms to an hour
    * @throws FencepostException if the check fails
    */
-  @NullMarked
   public void ping(Duration timeout) throws InterruptedException {
     Ping.run(retry, Checks.millis("timeout", timeout, 100, Checks.HOUR_MS));
   }
 
   /** Starts a watch of the changes under a prefix. It reports every change after this call has returned. */
-  @NullMarked
-  public Watch observe(String prefix) throws InterruptedException {
+  public @NonNull Watch observe(String prefix) throws InterruptedException {
     return observe(prefix, 0);
   }
 
   /** Starts a watch at a revision, such as that of a listing plus 1. It fails like {@link Watch#next}. */
-  @NullMarked
-  public Watch observe(String prefix, long fromRevision) throws InterruptedException {
+  public @NonNull Watch observe(String prefix, long fromRevision) throws InterruptedException {
     var watch = new Watch(settings, retry.endpoints, Objects.requireNonNull(prefix), fromRevision, watches::remove);
     watches.add(watch);
     try {

@@ -15,10 +15,8 @@ import org.jspecify.annotations.NullUnmarked;
  * @param reason a fixed word, such as held, cancelled, deadline or stale; empty for a grant and a release
  * @param duration the length of the wait or the hold that the event ends, or else zero
  */
-@NullMarked
+@NullUnmarked
 public record LeaseEvent(Type type, String domain, Optional<Lease> lease, String reason, Duration duration) {
-  @NullUnmarked public LeaseEvent {}
-
   /** A further component would break the record patterns of programs. Weak keys are compared by identity. */
   private static final Map<LeaseEvent, Throwable> ERRORS = new MapMaker().weakKeys().makeMap();
 
@@ -42,6 +40,7 @@ public record LeaseEvent(Type type, String domain, Optional<Lease> lease, String
    * Returns what the acquire threw, for the reason {@code error}, or what the work threw before {@link Type#RELEASED}
    * or {@link Type#LOST}. It is no component, so a copy of the event lacks it.
    */
+  @NullMarked
   public Optional<Throwable> error() {
     return Optional.ofNullable(ERRORS.get(this));
   }

@@ -4,7 +4,6 @@ import java.io.Serializable;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.NullUnmarked;
 
 /**
@@ -12,9 +11,7 @@ import org.jspecify.annotations.NullUnmarked;
  *
  * @param grantedAt the leader's wall clock time, for display only
  */
-@NullMarked
+@NullUnmarked
 public record LeaseInfo(
     String domain, long token, String holder, Map<String, String> metadata, Duration ttl, Instant grantedAt,
-    boolean shared) implements Serializable {
-  @NullUnmarked public LeaseInfo {}
-}
+    boolean shared) implements Serializable {}

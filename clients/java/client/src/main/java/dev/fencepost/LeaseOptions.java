@@ -5,7 +5,9 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The immutable options of an acquire. Each method returns a copy, or throws an {@link IllegalArgumentException} for a
@@ -34,12 +36,14 @@ public final class LeaseOptions {
   }
 
   /** Sets how long the lease lasts after its last renewal, from the cluster's minimum (3 s by default) to a day. */
-  public LeaseOptions withTtl(Duration ttl) {
+  @NullUnmarked
+  public @NonNull LeaseOptions withTtl(Duration ttl) {
     return with(template.toBuilder().setTtlMs(Checks.millis("ttl", ttl, 1, Checks.DAY_MS)));
   }
 
   /** Sets how long to wait in the queue, or for the cluster to start, up to a day. */
-  public LeaseOptions withWait(Duration wait) {
+  @NullUnmarked
+  public @NonNull LeaseOptions withWait(Duration wait) {
     return withWaitMs(Checks.millis("wait", wait, 0, Checks.DAY_MS));
   }
 
@@ -49,7 +53,8 @@ public final class LeaseOptions {
   }
 
   /** Limits how long the acquire may take beyond its wait, from 100 ms to a day. A shorter limit of the client wins. */
-  public LeaseOptions withCallTimeout(Duration timeout) {
+  @NullUnmarked
+  public @NonNull LeaseOptions withCallTimeout(Duration timeout) {
     int timeoutMs = Checks.millis("callTimeout", timeout, 100, Checks.DAY_MS);
     return new LeaseOptions(template.toBuilder(), waitMs, timeoutMs, progressTimeoutMs);
   }
@@ -60,12 +65,14 @@ public final class LeaseOptions {
   }
 
   /** Sets how long the domain stays unavailable if the lease expires, up to 10 minutes. */
-  public LeaseOptions withCoolDown(Duration coolDown) {
+  @NullUnmarked
+  public @NonNull LeaseOptions withCoolDown(Duration coolDown) {
     return with(template.toBuilder().setCoolDownMs(Checks.millis("coolDown", coolDown, 0, 600_000)));
   }
 
   /** Sets how long after the grant the domain stays unavailable even if the lease ends, up to a day. */
-  public LeaseOptions withMinHold(Duration minHold) {
+  @NullUnmarked
+  public @NonNull LeaseOptions withMinHold(Duration minHold) {
     return with(template.toBuilder().setMinHoldMs(Checks.millis("minHold", minHold, 0, Checks.DAY_MS)));
   }
 
@@ -101,7 +108,8 @@ public final class LeaseOptions {
   }
 
   /** Sets labels for operators. Keys and values may total 4 096 bytes. */
-  public LeaseOptions withMetadata(Map<String, String> metadata) {
+  @NullUnmarked
+  public @NonNull LeaseOptions withMetadata(Map<String, String> metadata) {
     int bytes = Stream.concat(metadata.keySet().stream(), metadata.values().stream())
         .mapToInt(text -> Checks.utf8("The metadata", text).length)
         .sum();

@@ -1,7 +1,6 @@
 package dev.fencepost;
 
 import java.util.List;
-import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.NullUnmarked;
 
 /**
@@ -9,7 +8,5 @@ import org.jspecify.annotations.NullUnmarked;
  *
  * @param revision the revision of the first page; observe from the next one to miss no change
  */
-@NullMarked
-public record Listing(long revision, List<DomainInfo> domains) {
-  @NullUnmarked public Listing {}
-}
+@NullUnmarked
+public record Listing(long revision, List<DomainInfo> domains) {}

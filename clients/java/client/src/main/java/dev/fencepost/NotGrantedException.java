@@ -1,7 +1,9 @@
 package dev.fencepost;
 
 import java.util.Optional;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /** The domain was not available within the wait. The code is {@code NOT_GRANTED}. */
@@ -24,7 +26,8 @@ public final class NotGrantedException extends FencepostException {
   }
 
   /** Returns the lease that holds the domain, if any. */
-  public Optional<LeaseInfo> current() {
+  @NullUnmarked
+  public @NonNull Optional<LeaseInfo> current() {
     return Optional.ofNullable(current);
   }
 

@@ -35,9 +35,8 @@ public final class Watch implements AutoCloseable {
    *
    * @param revision all changes up to this revision have been reported
    */
-  public record Observation(long revision, List<Change> changes) {
-    @NullUnmarked public Observation {}
-  }
+  @NullUnmarked
+  public record Observation(long revision, List<Change> changes) {}
 
   private final Settings settings;
   private final Endpoints endpoints;

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import javax.sql.DataSource;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
 
 /** Fences a JDBC transaction on PostgreSQL, MySQL or MariaDB. The database needs {@link #migrate}. */
@@ -113,8 +114,7 @@ public final class Fence {
   }
 
   /** Works like {@link #write(DataSource, List, FenceOptions, List)}, for one lease and with the default options. */
-  @NullMarked
-  public static long[] write(DataSource source, FencedLease lease, SqlStatement... statements) throws SQLException {
+  public static long @NonNull [] write(DataSource source, FencedLease lease, SqlStatement... statements) throws SQLException {
     return write(source, List.of(lease), new FenceOptions(), List.of(statements));
   }
 
@@ -126,8 +126,7 @@ public final class Fence {
    * <p>With pgjdbc it takes one round trip. The statements travel in turn with another driver, or if one has a
    * question mark that is no placeholder.
    */
-  @NullMarked
-  public static long[] write(
+  public static long @NonNull [] write(
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
       throws SQLException {
     try (var call = new FencedCall(leases, options.limit); var connection = source.getConnection()) {
@@ -136,14 +135,12 @@ public final class Fence {
   }
 
   /** Works like {@link #write(Connection, List, FenceOptions, List)}, for one lease and with the default options. */
-  @NullMarked
-  public static long[] write(Connection connection, FencedLease lease, SqlStatement... statements) throws SQLException {
+  public static long @NonNull [] write(Connection connection, FencedLease lease, SqlStatement... statements) throws SQLException {
     return write(connection, List.of(lease), new FenceOptions(), List.of(statements));
   }
 
   /** Works like {@link #write(DataSource, List, FenceOptions, List)}, on a connection without an open transaction. */
-  @NullMarked
-  public static long[] write(
+  public static long @NonNull [] write(
       Connection connection, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
       throws SQLException {
     try (var call = new FencedCall(leases, options.limit)) {
@@ -181,7 +178,6 @@ public final class Fence {
    *
    * @throws IllegalStateException if the connection has an open transaction
    */
-  @NullMarked
   public static void migrate(Connection connection, Migration migration) throws SQLException {
     try (var borrowed = new BorrowedConnection(connection)) {
       migration.apply(borrowed.connection);
@@ -189,7 +185,6 @@ public final class Fence {
   }
 
   /** Works like {@link #advance(Connection, Grant, Duration)}, with the lease's TTL as the limit. */
-  @NullMarked
   public static void advance(Connection connection, Lease lease) throws SQLException {
     advance(connection, lease.grant(), lease.info().ttl());
   }
@@ -208,7 +203,6 @@ public final class Fence {
    * @throws IllegalStateException if the connection is in autocommit mode, or the database is not set up
    * @throws IllegalArgumentException for another database, or a limit outside its range
    */
-  @NullMarked
   public static void advance(Connection connection, Grant grant, Duration limit) throws SQLException {
     advance(connection, grant, limit, 0);
   }

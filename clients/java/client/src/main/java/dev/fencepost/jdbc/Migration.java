@@ -8,7 +8,9 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /** What {@link Fence#migrate} sets up beside the guard's schema. Each method returns a copy with one more step. */
@@ -39,17 +41,20 @@ public final class Migration {
   }
 
   /** Lets an existing role use the guard. On MySQL and MariaDB, it is USER or USER@HOST. */
-  public Migration withGrant(String role) {
+  @NullUnmarked
+  public @NonNull Migration withGrant(String role) {
     return new Migration(Stream.concat(roles.stream(), Stream.of(Objects.requireNonNull(role))).toList(), tables);
   }
 
   /** Makes a table reject every write outside a transaction that is fenced on this domain. */
-  public Migration withProtected(String table, String domain) {
+  @NullUnmarked
+  public @NonNull Migration withProtected(String table, String domain) {
     return with(new Table(table, false, Objects.requireNonNull(domain), null, null));
   }
 
   /** Works like {@link #withProtected}, for a table that has the domain of each row in a column. */
-  public Migration withProtectedByColumn(String table, String column) {
+  @NullUnmarked
+  public @NonNull Migration withProtectedByColumn(String table, String column) {
     return with(new Table(table, true, Objects.requireNonNull(column), null, null));
   }
 

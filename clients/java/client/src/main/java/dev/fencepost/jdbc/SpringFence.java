@@ -82,7 +82,6 @@ public final class SpringFence {
    *
    * @throws dev.fencepost.FenceMovedBackException if PostgreSQL has lost a raise that this lease has committed
    */
-  @NullMarked
   public static void advance(DataSource dataSource, Lease lease) {
     new JoinedFence(dataSource, lease.grant(), lease, lease.info().ttl()).advance();
   }
@@ -97,7 +96,6 @@ public final class SpringFence {
    * @throws ConcurrencyFailureException after a deadlock or a serialization failure; repeat the transaction
    * @throws UncategorizedSQLException for any other error of the database
    */
-  @NullMarked
   public static void advance(DataSource dataSource, Grant grant, Duration limit) {
     new JoinedFence(dataSource, grant, null, limit).advance();
   }

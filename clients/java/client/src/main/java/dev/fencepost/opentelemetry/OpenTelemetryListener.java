@@ -21,7 +21,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 
 /** Turns the events of a client into the spans and metrics of docs/guides/telemetry.md. Several clients may share it. */
 @NullMarked
@@ -41,6 +43,7 @@ public final class OpenTelemetryListener implements LeaseListener {
   private final Map<Lease, Span> spans = new ConcurrentHashMap<>();
 
   /** The application supplies {@code opentelemetry-api}. */
+  @NullUnmarked
   public OpenTelemetryListener(OpenTelemetry openTelemetry) {
     tracer = openTelemetry.getTracer("fencepost", VERSION);
     var meter = openTelemetry.meterBuilder("fencepost").setInstrumentationVersion(VERSION).build();
@@ -55,6 +58,7 @@ public final class OpenTelemetryListener implements LeaseListener {
   }
 
   @Override
+  @NullUnmarked
   public void onEvent(LeaseEvent event) {
     switch (event.type()) {
       case ACQUIRED, NOT_ACQUIRED -> {
@@ -74,12 +78,14 @@ public final class OpenTelemetryListener implements LeaseListener {
 
   /** Makes the hold span current. Use it in try-with-resources after {@code acquire}. */
   @Override
-  public Scope aroundWork(Lease lease) {
+  @NullUnmarked
+  public @NonNull Scope aroundWork(Lease lease) {
     return enter(Context.current().with(spans.getOrDefault(lease, Span.current())));
   }
 
   @Override
-  public Supplier<Scope> captureContext() {
+  @NullUnmarked
+  public @NonNull Supplier<Scope> captureContext() {
     var caller = Context.current();
     return () -> enter(caller);
   }

@@ -7,7 +7,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntFunction;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.Jedis;
@@ -25,7 +27,8 @@ public final class JedisFence {
   private JedisFence() {}
 
   /** Returns a guard for one server. Pass a client's {@code getPool()}, a {@code JedisPool} or a {@code JedisSentinelPool}. */
-  public static RedisFence of(Pool<?> pool) {
+  @NullUnmarked
+  public static @NonNull RedisFence of(Pool<?> pool) {
     return new RedisFence((key, command, args) -> {
       Object resource = pool.getResource();
       if (resource instanceof Jedis jedis) {
@@ -44,7 +47,8 @@ public final class JedisFence {
    *
    * @param bySlot {@code client::getConnectionFromSlot}, for which the cluster clients of Jedis have no common type
    */
-  public static RedisFence ofCluster(UnifiedJedis client, IntFunction<Connection> bySlot) {
+  @NullUnmarked
+  public static @NonNull RedisFence ofCluster(UnifiedJedis client, IntFunction<Connection> bySlot) {
     var outdated = new AtomicBoolean();
     return new RedisFence((key, command, args) -> {
       // A read may be retried, and makes the client find the slot's new node.

@@ -15,7 +15,9 @@ import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.NullUnmarked;
 
 /**
  * Backs each ShedLock lock with a lease on {@code Names.encodeDomain("shedlock/" + name)}. {@code lockAtLeastFor} is
@@ -38,6 +40,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
   private boolean closed;
 
   /** Uses a TTL of 15 s. The caller closes the client. */
+  @NullUnmarked
   public FencepostLockProvider(FencepostClient client) {
     this(client, new LeaseOptions());
   }
@@ -46,11 +49,13 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    * Uses the TTL, the cool-down, the metadata and the call timeout of the options. That timeout is 5 s unless it is set.
    * A lock is always exclusive, and never waits.
    */
+  @NullUnmarked
   public FencepostLockProvider(FencepostClient client, LeaseOptions options) {
     this(client, options, "shedlock/");
   }
 
   /** Replaces {@code shedlock/} with a prefix that the client's role covers. All instances need the same prefix. */
+  @NullUnmarked
   public FencepostLockProvider(FencepostClient client, LeaseOptions options, String prefix) {
     this.prefix = Objects.requireNonNull(prefix);
     this.client = Objects.requireNonNull(client);
@@ -76,7 +81,8 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    *
    * @throws IllegalStateException unless this thread has the lock
    */
-  public static Lease currentLease(String name) {
+  @NullUnmarked
+  public static @NonNull Lease currentLease(String name) {
     for (var job : Job.ofThisThread()) {
       if (job.name.equals(name)) return job.lease;
     }
@@ -88,7 +94,8 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    * the call timeout throws its error. Later calls throw that error at once, until the cluster responds again.
    */
   @Override
-  public Optional<SimpleLock> lock(LockConfiguration lock) {
+  @NullUnmarked
+  public @NonNull Optional<SimpleLock> lock(LockConfiguration lock) {
     String domain = Names.encodeDomain(prefix + lock.getName());
     var starting = closing.readLock();
     starting.lock();
