@@ -10,7 +10,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { Level } from 'level';
-import { levelFence } from 'fencepost/guard/leveldb';
+import { isStale, levelFence } from 'fencepost/guard/leveldb';
 
 const OPENING_BALANCE = 1_000;
 
@@ -22,7 +22,7 @@ export async function startStore(directory) {
   /** @type {Level<string, string>} */
   const db = new Level(directory);
   await db.open();
-  const fence = levelFence(db);
+  const guard = levelFence(db);
   const payments = { guarded: 0, plain: 0 };
 
   /** @param {string} account */
@@ -46,14 +46,17 @@ export async function startStore(directory) {
     const lease = { ...body.lease, token: BigInt(body.lease.token) };
     if (action === 'read') {
       // The fence is raised before the read, so that an earlier holder cannot write after it.
-      if (account === 'guarded') await fence.open(lease);
-      return String(await balanceOf(account));
+      return String(await (account === 'guarded' ? guard.fenced(lease, () => balanceOf(account)) : balanceOf(account)));
     }
     if (account === 'guarded') {
-      const { status } = await fence.run(lease, (data) => {
-        data.put(account, String(body.balance));
-      });
-      if (status !== 'applied') return `REJECTED as ${status}`;
+      try {
+        await guard.fenced(lease, (data) => {
+          data.put(account, String(body.balance));
+        });
+      } catch (error) {
+        if (isStale(error)) return 'REJECTED as stale';
+        throw error;
+      }
     } else await db.put(account, String(body.balance));
     payments[account]++;
     return 'applied';
