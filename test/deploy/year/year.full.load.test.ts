@@ -26,7 +26,7 @@ const ISOLATION = ['--net', '--pid', '--mount-proc', '--kill-child'];
 const TRANSCRIPTS = join(ROOT, '.cache/year');
 
 // More years at once take longer in total, because waiting nodes use the CPU too.
-vi.setConfig({ maxConcurrency: availableParallelism() + 1 });
+vi.setConfig({ maxConcurrency: availableParallelism() });
 
 const folder = temporaryFolder(afterAll);
 const standIns = installStandIns(folder);
@@ -61,7 +61,10 @@ test.concurrent.for(SEEDS)(
       JSON.stringify(programs),
     ];
     const child = new Child('unshare', [...ISOLATION, 'sh', '-c', script, transcript, ...year], { cwd, env });
-    context.onTestFinished(() => child.kill());
+    context.onTestFinished(async () => {
+      await child.kill();
+      rmSync(cwd, { recursive: true });
+    });
     const { code, stderr } = await child.result();
     if (code === 0) return;
     const end = readFileSync(transcript, 'utf8').split('\n').slice(-40).join('\n');
