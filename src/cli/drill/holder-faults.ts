@@ -71,7 +71,7 @@ export class HolderFaults {
       if (performance.now() - pausedMs < lease.ttlMs / 2) this.trusting++;
       this.#stage.timeline.say(
         `${worker.name} loses ${lease.domain} (token ${lease.token}) ${WORDS[at]} its work, ` +
-          `and continues ${WORDS[next.lease.finished ? 'after' : successorAt]} that of ${next.worker.name}`,
+          `and resumes ${WORDS[next.lease.finished ? 'after' : successorAt]} ${next.worker.name}'s work`,
       );
     }
     if (at === 'end') {
