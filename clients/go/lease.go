@@ -229,7 +229,7 @@ func (l *Lease) settle(cause error) {
 		return
 	}
 	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
-	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: l.own}, limits)
+	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: &l.own}, limits)
 	l.releaseErr = err
 	if err != nil || got.body.Released {
 		return

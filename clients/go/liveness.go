@@ -205,7 +205,7 @@ func (l *liveness) askForLeader(ctx context.Context, at *endpoint, domain string
 	}
 	x := l.transport.newExchange(ctx, at, probes)
 	x.keepsEndpoint = true
-	request := pb.VerifyRequest{Lease: pb.LeaseRef{Domain: domain, Token: 1}, Freshness: "FRESHNESS_LOCAL"}
+	request := pb.VerifyRequest{Lease: &pb.LeaseRef{Domain: domain, Token: 1}, Freshness: "FRESHNESS_LOCAL"}
 	body, failure := x.post("Verify", "application/json", encode(request), checkTimeout)
 	if failure != nil {
 		return ""

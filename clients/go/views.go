@@ -94,7 +94,7 @@ func (c *Client) List(ctx context.Context, prefix string) (Listing, error) {
 // Verify reports whether token belongs to the domain's current lease. The read is linearizable, but it does not replace
 // a guard, because the result may be out of date by the time the caller acts on it.
 func (c *Client) Verify(ctx context.Context, domain string, token int64) (bool, error) {
-	got, err := read[pb.VerifyResponse](ctx, c, "Verify", pb.VerifyRequest{Lease: pb.LeaseRef{Domain: domain, Token: token}})
+	got, err := read[pb.VerifyResponse](ctx, c, "Verify", pb.VerifyRequest{Lease: &pb.LeaseRef{Domain: domain, Token: token}})
 	return err == nil && got.Current != nil, err
 }
 

@@ -1,6 +1,7 @@
 package fencepost
 
 import (
+	"encoding/json"
 	"testing"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
@@ -17,6 +18,18 @@ func TestFieldsAndReasonsOfANewerNodeAreIgnored(t *testing.T) {
 	end, malformed := decodeEnded("\x78\x81\x01" + "\x7912345678" + "\x7a\x02ab" + "\x7d1234" + "\x10\x63" + "\x1a\x03ops")
 	equal(t, end, pb.Ended{By: "ops"})
 	equal(t, malformed, false)
+}
+
+// An older node rejects a JSON key that it does not know.
+func TestARequestOmitsTheFieldsThatItDoesNotUse(t *testing.T) {
+	for _, request := range []any{
+		pb.AcquireRequest{}, pb.RenewRequest{}, pb.ReleaseRequest{}, pb.WithdrawRequest{},
+		pb.VerifyRequest{}, pb.GetRequest{}, pb.ListRequest{}, pb.WatchRequest{},
+	} {
+		if data, _ := json.Marshal(request); string(data) != "{}" {
+			t.Errorf("an empty %T is sent as %s", request, data)
+		}
+	}
 }
 
 func TestAMalformedMessageIsDetected(t *testing.T) {

@@ -1,7 +1,4 @@
-/**
- * Generates the messages of the Go client, as `gofmt` would print them. Only the members of a oneof are pointers, so no
- * response can cause a nil dereference by omitting another field.
- */
+/** Generates the messages of the Go client, as `gofmt` would print them. */
 import protobuf from 'protobufjs';
 import { fieldsOf, isVarint, nameOf, oneofOf } from './schema.js';
 
@@ -52,12 +49,22 @@ function goName(field) {
   return protobuf.util.ucFirst(nameOf(field)).replace(/(Id|Ttl)(?![a-z])/g, (word) => word.toUpperCase());
 }
 
+/**
+ * Whether a singular message field is a pointer. Go's JSON never omits a struct, and an older node rejects a key that it
+ * does not know, so a request needs pointers. A response has them only in a oneof, so that no other omitted field can
+ * cause a nil dereference.
+ * @type {(field: protobuf.Field) => boolean}
+ */
+function isPointer(field) {
+  return oneofOf(field) !== undefined || field.parent?.name.endsWith('Request') === true;
+}
+
 /** @type {(field: protobuf.Field) => string} */
 function goType(field) {
   const { type, map, repeated, partOf, resolvedType } = field;
   if (map && type === 'string') return 'map[string]string';
   if (!map && resolvedType instanceof protobuf.Type)
-    return repeated ? `[]${type}` : oneofOf(field) === undefined ? type : `*${type}`;
+    return repeated ? `[]${type}` : isPointer(field) ? `*${type}` : type;
   if (map || repeated || partOf !== null || (resolvedType === null && !SCALARS.includes(type)))
     throw new Error(`${field.fullName} has a type that the Go client lacks; add it to scripts/generate/go.js`);
   return resolvedType === null ? type : 'protobuf.Enum';
@@ -101,7 +108,7 @@ function encodeField(field) {
   if (resolvedType instanceof protobuf.Enum) return [`to.Enum(${id}, ${value}, namesOf${type})`];
   if (field.repeated) return block(`for at := range ${value}`, [`to.Message(${id}, ${value}[at].Encode)`]);
   const write = [`to.Message(${id}, ${value}.Encode)`];
-  return oneofOf(field) === undefined ? write : block(`if ${value} != nil`, write);
+  return isPointer(field) ? block(`if ${value} != nil`, write) : write;
 }
 
 /** @type {(field: protobuf.Field) => string[]} */
@@ -113,9 +120,9 @@ function decodeField(field) {
   if (resolvedType instanceof protobuf.Enum) return [`${value} = from.Enum(namesOf${type})`];
   const decode = '.Decode(from, from.End())';
   if (field.repeated) return [`${value} = append(${value}, ${type}{})`, `${value}[len(${value})-1]${decode}`];
-  if (oneofOf(field) === undefined) return [value + decode];
+  if (!isPointer(field)) return [value + decode];
   // The last member of a oneof wins, and repetitions of one member are merged.
-  const members = field.partOf?.fieldsArray ?? [];
+  const members = field.partOf?.fieldsArray ?? [field];
   const targets = members.map((each) => `m.${goName(each)}`).join(', ');
   const values = members.map((each) => (each === field ? `new(${type})` : 'nil')).join(', ');
   return [...block(`if ${value} == nil`, [`${targets} = ${values}`]), value + decode];

@@ -490,17 +490,22 @@ func (m *Live) Decode(from *protobuf.Reader, end int) {
 }
 
 type ReleaseRequest struct {
-	Lease LeaseRef `json:"lease,omitempty"`
+	Lease *LeaseRef `json:"lease,omitempty"`
 }
 
 func (m *ReleaseRequest) Encode(to *protobuf.Writer) {
-	to.Message(1, m.Lease.Encode)
+	if m.Lease != nil {
+		to.Message(1, m.Lease.Encode)
+	}
 }
 
 func (m *ReleaseRequest) Decode(from *protobuf.Reader, end int) {
 	for from.Before(end) {
 		switch tag := from.Tag(); tag {
 		case 1<<3 | protobuf.Delimited:
+			if m.Lease == nil {
+				m.Lease = new(LeaseRef)
+			}
 			m.Lease.Decode(from, from.End())
 		default:
 			from.Skip(tag)
@@ -586,7 +591,7 @@ func (m *WithdrawResponse) Decode(from *protobuf.Reader, end int) {
 }
 
 type VerifyRequest struct {
-	Lease     LeaseRef      `json:"lease,omitempty"`
+	Lease     *LeaseRef     `json:"lease,omitempty"`
 	Freshness protobuf.Enum `json:"freshness,omitempty"`
 }
 
@@ -642,7 +647,7 @@ type ListRequest struct {
 	PageSize  uint32        `json:"pageSize,omitempty"`
 	PageToken string        `json:"pageToken,omitempty"`
 	Freshness protobuf.Enum `json:"freshness,omitempty"`
-	Query     ListQuery     `json:"query,omitempty"`
+	Query     *ListQuery    `json:"query,omitempty"`
 }
 
 type ListQuery struct {
