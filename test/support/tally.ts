@@ -40,6 +40,13 @@ export default class Tally implements Reporter {
     });
   }
 
+  /** The runner prints errors only at the end, which can be an hour later. */
+  onTestCaseResult(test: TestCase): void {
+    const result = test.result();
+    if (result.state === 'failed')
+      process.stdout.write(`error in ${nameOf(test.module, test)}: ${firstLine(result.errors[0])}\n`);
+  }
+
   onTestRunEnd(modules: readonly TestModule[], errors: readonly SerializedError[]): void {
     this.#passed = 0;
     this.#failed = errors.length;
