@@ -107,3 +107,15 @@ fencepost.Client({ENDPOINTS.replace("127.0.0.1", "localhost")!r}).get({domain!r}
 def test_eventlet_is_rejected():
     done = run(f"import eventlet; eventlet.monkey_patch(); import fencepost; fencepost.Client({ENDPOINTS!r}).get('a')")
     assert "InvalidOptionsError: Leases cannot be renewed under eventlet" in done.stderr
+
+
+def test_the_takeover_options_work_under_gevent_and_let_the_process_exit(domain):
+    program = f"""
+from gevent import monkey; monkey.patch_all()
+import fencepost
+lease = fencepost.Client({ENDPOINTS!r}).acquire({domain!r}, ttl=600, crash_grace=1, progress_timeout=0.2)
+lease.progress()
+lease.wait_ended()
+lease.check()
+"""
+    assert "(no_progress)" in run(program).stderr

@@ -1,13 +1,11 @@
 """The rules of crash_grace and progress_timeout that the conformance suite cannot see from outside."""
 
-import subprocess
-import sys
 import threading
 
 import grpc
 import pytest
 from scripted import abort, granted
-from support import ENDPOINTS, LIMIT, until
+from support import LIMIT, until
 
 import fencepost
 from fencepost import _endpoints, _lifeline
@@ -95,17 +93,3 @@ def test_a_shard_that_never_returns_is_reported_and_released(client, other, doma
     assert (error.reason, shard) == ("no_progress", 0)
     other.acquire(f"{domain}/shards", wait=LIMIT)
     done.set()
-
-
-def test_both_options_work_under_gevent_and_let_the_process_exit(domain):
-    pytest.importorskip("gevent")
-    program = f"""
-from gevent import monkey; monkey.patch_all()
-import fencepost
-lease = fencepost.Client({ENDPOINTS!r}).acquire({domain!r}, ttl=600, crash_grace=1, progress_timeout=0.2)
-lease.progress()
-lease.wait_ended()
-lease.check()
-"""
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=LIMIT)
-    assert "(no_progress)" in done.stderr

@@ -133,7 +133,8 @@ describe.concurrent('the installed wheel', () => {
       python3 -m venv venv
       . venv/bin/activate
       ${install.replace('/path/to/fencepost', '$PWD')}
-      pip install pytest redis 'psycopg[binary]'`;
+      python -c 'import fencepost'
+      pip install pytest grpcio redis 'psycopg[binary]'`;
     await output(['sh', '-ec', script], home);
     const files = ['readme', 'client', 'pipeline'].map((name) => `tests/test_${name}.py`);
     expect(await pytest(join(home, 'venv/bin/python'), ...files)).toMatch(PASSED);

@@ -54,9 +54,9 @@ describe.each([
       port: 'apiAddress',
       libraries: { postgres: ['pgx', 'gorm', 'lib/pq'], mysql: ['go-sql-driver', 'gorm'], redis: ['go-redis'] },
       roundTrips: {
-        pgx: { fenced: pgx, write: 1 },
-        gorm: { fenced: 5, write: 5 },
-        'lib/pq': { fenced: pq, write: pq + 1 },
+        pgx: { fenced: pgx, write: 1, raisesEarly: true },
+        gorm: { fenced: 5, write: 5, raisesEarly: true },
+        'lib/pq': { fenced: pq, write: pq + 1, raisesEarly: true },
       },
       mysqlWriter: 'go-sql-driver',
     },

@@ -38,7 +38,7 @@ describe.skipIf(javaMissing).each([
       build: () => Promise.resolve({ command: ['java', ...flags, 'dev.fencepost.fenced.GuardAdapter'] }),
       port: 'clientAddress',
       libraries: { postgres: SQL, mysql: SQL, redis: ['jedis', 'lettuce'] },
-      roundTrips: { jdbc: { fenced: 3, write: 1 }, 'spring-data-jpa': { fenced: 4 } },
+      roundTrips: { jdbc: { fenced: 3, write: 1, raisesEarly: true }, 'spring-data-jpa': { fenced: 4 } },
       mysqlWriter: 'jdbc',
     },
     FIRST_SERVERS,

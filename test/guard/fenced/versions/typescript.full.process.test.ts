@@ -65,7 +65,10 @@ describe.each([
       build: () => Promise.resolve({ command: [process.execPath, '--require', join(cwd, 'setup.cjs'), adapter, cwd] }),
       port: 'clientAddress',
       libraries: { postgres: ['pg', ...orms], mysql: ['mysql2', ...orms], redis: ['ioredis', 'redis'] },
-      roundTrips: { pg: { fenced: 3, write: 1 }, ...Object.fromEntries(orms.map((orm) => [orm, { fenced: 5 }])) },
+      roundTrips: {
+        pg: { fenced: 3, write: 1, raisesEarly: true },
+        ...Object.fromEntries(orms.map((orm) => [orm, { fenced: 5 }])),
+      },
     },
     FIRST_SERVERS,
   );
