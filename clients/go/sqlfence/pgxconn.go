@@ -49,7 +49,11 @@ func borrower[Conn pgxConn[Wire], Wire pgxWire](source any) func(context.Context
 
 // earlyRaise returns the statements that commit a raise, and begin another transaction of the same kind.
 func earlyRaise(r request) []Statement {
-	return []Statement{{startQuery, []any{r.limit.Milliseconds(), r.raiseJSON()}}, {SQL: commitAndChain}}
+	return []Statement{raiseOf(r), {SQL: commitAndChain}}
+}
+
+func raiseOf(r request) Statement {
+	return Statement{startQuery, []any{r.limit.Milliseconds(), r.raiseJSON()}}
 }
 
 // raiseAndStart takes one round trip.

@@ -132,7 +132,11 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 		}
 	}
 	if isNew {
-		// The statement's own error is more useful.
+		// The statement's own error is more useful than those of these steps.
+		if len(reports) == 0 {
+			// pgx may send none of a batch in which it cannot prepare a statement, or encode its values.
+			_, _ = execPgx(ctx, conn.conn, raiseOf(c.request))
+		}
 		_, _ = execPgx(ctx, conn.conn, Statement{SQL: flushQuery})
 	}
 	return nil, err

@@ -48,6 +48,11 @@ export const WRITE_SCENARIOS: Readonly<Record<string, Scenario>> = {
     expect(await stage.stored()).toBe(0);
   },
 
+  async 'keeps the raise if a statement cannot be prepared'(stage) {
+    expect(await stage.write(2, [{ text: 'delete from nowhere' }]).result()).toMatchObject({ error: 'failed' });
+    expect(await stage.write(1, [stage.add(1)]).result()).toMatchObject({ error: 'stale' });
+  },
+
   async 'runs no statement under a stale or rejected lease'(stage) {
     const { statement, runs } = await failsOnce(stage, 'division_by_zero');
     for (const lease of [stage.lease(1, { incarnation: 'b' }), stage.lease(1, { cluster: 'other' }), 2 ** 52])
