@@ -105,7 +105,13 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 	if fmt.Sprintf("%T", pool) == "*pgxpool.Pool" {
 		source = pool
 	}
-	return &GuardOf[Tx]{dialect: postgres[Tx]{source, begin, execPgx[Tx], queryRow, borrow}}
+	dialect := postgres[Tx]{source, begin, execPgx[Tx], queryRow, borrow}
+	// Before pgx 5.7.2, which added this option, a statement that cannot be prepared leaves the earlier ones of its batch
+	// unusable on that connection.
+	if _, ok := reflect.TypeFor[Options]().FieldByName("CommitQuery"); !ok {
+		dialect.borrow = nil
+	}
+	return &GuardOf[Tx]{dialect: dialect}
 }
 
 // unpooled stands for a source of transactions that the process must not retain, such as a short-lived connection.

@@ -37,13 +37,17 @@ func init() {
   traceRedis = func(client redis.UniversalClient) error { return redisotel.InstrumentTracing(client) }
 }`;
 
+const PGX = { fenced: 4, write: 1 };
+
 describe.each([
-  // This pgx lacks the option CommitQuery.
-  { name: 'oldest', modules: modulesAt(0), source: undefined, pgx: 5, pq: 5 },
-  { name: 'newest', modules: modulesAt(1), source: undefined, pgx: 4, pq: 5 },
+  // This pgx lacks the option CommitQuery, and gets no batch.
+  { name: 'oldest', modules: modulesAt(0), source: undefined, pgx: { fenced: 5, write: 5 }, pq: 5 },
+  { name: 'newest', modules: modulesAt(1), source: undefined, pgx: PGX, pq: 5 },
   // The guard does not recognize lib/pq behind a wrapper, and sends parameters.
-  { name: 'instrumented', modules: [...modulesAt(1), ...TRACERS], source: INSTRUMENT, pgx: 4, pq: 6 },
+  { name: 'instrumented', modules: [...modulesAt(1), ...TRACERS], source: INSTRUMENT, pgx: PGX, pq: 6 },
 ])('the $name libraries', ({ modules, source, pgx, pq }) => {
+  // A wrapped driver may prepare each transaction, so its raise gets one of its own.
+  const early = source === undefined && ({ raisesEarly: true } as const);
   guardSuite(
     {
       missing: goMissing,
@@ -54,9 +58,9 @@ describe.each([
       port: 'apiAddress',
       libraries: { postgres: ['pgx', 'gorm', 'lib/pq'], mysql: ['go-sql-driver', 'gorm'], redis: ['go-redis'] },
       roundTrips: {
-        pgx: { fenced: pgx, write: 1, raisesEarly: true },
-        gorm: { fenced: 5, write: 5, raisesEarly: true },
-        'lib/pq': { fenced: pq, write: pq + 1, raisesEarly: true },
+        pgx: { ...pgx, raisesEarly: true },
+        gorm: { fenced: 5, write: 5, ...early },
+        'lib/pq': { fenced: pq, write: pq + 1, ...early },
       },
       mysqlWriter: 'go-sql-driver',
     },
