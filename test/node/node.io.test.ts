@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -66,13 +66,14 @@ describe('a node that is stopped', () => {
   });
 });
 
-describe('a node whose data directory is deleted while it runs', () => {
+describe('a node whose data directory disappears while it runs', () => {
   it('ends with a disk failure, because later writes would be lost', async () => {
     const config = await loneNode();
     const { node, serving, ended } = makeNode(config);
     await node.start();
     await serving;
-    await rm(config.dataDir, { recursive: true });
+    // A recursive removal fails if the node creates a file meanwhile.
+    await rename(config.dataDir, `${config.dataDir}.gone`);
     expect(await ended).toMatchObject({
       type: 'disk',
       error: { message: expect.stringContaining('no longer exists') as string },
