@@ -48,6 +48,43 @@ const blocksNoLonger =
     expectLimit(await ended, 3);
   };
 
+/**
+ * These scenarios also use the pool outside the guard. They run first, because the others make the server close
+ * connections, and a pool may hand one out before it notices.
+ */
+export const CALLER_SCENARIOS: Readonly<Record<string, Scenario>> = {
+  async 'sees a commit that followed an earlier read of its session'(stage) {
+    const next = await stage.held(stage.begin(2, [stage.increment], { preload: stage.row }));
+    succeeded(await stage.run(1, [stage.increment]));
+    succeeded(await stage.resume(next));
+    expect(await stage.stored()).toBe(2);
+  },
+
+  async "keeps the locks and writes of the caller's transaction"(stage) {
+    const { adapter, database, row } = stage;
+    const lock = `select n from plain where id = ${row} for update`;
+    const rowIsFree = async () => (await database.one(`${lock} skip locked`)) !== undefined;
+    const keyIsFree = () => database.one(`select pg_try_advisory_xact_lock(${row})`);
+    const cases: [string, () => Promise<unknown>][] = [
+      [stage.plain(), rowIsFree],
+      [lock, rowIsFree],
+    ];
+    if (database.dialect === 'postgres') cases.push([`select pg_advisory_xact_lock(${row})::text`, keyIsFree]);
+    for (const [before, isFree] of cases) {
+      const stored = await stage.stored('plain');
+      const fields = { lease: stage.lease(2), limitMs: 600_000, before, steps: [stage.read] };
+      const call = await stage.held(adapter.send('nested', fields));
+      const ended = await isFree();
+      const { error, message } = await stage.resume(call);
+      if (error !== undefined) expect(message).toMatch(/transaction/);
+      // These servers do not tell an application whether its transaction has only read.
+      if (database.dialect === 'mysql' && ended === true)
+        await adapter.until('a warning', () => /transaction.*\blocks/.test(adapter.stderr));
+      else expect([ended, await stage.stored('plain')], before).toEqual([false, stored]);
+    }
+  },
+};
+
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   async 'commits the work and returns its value'(stage) {
     succeeded(await stage.run(1, [stage.increment]));
@@ -84,37 +121,6 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       );
       succeeded(await stage.run(2, [stage.increment]));
       expect(succeeded(await stage.resume(call)), isolation).toBe(seen);
-    }
-  },
-
-  async 'sees a commit that followed an earlier read of its session'(stage) {
-    const next = await stage.held(stage.begin(2, [stage.increment], { preload: stage.row }));
-    succeeded(await stage.run(1, [stage.increment]));
-    succeeded(await stage.resume(next));
-    expect(await stage.stored()).toBe(2);
-  },
-
-  async "keeps the locks and writes of the caller's transaction"(stage) {
-    const { adapter, database, row } = stage;
-    const lock = `select n from plain where id = ${row} for update`;
-    const rowIsFree = async () => (await database.one(`${lock} skip locked`)) !== undefined;
-    const keyIsFree = () => database.one(`select pg_try_advisory_xact_lock(${row})`);
-    const cases: [string, () => Promise<unknown>][] = [
-      [stage.plain(), rowIsFree],
-      [lock, rowIsFree],
-    ];
-    if (database.dialect === 'postgres') cases.push([`select pg_advisory_xact_lock(${row})::text`, keyIsFree]);
-    for (const [before, isFree] of cases) {
-      const stored = await stage.stored('plain');
-      const fields = { lease: stage.lease(2), limitMs: 600_000, before, steps: [stage.read] };
-      const call = await stage.held(adapter.send('nested', fields));
-      const ended = await isFree();
-      const { error, message } = await stage.resume(call);
-      if (error !== undefined) expect(message).toMatch(/transaction/);
-      // These servers do not tell an application whether its transaction has only read.
-      if (database.dialect === 'mysql' && ended === true)
-        await adapter.until('a warning', () => /transaction.*\blocks/.test(adapter.stderr));
-      else expect([ended, await stage.stored('plain')], before).toEqual([false, stored]);
     }
   },
 

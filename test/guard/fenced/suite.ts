@@ -8,7 +8,7 @@ import { type Database, type Dialect, SERVERS } from './database.js';
 import * as features from './features.js';
 import { enqueues, explainsMissingOutbox } from './outbox-scenarios.js';
 import { countRoundTrips, type RoundTrips } from './round-trips.js';
-import { pausedHolder, SCENARIOS } from './scenarios.js';
+import { CALLER_SCENARIOS, pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
 import { BATCH_SCENARIOS, commitsStatements, WRITE_SCENARIOS } from './write-scenarios.js';
 
@@ -68,6 +68,9 @@ export function guardSuite(
             return () => adapter[Symbol.asyncDispose]();
           });
 
+          it.each(Object.entries(CALLER_SCENARIOS))('%s', async (_, scenario) =>
+            scenario(await Stage.start(adapter, database)),
+          );
           it('bounds the wait for a paused holder', async () => pausedHolder(await Stage.start(adapter, database)));
           it.concurrent.each(Object.entries(SCENARIOS))('%s', async (_, scenario) =>
             scenario(await Stage.start(adapter, database)),
