@@ -1,6 +1,6 @@
 /** Admin helpers shared by the SQL databases that keep fences in a versioned schema. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { fault } from './findings.js';
+import { fault, note } from './findings.js';
 import type { Finding, Migration, StoredFence } from './store.js';
 
 /** The other SQL files depend on this one, but not on each other. */
@@ -34,6 +34,15 @@ export function versionFinding(subject: string, installed: number, shipped: numb
         subject,
         `the schema has version ${installed}, but this fencepost supports only up to ${shipped}: upgrade fencepost`,
       );
+}
+
+/** Reports a newer schema that still serves this package, as while a deploy mixes two releases. */
+export function compatibleVersionNote(subject: string, installed: number, shipped: number): Finding {
+  return note(
+    'version-ahead',
+    subject,
+    `the schema has version ${installed}, which also serves the version ${shipped} of this fencepost. A newer fencepost may check more`,
+  );
 }
 
 /** Converts a row with the columns domain, token (as a string), issuer, incarnation and raised_at. */
