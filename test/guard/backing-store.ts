@@ -8,6 +8,7 @@ import type { Fence } from '../../src/guard/core/fence.js';
 import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import { levelFence } from '../../src/guard/leveldb.js';
 import { memoryFence } from '../../src/guard/memory.js';
+import { type Call, OBSERVED, through } from './calls.js';
 
 /** A requested change to this item in every lease's domain. An undefined `value` deletes the item. */
 export interface Change {
@@ -18,6 +19,7 @@ export interface Change {
 
 /** The store of a service, together with its guard. */
 export interface BackingStore {
+  readonly call: Call;
   open(lease: FencedLease): Promise<Outcome<unknown>>;
   run(leases: readonly FencedLease[], change: Change): Promise<Outcome<unknown>>;
   read(domain: string, item: string): Promise<string | undefined>;
@@ -35,11 +37,12 @@ function rowOf(domain: string, item: string): string {
   return `${domain} ${item}`;
 }
 
-export function memoryStore(): BackingStore {
+export function memoryStore(call: Call): BackingStore {
   const rows = new Map<string, string>();
-  const guard = memoryFence(rows);
+  const guard = through(call, memoryFence(rows, OBSERVED));
   return {
     ...guard,
+    call,
     run: (leases, { item, value, between }) =>
       guard.run(leases, async (act) => {
         await between();
@@ -55,12 +58,13 @@ export function memoryStore(): BackingStore {
   };
 }
 
-export async function levelStore(directory: string): Promise<BackingStore> {
+export async function levelStore(call: Call, directory: string): Promise<BackingStore> {
   const db = new ClassicLevel(directory);
   await db.open();
-  const guard = levelFence(db);
+  const guard = through(call, levelFence(db, OBSERVED));
   return {
     ...guard,
+    call,
     run: (leases, { item, value, between }) =>
       guard.run(leases, async (data) => {
         for (const { domain } of leases) {
@@ -77,8 +81,8 @@ export async function levelStore(directory: string): Promise<BackingStore> {
 }
 
 /** Creates a LevelDB store in a temporary directory, which {@link discard} deletes. */
-export async function freshLevelStore(): Promise<BackingStore> {
-  return levelStore(await mkdtemp(join(tmpdir(), 'fencepost-conformance-')));
+export async function freshLevelStore(call: Call): Promise<BackingStore> {
+  return levelStore(call, await mkdtemp(join(tmpdir(), 'fencepost-conformance-')));
 }
 
 export async function discard(store: BackingStore): Promise<void> {

@@ -2,19 +2,20 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import type { Between, GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
+import type { Between, GuardedStore } from '../../src/guard/conformance/index.js';
 import { levelFence, type LevelFence, type LevelWork } from '../../src/guard/leveldb.js';
+import { type Call, OBSERVED, through } from './calls.js';
 import { builtModule, killMidOperation } from './killed.js';
-import { describeConformance } from './suite.js';
+import { describeConformance, type Subject } from './suite.js';
 
 const CRASH = `
   import { ClassicLevel } from 'classic-level';
   import { levelFence } from '${builtModule('guard/leveldb.js')}';
-  const [directory, lease, row, value] = process.argv.slice(1);
+  const [call, directory, lease, row, value] = process.argv.slice(1);
   const db = new ClassicLevel(directory);
   await db.open();
   const { token, ...rest } = JSON.parse(lease);
-  await levelFence(db).run({ ...rest, token: BigInt(token) }, async (data) => {
+  await levelFence(db)[call]({ ...rest, token: BigInt(token) }, async (data) => {
     data.put(row, value);
     process.stdout.write('checked');
     await new Promise(() => setInterval(() => {}, 1000));
@@ -22,21 +23,23 @@ const CRASH = `
 
 class LevelStore implements GuardedStore {
   readonly maxJump = 631_152_000_000_000n;
+  readonly #call: Call;
   readonly #directory: string;
   #db: ClassicLevel;
   #fence: LevelFence<string, string>;
 
-  private constructor(directory: string, db: ClassicLevel) {
+  private constructor(call: Call, directory: string, db: ClassicLevel) {
+    this.#call = call;
     this.#directory = directory;
     this.#db = db;
-    this.#fence = levelFence(db);
+    this.#fence = through(call, levelFence(db, OBSERVED));
   }
 
-  static async create(): Promise<LevelStore> {
+  static async create(call: Call): Promise<LevelStore> {
     const directory = await mkdtemp(join(tmpdir(), 'fencepost-conformance-'));
     const db = new ClassicLevel(directory);
     await db.open();
-    return new LevelStore(directory, db);
+    return new LevelStore(call, directory, db);
   }
 
   async open(...[lease]: Parameters<GuardedStore['open']>): ReturnType<GuardedStore['open']> {
@@ -76,7 +79,7 @@ class LevelStore implements GuardedStore {
   async writeAndCrash(...[lease, item, value]: Parameters<NonNullable<GuardedStore['writeAndCrash']>>) {
     await this.#db.close();
     const text = JSON.stringify({ ...lease, token: lease.token.toString() });
-    await killMidOperation(CRASH, this.#directory, text, rowOf(lease.domain, item), value);
+    await killMidOperation(CRASH, this.#call, this.#directory, text, rowOf(lease.domain, item), value);
     await this.restart();
   }
 
@@ -89,7 +92,7 @@ class LevelStore implements GuardedStore {
         throw new Error('the answer is lost');
       },
     });
-    return losing.run(lease, (data) => {
+    return through(this.#call, losing).run(lease, (data) => {
       data.put(rowOf(lease.domain, item), value);
     });
   }
@@ -98,7 +101,7 @@ class LevelStore implements GuardedStore {
     if (this.#db.status === 'open') await this.#db.close();
     this.#db = new ClassicLevel(this.#directory);
     await this.#db.open();
-    this.#fence = levelFence(this.#db);
+    this.#fence = through(this.#call, levelFence(this.#db, OBSERVED));
   }
 
   /** Compacts the database, which is when LevelDB drops obsolete data. */
@@ -130,9 +133,9 @@ function put(domain: string, item: string, value: string, between: Between): Lev
   };
 }
 
-const LEVELDB: GuardSubject = {
+const LEVELDB: Subject = {
   name: 'LevelDB',
-  create: () => LevelStore.create(),
+  create: (call) => LevelStore.create(call),
   skips: { 'write without a lease': 'the guard cannot see writes that bypass it' },
 };
 

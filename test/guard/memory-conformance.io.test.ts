@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
+import type { GuardedStore } from '../../src/guard/conformance/index.js';
 import {
   createFenceFile,
   type DurableMemoryFence,
@@ -11,8 +11,9 @@ import {
   type MemoryWork,
 } from '../../src/guard/memory.js';
 import { temporaryFolder } from '../support/cleanup.js';
+import { type Call, OBSERVED, through } from './calls.js';
 import { builtModule, killMidOperation } from './killed.js';
-import { describeConformance } from './suite.js';
+import { describeConformance, type Subject } from './suite.js';
 
 type Rows = Map<string, string>;
 
@@ -60,24 +61,25 @@ function storeOf(rows: Rows, fence: MemoryFence<Rows> | DurableMemoryFence<Rows>
 const HANG_IN_WORK = `
 import { durableMemoryFence, fenceFile } from '${builtModule('guard/memory.js')}';
 const fence = await durableMemoryFence({}, fenceFile(process.argv[1]));
-await fence.run(JSON.parse(process.argv[2]), () => new Promise(() => console.log('acting')));`;
+await fence[process.argv[3]](JSON.parse(process.argv[2]), () => new Promise(() => console.log('acting')));`;
 
 /** The rows stand for a device, so they outlive the guard. */
-async function createDurable(): Promise<GuardedStore> {
+async function createDurable(call: Call): Promise<GuardedStore> {
   const file = join(temporaryFolder(), 'fences');
   const rows: Rows = new Map();
   await createFenceFile(file);
-  const fence = await durableMemoryFence(rows, fenceFile(file));
+  const start = async () => through(call, await durableMemoryFence(rows, fenceFile(file), OBSERVED));
+  const fence = await start();
   const restart = async (): Promise<void> => {
     await fence.close();
-    Object.assign(fence, await durableMemoryFence(rows, fenceFile(file)));
+    Object.assign(fence, await start());
   };
   return {
     ...storeOf(rows, fence),
     restart,
     async writeAndCrash(lease, item, value) {
       await fence.close();
-      await killMidOperation(HANG_IN_WORK, file, JSON.stringify({ ...lease, token: String(lease.token) }));
+      await killMidOperation(HANG_IN_WORK, file, JSON.stringify({ ...lease, token: String(lease.token) }), call);
       rows.set(`${lease.domain} ${item}`, value);
       await restart();
     },
@@ -90,11 +92,11 @@ const SKIPS = {
   'write without a lease': 'the guard cannot see writes that bypass it',
 };
 
-const MEMORY: GuardSubject = {
+const MEMORY: Subject = {
   name: 'in-process',
-  create() {
+  create(call) {
     const rows: Rows = new Map();
-    return Promise.resolve(storeOf(rows, memoryFence(rows)));
+    return Promise.resolve(storeOf(rows, through(call, memoryFence(rows, OBSERVED))));
   },
   skips: {
     'crash between check and commit': ENDS,

@@ -12,7 +12,8 @@ const SUBJECTS = [
   ...serviceSubjects('gRPC', GRPC_TRANSPORT),
 ];
 
-it.for(SUBJECTS)('two holders race for 1 000 rounds: $name', { timeout: LIMIT_MS + 1_000 }, async (subject) => {
+it.for(SUBJECTS)('two holders race for 1 000 rounds: $name', { timeout: LIMIT_MS + 1_000 }, async (guard) => {
+  const subject = { ...guard, create: () => guard.create('fenced') };
   const race = conformanceCases(subject, { limitMs: LIMIT_MS }).find(({ name }) => name === 'two holders racing');
   if (race === undefined || race.skipped !== undefined) expect.fail('the kit runs no race for this subject');
   await race.run();

@@ -3,9 +3,20 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { retryUntilSettled } from '../../src/guard/conformance/check.js';
-import { conformanceCases, type ConformanceOptions, type GuardSubject } from '../../src/guard/conformance/index.js';
+import {
+  conformanceCases,
+  type ConformanceOptions,
+  type GuardedStore,
+  type GuardSubject,
+} from '../../src/guard/conformance/index.js';
 import { IN_GATE } from '../support/gate.js';
+import { type Call, CALLS } from './calls.js';
 import { viaJson } from './json.js';
+
+/** A guard whose store can use either call. */
+export interface Subject extends Omit<GuardSubject, 'create'> {
+  create(call: Call): Promise<GuardedStore>;
+}
 
 /** Only a hung case reaches this limit. */
 const LIMIT_MS = 180_000;
@@ -23,12 +34,13 @@ function documentedSkips(guard: string): Map<string, string> {
 }
 
 /**
- * Registers one test per case that applies to the guard. A skipped case gets no test, so it cannot count as passed, and
+ * Registers a test for each call and each case that applies to the guard. A skipped case gets no test, so it cannot count as passed, and
  * the file fails unless `test/guard/README.md` gives its reason. A store with a slow client can lower `rounds`.
  */
-export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
+export function describeConformance(guard: Subject, options: ConformanceOptions = {}): void {
   const settings = { limitMs: LIMIT_MS, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };
-  describe(`conformance of ${subject.name}`, () => {
+  describe.each(CALLS)(`conformance of ${guard.name} through %s`, (call) => {
+    const subject: GuardSubject = { ...guard, create: () => guard.create(call) };
     const documented = documentedSkips(subject.name);
     for (const { name, skipped, run } of conformanceCases(subject, settings)) {
       if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);

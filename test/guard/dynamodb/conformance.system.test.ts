@@ -1,19 +1,21 @@
 /** Runs the conformance kit on DynamoDB Local, through the real client. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
 import type { DynamoFence, FencedLease, FencedWrites } from '../../../src/guard/dynamodb/index.js';
 import { DYNAMODB, type DynamoDB, DynamoServer, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
+import { type Call, OBSERVED, through } from '../calls.js';
 import { builtModule, killMidOperation } from '../killed.js';
-import { describeConformance } from '../suite.js';
+import { describeConformance, type Subject } from '../suite.js';
 import { FencedTables } from './tables.js';
 
 /** A round takes about twenty requests and DynamoDB Local is slow, so only CI runs all of the kit's rounds. */
 const OPTIONS = process.env['CI'] === 'true' ? {} : { rounds: 200 };
 
-async function create(server: DynamoServer): Promise<GuardedStore> {
+async function create(server: DynamoServer, call: Call): Promise<GuardedStore> {
   const tables = await FencedTables.create(server.url);
+  const guardOn = (client: Parameters<FencedTables['fence']>[0]) => through(call, tables.fence(client, OBSERVED));
   let { db } = tables;
-  let fence = tables.fence(db);
+  let fence = guardOn(db);
   type Work = (data: FencedWrites<TransactWriteItem>) => Promise<void>;
   const put =
     (leases: readonly FencedLease[], item: string, value: string, between?: Between): Work =>
@@ -27,7 +29,7 @@ async function create(server: DynamoServer): Promise<GuardedStore> {
       await db.transactWriteItems(input);
       throw Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
     };
-    return tables.fence({ getItem: db.getItem.bind(db), transactWriteItems });
+    return guardOn({ getItem: db.getItem.bind(db), transactWriteItems });
   };
   return {
     async open(lease) {
@@ -56,7 +58,7 @@ async function create(server: DynamoServer): Promise<GuardedStore> {
         const { DynamoDB } = createRequire(resolve('test/servers/package.json'))('@aws-sdk/client-dynamodb');
         const client = new DynamoDB({ endpoint, region: 'local', credentials: { accessKeyId: 'a', secretAccessKey: 'a' } });
         const { token, ...rest } = JSON.parse(lease);
-        await dynamoFence(client, { table }).run({ ...rest, token: BigInt(token) }, (data) => {
+        await dynamoFence(client, { table }).${call}({ ...rest, token: BigInt(token) }, (data) => {
           data.write(JSON.parse(write));
           writeSync(1, 'checked');
           Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
@@ -73,7 +75,7 @@ async function create(server: DynamoServer): Promise<GuardedStore> {
     restart() {
       db.destroy();
       db = openDynamo(server.url);
-      fence = tables.fence(db);
+      fence = guardOn(db);
       return Promise.resolve();
     },
     maxJump: 631_152_000_000_000n,
@@ -90,9 +92,9 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     server = await DynamoServer.start();
   }, 120_000);
   afterAll(() => server[Symbol.asyncDispose]());
-  const subject: GuardSubject = {
+  const subject: Subject = {
     name: 'DynamoDB',
-    create: () => create(server),
+    create: (call) => create(server, call),
     skips: {
       'passage of time': 'TTL is a per-table setting, and the fence table has none',
       'write without a lease': 'a table cannot require a condition, so any writer can bypass the guard',

@@ -1,4 +1,5 @@
 /** DynamoDB fixtures for the guard's tests. */
+import type { ObserverOptions } from '../../../src/guard/core/observer.js';
 import { randomUUID } from 'node:crypto';
 import { dynamoFence, type DynamoFence } from '../../../src/guard/dynamodb/index.js';
 import { createTable, type DynamoDB, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
@@ -31,8 +32,11 @@ export class FencedTables {
   }
 
   /** Creates a guard for these tables. A test may pass another client, such as one that injects failures. */
-  fence(client: Pick<DynamoDB, 'getItem' | 'transactWriteItems'> = this.db): DynamoFence<TransactWriteItem> {
-    return dynamoFence(client, { table: this.fences });
+  fence(
+    client: Pick<DynamoDB, 'getItem' | 'transactWriteItems'> = this.db,
+    options: ObserverOptions = {},
+  ): DynamoFence<TransactWriteItem> {
+    return dynamoFence(client, { ...options, table: this.fences });
   }
 
   put(domain: string, item: string, value: string): TransactWriteItem {

@@ -3,7 +3,7 @@
  * A restart kills the server and starts it again with the same data.
  */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
 import {
   type FencedLease,
   type MysqlConnection,
@@ -12,13 +12,14 @@ import {
   type MysqlWork,
 } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
-import { describeConformance } from '../suite.js';
+import { type Call, OBSERVED, through } from '../calls.js';
+import { describeConformance, type Subject } from '../suite.js';
 import { FencedDatabase } from './database.js';
 
 /** Longer than the kit's pauses. */
 const LIMIT_MS = 30_000;
 
-/** A pool whose commits are applied but whose responses to them are lost. */
+/** A pool that loses the response to the commit of a write. */
 class LosingPool implements MysqlPool {
   readonly #pool: MysqlPool;
   constructor(pool: MysqlPool) {
@@ -29,10 +30,12 @@ class LosingPool implements MysqlPool {
   }
   async getConnection(): Promise<MysqlConnection> {
     const connection = await this.#pool.getConnection();
+    let hasWritten = false;
     return {
       async query(statement, values) {
         const result = await connection.query(statement, values);
-        if (statement.sql === 'call fencing_leave(true)')
+        hasWritten ||= statement.sql.startsWith('insert into item');
+        if (hasWritten && statement.sql === 'call fencing_leave(true)')
           throw Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
         return result;
       },
@@ -57,15 +60,16 @@ function put(leases: readonly FencedLease[], item: string, value: string, betwee
   };
 }
 
-async function create(db: FencedDatabase): Promise<GuardedStore> {
+async function create(db: FencedDatabase, call: Call): Promise<GuardedStore> {
   await db.clear();
   await db.pool.query('drop table if exists item');
   await db.pool.query(
     'create table item (domain varbinary(255), name varchar(64), value text, primary key (domain, name))',
   );
   await db.protect('fencing_protect_by_column', ['item', 'domain']);
+  const guardOn = (pool: MysqlPool) => through(call, mysqlFence(pool, { ...OBSERVED, limitMs: LIMIT_MS }));
   let pool = db.server.pool();
-  let fence = mysqlFence(pool, { limitMs: LIMIT_MS });
+  let fence = guardOn(pool);
   return {
     async open(lease) {
       const opened = await fence.open(lease);
@@ -94,14 +98,13 @@ async function create(db: FencedDatabase): Promise<GuardedStore> {
         () => undefined,
       );
     },
-    writeLosingResponse: (lease, item, value) =>
-      mysqlFence(new LosingPool(pool), { limitMs: LIMIT_MS }).run(lease, put([lease], item, value)),
+    writeLosingResponse: (lease, item, value) => guardOn(new LosingPool(pool)).run(lease, put([lease], item, value)),
     async restart() {
       await pool.end();
       await db.server.kill();
       await db.server.run();
       pool = db.server.pool();
-      fence = mysqlFence(pool, { limitMs: LIMIT_MS });
+      fence = guardOn(pool);
     },
     async age() {
       await db.pool.query('optimize table item, fencing_fence');
@@ -124,7 +127,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       db = await FencedDatabase.start(kind);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
-    const subject: GuardSubject = { name: kind.product, create: () => create(db) };
+    const subject: Subject = { name: kind.product, create: (call) => create(db, call) };
     describeConformance(subject);
   });
 });

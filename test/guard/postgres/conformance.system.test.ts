@@ -1,6 +1,6 @@
 /** Runs the conformance kit on a table that the database also protects. Each operation has its own connection. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
 import {
   type FencedLease,
   type PostgresConnection,
@@ -11,21 +11,22 @@ import {
 } from '../../../src/guard/postgres/index.js';
 import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
 import { POSTGRES } from '../../servers/postgres.js';
-import { describeConformance } from '../suite.js';
+import { type Call, OBSERVED, through } from '../calls.js';
+import { describeConformance, type Subject } from '../suite.js';
 import { FencedDatabase } from './database.js';
 import { pgAdapter } from './pg-adapter.js';
 
-/** Longer than the kit's pauses. */
-const LIMIT_MS = 30_000;
+/** The limit is longer than the kit's pauses. */
+const OPTIONS = { ...OBSERVED, limitMs: 30_000 };
 
 /** The part of a transaction, and of a guard, that both PostgreSQL guards have. */
 type Tx = Pick<PostgresConnection, 'query'>;
-type Guard = Pick<TransactionFence<Tx>, 'open' | 'run'>;
+type Guard = Pick<TransactionFence<Tx>, 'fenced' | 'open' | 'run'>;
 
-const onPool = (pool: PostgresPool): Guard => postgresFence(pool, { limitMs: LIMIT_MS });
-const onAdapter = (pool: PostgresPool): Guard => postgresTransactions(pgAdapter(pool), { limitMs: LIMIT_MS });
+const onPool = (pool: PostgresPool): Guard => postgresFence(pool, OPTIONS);
+const onAdapter = (pool: PostgresPool): Guard => postgresTransactions(pgAdapter(pool), OPTIONS);
 
-/** A pool whose commits are applied but whose responses to them are lost. */
+/** A pool that loses the response to the commit of a write. */
 class LosingPool implements PostgresPool {
   readonly #pool: PostgresPool;
   constructor(pool: PostgresPool) {
@@ -36,10 +37,13 @@ class LosingPool implements PostgresPool {
   }
   async connect(): Promise<PostgresConnection> {
     const connection = await this.#pool.connect();
+    let hasWritten = false;
     return {
       async query(text, values) {
         const result = await connection.query(text, values);
-        if (text === 'commit') throw Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
+        hasWritten ||= text.startsWith('insert into item');
+        if (hasWritten && text.endsWith('commit'))
+          throw Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
         return result;
       },
       release: (destroy) => {
@@ -66,7 +70,8 @@ function put(leases: readonly FencedLease[], item: string, value: string, betwee
 
 async function create(
   db: FencedDatabase,
-  guardOn = onPool,
+  call: Call,
+  newGuard = onPool,
   newPool: () => PostgresPool = () => db.server.pool(),
 ): Promise<GuardedStore> {
   await db.clear();
@@ -74,6 +79,7 @@ async function create(
     drop table if exists item;
     create table item (domain text, name text, value text, primary key (domain, name));
     select fencing.protect('item', domain_column => 'domain', mode => 'enforce')`);
+  const guardOn = (pool: PostgresPool): Guard => through(call, newGuard(pool));
   let pool = newPool();
   let fence = guardOn(pool);
   const operator = postgresFence(db.pool);
@@ -119,7 +125,11 @@ async function create(
       await db.pool.query('vacuum full');
     },
     maxJump: 631_152_000_000_000n,
-    reset: (lease) => operator.reset(lease, 'conformance'),
+    async reset(lease) {
+      await operator.reset(lease, 'conformance');
+      // A guard that remembers a higher token would report a fence that has moved back, so the holder restarts.
+      fence = guardOn(pool);
+    },
     async allowIssuer(domain, cluster) {
       await operator.allowIssuer(domain, cluster, 'conformance');
     },
@@ -136,7 +146,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       db = await FencedDatabase.start(kind);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
-    const subject: GuardSubject = { name: 'PostgreSQL', create: () => create(db) };
+    const subject: Subject = { name: 'PostgreSQL', create: (call) => create(db, call) };
     describeConformance(subject);
   });
 });
@@ -162,7 +172,7 @@ describe.skipIf(debian?.bin === undefined || !PGBOUNCER.isHere)(
       ['postgresFence', onPool],
       ['postgresTransactions', onAdapter],
     ])('%s', (_, guardOn) => {
-      describeConformance({ name: 'PostgreSQL', create: () => create(db, guardOn, () => pooler.pool()) });
+      describeConformance({ name: 'PostgreSQL', create: (call) => create(db, call, guardOn, () => pooler.pool()) });
     });
   },
 );

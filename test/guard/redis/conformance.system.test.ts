@@ -1,7 +1,7 @@
 /** Runs the conformance kit on Redis and Valkey with every write synced: on one server, and on a resharding cluster. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DOMAIN, retryUntilSettled } from '../../../src/guard/conformance/check.js';
-import type { GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import type { GuardedStore } from '../../../src/guard/conformance/index.js';
 import {
   type FencedLease,
   fencedScript,
@@ -26,7 +26,8 @@ import {
 import { inFullRun } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
-import { describeConformance } from '../suite.js';
+import { type Call, OBSERVED, through } from '../calls.js';
+import { describeConformance, type Subject } from '../suite.js';
 
 const NO_WORK = 'an operation is one server-side script, so the kit cannot interrupt it';
 
@@ -44,7 +45,7 @@ const SETTINGS = ['--busy-reply-threshold', '50'];
 /** One server or a cluster, as the kit's store uses it. */
 interface Deployment extends AsyncDisposable {
   readonly servers: readonly RedisServer[];
-  guard(client: RedisClient): RedisClusterFence;
+  guard(client: RedisClient, options: typeof OBSERVED): RedisClusterFence;
   /** Connects to the deployment. With `detour`, the client reaches that server through that proxy. */
   connect(detour?: { readonly server: RedisServer; readonly proxy: TcpProxy }): Promise<RedisConnection>;
   /** Runs `work` on the server that has the kit's main domain. No slot moves meanwhile. */
@@ -87,7 +88,8 @@ async function startCluster(kind: RedisKind, driver: RedisDriver): Promise<Deplo
   };
 }
 
-async function create(deployment: Deployment, driver: RedisDriver): Promise<GuardedStore> {
+async function create(deployment: Deployment, driver: RedisDriver, call: Call): Promise<GuardedStore> {
+  const guardOn = (client: RedisClient) => through(call, deployment.guard(client, OBSERVED), []);
   let connection = await deployment.withOwner(async () => {
     for (const { port } of deployment.servers) {
       await using direct = await driver.connect(port);
@@ -95,7 +97,7 @@ async function create(deployment: Deployment, driver: RedisDriver): Promise<Guar
     }
     return deployment.connect();
   });
-  let fence = deployment.guard(connection.client);
+  let fence = guardOn(connection.client);
 
   const read = async (domain: string, item: string): Promise<string | undefined> =>
     ((await connection.send('GET', keyOf(domain, item))) ?? undefined) as string | undefined;
@@ -104,7 +106,7 @@ async function create(deployment: Deployment, driver: RedisDriver): Promise<Guar
     await server.run();
     await deployment.untilServing();
     connection = await deployment.connect();
-    fence = deployment.guard(connection.client);
+    fence = guardOn(connection.client);
   };
   return {
     async open(lease) {
@@ -148,11 +150,11 @@ async function create(deployment: Deployment, driver: RedisDriver): Promise<Guar
         const proxy = await TcpProxy.start(server.port);
         const lossy = await deployment.connect({ server, proxy });
         try {
-          const through = deployment.guard(lossy.client);
+          const losing = guardOn(lossy.client);
           // This run loads the script into the server.
-          await through.run(lease, []);
+          await losing.run(lease, []);
           proxy.block('toClient');
-          const writing = through.run(lease, put([lease], item, value));
+          const writing = losing.run(lease, put([lease], item, value));
           writing.catch(() => undefined);
           await until('the write to be carried out', async () => (await read(lease.domain, item)) === value);
           proxy.reset();
@@ -202,7 +204,7 @@ async function evictWhatMayGo(connection: RedisConnection): Promise<void> {
   await connection.send('CONFIG', 'SET', 'maxmemory', '0');
 }
 
-const SKIPS: GuardSubject['skips'] = {
+const SKIPS: Subject['skips'] = {
   'stale behind a raise': NO_WORK,
   'raise during a stale write': NO_WORK,
   'raise during the first write': NO_WORK,
@@ -231,6 +233,6 @@ for (const [kind, driver, { name, skips, start }, rounds] of [
         deployment = await start(kind, driver);
       });
       afterAll(() => deployment[Symbol.asyncDispose]());
-      describeConformance({ name, skips, create: () => create(deployment, driver) }, { rounds });
+      describeConformance({ name, skips, create: (call) => create(deployment, driver, call) }, { rounds });
     });
 }

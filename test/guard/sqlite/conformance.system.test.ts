@@ -6,13 +6,14 @@ import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, it } from 'vitest';
 import { serializable } from '../../../src/base/json.js';
-import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE, type SqliteConnection, type SqliteDriver } from '../../servers/sqlite.js';
+import { type Call, through } from '../calls.js';
 import { builtModule, killMidOperation } from '../killed.js';
-import { describeConformance } from '../suite.js';
+import { describeConformance, type Subject } from '../suite.js';
 
 const NOTHING: Between = () => Promise.resolve();
 const GUARD = builtModule('guard/sqlite/index.js');
@@ -37,8 +38,10 @@ class Thread {
   readonly #mutex = new Mutex();
   #waiting = 0;
 
-  constructor(driver: string, file: string) {
-    this.#worker = new Worker(resolve('test/guard/sqlite/thread.js'), { workerData: { guard: GUARD, driver, file } });
+  constructor(call: Call, driver: string, file: string) {
+    this.#worker = new Worker(resolve('test/guard/sqlite/thread.js'), {
+      workerData: { guard: GUARD, call, driver, file },
+    });
   }
 
   get busy(): boolean {
@@ -91,6 +94,7 @@ class Thread {
 
 class SqliteStore implements GuardedStore {
   readonly maxJump = 631_152_000_000_000n;
+  readonly #call: Call;
   readonly #directory: string;
   readonly #file: string;
   readonly #driver: string;
@@ -99,7 +103,8 @@ class SqliteStore implements GuardedStore {
   #threads: Thread[] = [];
   #tenures = 0;
 
-  private constructor(directory: string, driver: string, open: (file: string) => SqliteConnection) {
+  private constructor(call: Call, directory: string, driver: string, open: (file: string) => SqliteConnection) {
+    this.#call = call;
     this.#directory = directory;
     this.#file = join(directory, 'data.db');
     this.#driver = driver;
@@ -113,8 +118,8 @@ class SqliteStore implements GuardedStore {
     this.#db.exec('create table rows (domain text, item text, value text, primary key (domain, item))');
   }
 
-  static async create(driver: string, open: (file: string) => SqliteConnection): Promise<SqliteStore> {
-    return new SqliteStore(await mkdtemp(join(tmpdir(), 'fencepost-conformance-')), driver, open);
+  static async create(call: Call, driver: string, open: (file: string) => SqliteConnection): Promise<SqliteStore> {
+    return new SqliteStore(call, await mkdtemp(join(tmpdir(), 'fencepost-conformance-')), driver, open);
   }
 
   async open(lease: FencedLease): ReturnType<GuardedStore['open']> {
@@ -159,7 +164,7 @@ class SqliteStore implements GuardedStore {
       const db = new (loaded.DatabaseSync ?? loaded)(file);
       db.exec('pragma synchronous = full');
       const { token, ...rest } = JSON.parse(lease);
-      sqliteFence(db).run({ ...rest, token: BigInt(token) }, (tx) => {
+      sqliteFence(db).${this.#call}({ ...rest, token: BigInt(token) }, (tx) => {
         tx.prepare('update rows set value = ? where domain = ? and item = ?').run(value, rest.domain, item);
         writeSync(1, 'checked');
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
@@ -171,17 +176,19 @@ class SqliteStore implements GuardedStore {
   /** Commits the transaction and then fails the call. This is the in-process equivalent of a lost response. */
   writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<undefined>> {
     const db = this.#db;
+    let hasWritten = false;
     const losing = {
       prepare: (sql: string) => db.prepare(sql),
       exec(sql: string): void {
         db.exec(sql);
-        if (sql === 'commit') throw new Error('the answer is lost');
+        if (hasWritten && sql === 'commit') throw new Error('the answer is lost');
       },
     };
     return new Promise((done) => {
       done(
-        sqliteFence(losing).run(lease, (tx) => {
+        through(this.#call, sqliteFence(losing)).run(lease, (tx) => {
           tx.prepare('update rows set value = ? where domain = ? and item = ?').run(value, lease.domain, item);
+          hasWritten = true;
           return undefined;
         }),
       );
@@ -201,7 +208,8 @@ class SqliteStore implements GuardedStore {
 
   reset(lease: FencedLease): Promise<void> {
     sqliteFence(this.#db).reset(lease);
-    return Promise.resolve();
+    // A guard that remembers a higher token would report a fence that has moved back, so the holders restart.
+    return this.restart();
   }
 
   allowIssuer(domain: string, cluster: string): Promise<void> {
@@ -210,7 +218,7 @@ class SqliteStore implements GuardedStore {
   }
 
   #idle(): Thread {
-    const idle = this.#threads.find(({ busy }) => !busy) ?? new Thread(this.#driver, this.#file);
+    const idle = this.#threads.find(({ busy }) => !busy) ?? new Thread(this.#call, this.#driver, this.#file);
     if (!this.#threads.includes(idle)) this.#threads.push(idle);
     return idle;
   }
@@ -221,10 +229,10 @@ class SqliteStore implements GuardedStore {
   }
 }
 
-function subjectOf(driver: string, open: (file: string) => SqliteConnection): GuardSubject {
+function subjectOf(driver: string, open: (file: string) => SqliteConnection): Subject {
   return {
     name: 'SQLite',
-    create: () => SqliteStore.create(driver, open),
+    create: (call) => SqliteStore.create(call, driver, open),
     skips: { 'write without a lease': 'the guard cannot see writes that bypass it' },
   };
 }

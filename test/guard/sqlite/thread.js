@@ -2,13 +2,15 @@
 import { createRequire } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 
-const { guard, driver, file } = workerData;
-const { sqliteFence } = await import(guard);
+const { guard, call, driver, file } = workerData;
+const { FenceError, NotAppliedError, sqliteFence } = await import(guard);
 const loaded = createRequire(import.meta.url)(driver);
 const db = new (loaded.DatabaseSync ?? loaded)(file);
 db.exec('pragma busy_timeout = 60000');
 db.exec('pragma synchronous = full');
-const fence = sqliteFence(db);
+/** @type {unknown} */
+let observed;
+const fence = sqliteFence(db, { observer: (/** @type {any} */ { outcome }) => (observed = outcome) });
 // Return `retry` at once and let the conformance kit retry. SQLite's own busy handler sleeps up to 100 ms at a time.
 db.exec('pragma busy_timeout = 0');
 const tenures = new Map();
@@ -32,6 +34,7 @@ parentPort?.on('message', (task) => {
  */
 function outcomeOf({ type, leases, item, value, gate, tenure }) {
   if (type === 'open') {
+    if (call === 'fenced') return fenced(leases, () => undefined);
     const opened = fence.open(leases[0]);
     if (opened.status !== 'applied') return opened;
     tenures.set(tenure, opened.value);
@@ -50,5 +53,22 @@ function outcomeOf({ type, leases, item, value, gate, tenure }) {
     Atomics.wait(gate, 0, 0);
     if (gate[0] === 2) throw new Error('the work failed');
   };
+  if (call === 'fenced') return fenced(leases, work);
   return type === 'tenure' ? tenures.get(tenure).run(work) : fence.run(leases, work);
+}
+
+/**
+ * Returns the outcome of `fenced`. Only the observer's outcome has the earlier incarnation.
+ * @param {unknown} leases
+ * @param {(tx: unknown) => void} work
+ * @returns {unknown}
+ */
+function fenced(leases, work) {
+  try {
+    fence.fenced(leases, work);
+    return observed;
+  } catch (/** @type {any} */ error) {
+    if (error instanceof FenceError || error instanceof NotAppliedError) return error.outcome;
+    throw error;
+  }
 }
