@@ -40,8 +40,8 @@ export interface Session<Tx> {
 export interface Driver<Tx> {
   /** The pool or the adapter. */
   readonly source: object;
-  /** Commits if `body` resolves, and otherwise rolls back. */
-  transaction(body: (session: Session<Tx>) => Promise<void>): PromiseLike<unknown>;
+  /** Commits if `body` resolves, and otherwise rolls back. A driver that then flushes an early raise tells `call`. */
+  transaction(body: (session: Session<Tx>) => Promise<void>, call: FencedCall): PromiseLike<unknown>;
   /** Whether `error` is contention that has undone the transaction. `worked` is its report if the work has begun. */
   mayRepeat(error: unknown, worked: Report | undefined): boolean | Promise<boolean>;
 }
@@ -149,7 +149,7 @@ class Operation<Tx, T> {
           progress.failure = { error: this.#explained(error) };
           throw progress.failure.error;
         });
-      });
+      }, this.#call);
     } catch (error) {
       if (this.#progress.committed !== true) throw error;
       warnAfterCommit(error);
@@ -161,7 +161,9 @@ class Operation<Tx, T> {
   }
 
   async #body(session: Session<Tx>, progress: Progress<T>): Promise<void> {
-    const { leases, reached, remember } = this.#call;
+    const { leases, reached, recall } = this.#call;
+    // The call may have waited for its connection.
+    recall();
     const sent = performance.now();
     const report = await session.start(this.#limitMs, leasesJson(leases), raiseJson(this.#call));
     const { status, fences, message } = report;
@@ -175,7 +177,6 @@ class Operation<Tx, T> {
     for (const [at, lease] of leases.entries()) checkReached(lease, BigInt(fences[at] ?? 0), reached);
     this.#earlierIncarnation ??= report.earlier ?? undefined;
     if (status === 'ready') {
-      remember();
       progress.worked = report;
       progress.deadline = sent + report.waited + this.#limitMs;
       progress.done = { value: await this.#runWork(session, report, progress.deadline) };

@@ -44,7 +44,9 @@ export interface FencedCall extends Rules {
   readonly leases: readonly FencedLease[];
   /** Whether a fence may still need its raise. */
   readonly isFirst: boolean;
-  /** Records that the fences have reached the leases' tokens, before the outcome shows it. */
+  /** Lets `reached` include what other calls have committed since this one began. Call it before reading the fences. */
+  readonly recall: () => void;
+  /** Records that the fences have reached the leases' tokens. The raises must be durable, or a crash would look like a loss. */
   readonly remember: () => void;
 }
 
@@ -73,6 +75,9 @@ export class FencedCalls {
       isFirst: [...known.values()].includes(0n),
       readOnly: leases.every(({ shared }) => shared),
       ttlMs: shortestTtl([given].flat()),
+      recall: () => {
+        for (const lease of leases) known.set(lease.domain, this.#reached(lease));
+      },
       remember: () => {
         for (const lease of leases) known.set(lease.domain, this.#remember(lease));
       },

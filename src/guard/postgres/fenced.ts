@@ -1,6 +1,7 @@
 /** The drivers of `fenced` for a `pg` pool and for another library. */
 import { codesOf } from '../../base/error-codes.js';
 import type { TransactionAdapter } from '../core/adapter.js';
+import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { destroy } from './attempt.js';
 import { borrow } from './borrow.js';
@@ -29,9 +30,13 @@ export function reportOf(result: PostgresResult | undefined): Report {
   return JSON.parse(String(result?.rows[0]?.['report'])) as Report;
 }
 
-/** Makes an early raise durable after failed work. An older schema lacks the function, but has already done so. */
-export async function flush(connection: PostgresConnection): Promise<void> {
-  await connection.query('select fencing.flush()').catch(() => undefined);
+/** A pooler hides a crash after the rollback, so the flush also checks that the raise still exists. */
+const FLUSH = 'select fencing.flush() where fencing.highest($1) >= $2';
+
+/** Makes an early raise durable after failed work, and returns whether it did. An older schema needs no flush, and has none. */
+export async function flush(connection: PostgresConnection, { leases: [lease] }: FencedCall): Promise<boolean> {
+  const result = await connection.query(FLUSH, [lease?.domain, String(lease?.token)]).catch(() => undefined);
+  return result?.rows.length === 1;
 }
 
 function isContention(error: unknown, worked: Report | undefined): boolean {
@@ -48,7 +53,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
   return {
     source: pool,
     mayRepeat: (error, worked) => !(error instanceof MultiStatementError) && isContention(error, worked),
-    async transaction(body) {
+    async transaction(body, call) {
       const connection = await borrow(pool);
       const handle = new TransactionHandle(connection);
       const lost = (error: Error): void => {
@@ -89,7 +94,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
       } catch (error) {
         handle.close();
         if (state.reusable) await connection.query('rollback').catch(() => (state.reusable = false));
-        if (state.reusable && state.mustFlush) await flush(connection);
+        if (state.reusable && state.mustFlush && (await flush(connection, call))) call.remember();
         throw error;
       } finally {
         if (state.reusable) {

@@ -33,6 +33,12 @@ export function checkStatements(statements: unknown): PostgresStatement[] {
   });
 }
 
+/** Whether the status `ready` alone would show that no fence has moved back. */
+function mayBatch(call: FencedCall): boolean {
+  if (call.readOnly === true) return false;
+  return raiseJson(call) !== undefined || call.leases.every((lease) => call.reached(lease) === lease.token);
+}
+
 /** Commits the statements in one round trip. Returns undefined if nothing was written and `fenced` must run them. */
 export async function writeBatch(
   pool: PostgresPool,
@@ -40,10 +46,15 @@ export async function writeBatch(
   { limitMs, isolation }: { readonly limitMs: number; readonly isolation: string },
   statements: readonly PostgresStatement[],
 ): Promise<Applied<PostgresResult[]> | undefined> {
-  const { leases, reached, readOnly } = call;
-  const raise = raiseJson(call);
-  if (readOnly === true || (raise === undefined && leases.some((lease) => reached(lease) !== lease.token)))
+  if (!mayBatch(call)) return undefined;
+  const connection = await borrow(pool);
+  // Another call may have committed a token during the wait for the connection.
+  call.recall();
+  if (!mayBatch(call)) {
+    connection.release(false);
     return undefined;
+  }
+  const raise = raiseJson(call);
   const early = [
     { text: 'select fencing.start($1, $2) as report', values: [limitMs, raise] },
     { text: 'commit and chain' },
@@ -51,10 +62,9 @@ export async function writeBatch(
   const before = [
     { text: `begin isolation level ${isolation}` },
     ...(raise === undefined ? [] : early),
-    { text: 'select fencing.start_batch($1, $2) as report', values: [limitMs, leasesJson(leases)] },
+    { text: 'select fencing.start_batch($1, $2) as report', values: [limitMs, leasesJson(call.leases)] },
   ];
   const after = [{ text: 'select fencing.finish_batch()' }, { text: 'commit' }];
-  const connection = await borrow(pool);
   const state = { reusable: true };
   const lost = (): void => {
     state.reusable = false;
@@ -71,7 +81,7 @@ export async function writeBatch(
     await connection.query('rollback').catch(lost);
     const code = codeOf(cause) ?? '';
     if (LEFT_TO_FENCED.includes(code)) return undefined;
-    if (raise !== undefined && state.reusable) await flush(connection);
+    if (raise !== undefined && state.reusable) await flush(connection, call);
     throw late && TIMEOUTS.includes(code) ? limitError(limitMs, { cause }) : cause;
   } finally {
     if (state.reusable) {
