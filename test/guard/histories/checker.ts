@@ -1,10 +1,10 @@
-import { type Call, FORBIDDEN, type History } from './history.js';
+import { type Call, FORBIDDEN, type History, isAcknowledged } from './history.js';
 
 /** The errors of contention, and those that a call brings upon itself. */
 const EXPECTED = /stale|serialize|concurrently|snapshot|deadlock|blocked all|has changed since|the work failed/i;
 
 /** Returns the broken promises of a history. Each starts with the name of its rule. */
-export function violationsOf({ calls, ledger }: History): string[] {
+export function violationsOf({ calls, outages, ledger }: History): string[] {
   const violations: string[] = [];
   const highest = new Map<string, number>();
   for (const { domain, token } of ledger) {
@@ -13,27 +13,43 @@ export function violationsOf({ calls, ledger }: History): string[] {
     highest.set(domain, Math.max(before, token));
   }
   for (const call of calls) {
-    const { kind, began, outcome = '' } = call;
+    const { kind, began, ended = Infinity, outcome = '' } = call;
     const report = (rule: string, text: string) =>
       violations.push(`${rule}: call ${began} (${kind}, ${outcome}) ${text}`);
     const rows = ledger.filter((entry) => entry.began === began).length;
+    if (outcome.includes('moved back')) report('alarm', 'reported lost commits');
     if (FORBIDDEN.some((each) => each === kind)) {
       if (rows > 0) report('protection', 'has committed');
       continue;
     }
-    const writes = outcome === 'done' && kind !== 'read' && kind !== 'prune';
-    if (rows !== (writes ? call.leases.length : 0)) report('atomicity', `has committed ${rows} rows`);
-    // The work sees every commit of earlier holders, and none follows. That holds even if the work then fails.
-    for (const { lease, earlier } of call.reads) {
+    const done = outcome === 'done';
+    const nextOutage = outages.find((outage) => outage.ended > began);
+    const interrupted = !done && nextOutage !== undefined && nextOutage.began < ended;
+    const allRows = kind === 'read' || kind === 'prune' ? 0 : call.leases.length;
+    const possibleRows = interrupted ? [0, allRows] : [done ? allRows : 0];
+    if (!possibleRows.includes(rows)) report('atomicity', `has committed ${rows} rows`);
+    const admitted = isAcknowledged(call) || call.reads.length > 0;
+    if (admitted && calls.some((other) => hasOvertaken(other, call)))
+      report('durability', 'passed a fence after the acknowledgement of a higher token');
+    // The work sees every commit of earlier holders, and none follows. That holds even if the work then fails, unless
+    // a crash takes a raise that the guard could not flush.
+    const flushed = done || (kind === 'throw' && !interrupted);
+    const bindingReads = flushed || nextOutage === undefined ? call.reads : [];
+    for (const { lease, earlier } of bindingReads) {
       const final = ledger.filter(({ domain, token }) => domain === lease.domain && token < lease.token).length;
       if (final !== earlier) report('read', `saw ${earlier} of ${final} rows below token ${lease.token}`);
     }
     if (outcome.includes('stale') && !calls.some((other) => mayOvertake(other, call)))
       report('progress', 'had no successor');
-    if (outcome !== 'done' && kind !== 'disconnect' && !EXPECTED.test(outcome))
+    if (!done && !interrupted && kind !== 'disconnect' && !EXPECTED.test(outcome))
       report('progress', 'had no reason to fail');
   }
   return violations;
+}
+
+function hasOvertaken(other: Call, { leases, began }: Call): boolean {
+  if (!isAcknowledged(other) || (other.ended ?? Infinity) > began) return false;
+  return leases.some(({ domain, token }) => other.leases.some((each) => each.domain === domain && each.token > token));
 }
 
 function mayOvertake(other: Call, { leases, ended = Infinity }: Call): boolean {

@@ -7,20 +7,29 @@ import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { FULL_TAG, IN_GATE } from '../../support/gate.js';
 import { violationsOf } from './checker.js';
 import { runHistory } from './history.js';
-import { type Mutants, mutated, MYSQL_MUTANTS, POSTGRES_MUTANTS } from './mutants.js';
-import { onMysql, onPostgres, type Subject } from './subjects.js';
+import { type Mutants, mutated } from './mutants.js';
+import { MYSQL_MUTANTS } from './mysql-mutants.js';
+import { onMysql } from './mysql-subject.js';
+import { POSTGRES_CRASH_MUTANTS, POSTGRES_MUTANTS } from './postgres-mutants.js';
+import { onPostgres } from './postgres-subject.js';
+import type { Subject } from './subjects.js';
 
 const [FIRST = 1, LAST = FIRST] = (process.env['FENCEPOST_HISTORY_SEEDS'] ?? (IN_GATE ? '1-5' : '1-30'))
   .split('-')
   .map(Number);
 /** The timing varies, so no single seed is sure to kill a mutant. Most die in the first. */
 const MUTANT_SEEDS = 100;
+/** A recovery is slow, so only every fifth seed has crashes. */
+const hasCrashes = (seed: number): boolean => seed % 5 === 0;
+/** With this delay, a commit that nobody flushes stays in the server's memory, where a kill destroys it. */
+const POSTGRES_SETTINGS = ['fsync=off', 'wal_writer_delay=10s'];
 
 function describeHistories<Server extends AsyncDisposable>(
   start: () => Promise<Server>,
   open: (server: Server, schema: string) => Promise<Subject>,
   schema: string,
   mutants: Mutants,
+  crashMutants: Mutants = {},
 ): void {
   let server: Server;
   beforeAll(async () => {
@@ -31,20 +40,22 @@ function describeHistories<Server extends AsyncDisposable>(
   it('keeps every promise', { timeout: 60_000 * (LAST - FIRST + 1) }, async () => {
     await using subject = await open(server, schema);
     for (let seed = FIRST; seed <= LAST; seed++) {
-      const history = await runHistory(subject, seed);
+      const history = await runHistory(subject, seed, { crashes: hasCrashes(seed) });
       expect(violationsOf(history), `seed ${seed}`).toEqual([]);
       expect(history.ledger).not.toEqual([]);
+      expect(history.outages).toHaveLength(hasCrashes(seed) ? 2 : 0);
     }
   });
 
-  for (const [name, changes] of Object.entries(mutants)) {
+  for (const [name, changes] of Object.entries({ ...mutants, ...crashMutants })) {
+    const options = { crashes: name in crashMutants };
     const sql = mutated(schema, changes);
     it(`kills the mutant: ${name}`, { timeout: 1_200_000, tags: [FULL_TAG] }, async () => {
       await using subject = await open(server, sql);
       let harm: string | undefined;
       // A mere error is no proof of harm.
       for (let seed = 1; seed <= MUTANT_SEEDS && harm === undefined; seed++)
-        harm = violationsOf(await runHistory(subject, seed)).find((each) => !each.startsWith('progress'));
+        harm = violationsOf(await runHistory(subject, seed, options)).find((each) => !each.startsWith('progress'));
       expect(harm).toBeDefined();
     });
   }
@@ -52,7 +63,13 @@ function describeHistories<Server extends AsyncDisposable>(
 
 for (const kind of POSTGRES)
   describe.skipIf(kind.bin === undefined)(kind.name, () => {
-    describeHistories(() => PostgresServer.start(kind), onPostgres, postgres.migration().sql, POSTGRES_MUTANTS);
+    describeHistories(
+      () => PostgresServer.start(kind, POSTGRES_SETTINGS),
+      onPostgres,
+      postgres.migration().sql,
+      POSTGRES_MUTANTS,
+      POSTGRES_CRASH_MUTANTS,
+    );
   });
 
 for (const kind of MARIADB_AND_MYSQL)

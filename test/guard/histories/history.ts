@@ -1,8 +1,8 @@
-/** Runs concurrent holders, pauses, failures and prunes. A seed fixes each worker's choices, but not the timing. */
+/** Runs concurrent holders, pauses, failures, prunes and crashes. A seed fixes the choices, but not the timing. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRandom, nextInt, nextUint32, type Random } from '../../../src/base/random.js';
 import { pick } from '../../chaos/fault.js';
-import { type Lease, LEVELS, type Query, type Subject } from './subjects.js';
+import { type Guard, type Lease, type Level, LEVELS, type Query, type Subject } from './subjects.js';
 
 const WORKERS = 5;
 const CALLS = 30;
@@ -14,7 +14,7 @@ const KINDS = [...HOLDERS, ...HOLDERS, ...FORBIDDEN, 'prune', 'overtaken'] as co
 
 /** The times are ticks of one counter, which also gives the tokens. */
 export interface Call {
-  readonly kind: (typeof KINDS)[number];
+  readonly kind: (typeof KINDS)[number] | 'crash';
   /** The leases whose domains the call writes, and those that it may present. */
   readonly leases: readonly Lease[];
   readonly offered: readonly [Lease, Lease];
@@ -32,16 +32,38 @@ export interface Entry {
   readonly began: number;
 }
 
+/** The time from a kill of the server until its recovery. */
+interface Outage {
+  readonly began: number;
+  readonly ended: number;
+}
+
 export interface History {
+  readonly outages: readonly Outage[];
   readonly calls: readonly Call[];
   /** The committed rows, in the order of their inserts. */
   readonly ledger: readonly Entry[];
 }
 
-export async function runHistory(subject: Subject, seed: number): Promise<History> {
+/** What a call uses beside its database. */
+interface Means {
+  readonly level: Level;
+  readonly guard: Guard;
+  /** Lets a successor write, and prunes its fence. */
+  readonly overtake: () => Promise<void>;
+  readonly crash: () => Promise<void>;
+}
+
+/** With `crashes`, the server is killed twice: amid the workers' calls, and after them. */
+export async function runHistory(subject: Subject, seed: number, { crashes = false } = {}): Promise<History> {
   const prefix = `seed/${seed}/`;
   const calls: Call[] = [];
   const granted = new Map<string, Lease[]>();
+  const outages: Outage[] = [];
+  const lasting = new Map(LEVELS.map((level) => [level, subject.guard(level)]));
+  const chance = createRandom(seed);
+  const crashAfterCalls = crashes ? nextInt(chance, CALLS, (WORKERS - 1) * CALLS) : Infinity;
+  let recovery: Promise<void> | undefined;
   let clock = 0;
 
   function grant(domain: string): Lease {
@@ -55,7 +77,14 @@ export async function runHistory(subject: Subject, seed: number): Promise<Histor
     return nextInt(random, 0, 2) === 0 || held === undefined ? grant(domain) : held;
   }
 
-  async function record(random: Random, kind: Call['kind'], lease: Lease, other = lease): Promise<void> {
+  /** A guard's memory of tokens could hide a fault of the SQL, so only a history with crashes keeps its guards. */
+  async function record(
+    random: Random,
+    kind: Call['kind'],
+    lease: Lease,
+    { other = lease, level = pick<Level>(random, ['read committed', ...LEVELS]), remembers = crashes } = {},
+  ): Promise<void> {
+    const guard = (remembers ? lasting.get(level) : undefined) ?? subject.guard(level);
     const leases = kind === 'two leases' ? [lease, other] : [lease];
     const call: Call = { kind, leases, offered: [lease, other], began: ++clock, reads: [] };
     calls.push(call);
@@ -63,12 +92,39 @@ export async function runHistory(subject: Subject, seed: number): Promise<Histor
       await record(random, 'fenced', grant(lease.domain));
       await record(random, 'prune', lease);
     };
-    call.outcome = await perform(subject, random, call, overtake).then(() => 'done', String);
+    call.outcome = await perform(subject, random, call, { level, guard, overtake, crash }).then(() => 'done', String);
     call.ended = ++clock;
+  }
+
+  async function crash(): Promise<void> {
+    const began = ++clock;
+    await subject.crash();
+    outages.push({ began, ended: ++clock });
+  }
+
+  /** After the recovery, a predecessor tries each fence before a holder can raise it again. */
+  async function probeFences(): Promise<void> {
+    const acknowledged = new Set(calls.filter(isAcknowledged).flatMap(({ leases }) => leases));
+    for (const leases of granted.values()) {
+      const latest = leases.findLast((lease) => acknowledged.has(lease));
+      if (latest !== undefined && latest.token > 1n)
+        await record(chance, 'fenced', { ...latest, token: latest.token - 1n }, { remembers: false });
+    }
+  }
+
+  /** Any commit flushes all earlier raises, so only a quiet server is likely to lose one. */
+  async function crashWhenQuiet(): Promise<void> {
+    const shortPath = { level: 'read committed' } as const;
+    await record(chance, pick(chance, ['read', 'read', 'write'] as const), grant(`${prefix}a`), shortPath);
+    const interrupted = grant(`${prefix}b`);
+    await record(chance, 'crash', interrupted, shortPath);
+    await probeFences();
+    await record(chance, pick(chance, ['fenced', 'write'] as const), interrupted, shortPath);
   }
 
   async function worker(random: Random): Promise<void> {
     for (let count = 0; count < CALLS; count++) {
+      if (calls.length >= crashAfterCalls) await (recovery ??= crash().then(probeFences));
       const kind = pick(random, KINDS);
       const [first, second] = pick(random, ['ab', 'ba', 'ac']);
       const [lease, other] = [leaseOn(random, `${prefix}${first}`), leaseOn(random, `${prefix}${second}`)];
@@ -76,21 +132,26 @@ export async function runHistory(subject: Subject, seed: number): Promise<Histor
       // The first writer of a domain chooses its issuer.
       const used = calls.some((each) => each.reads[0]?.lease.domain === lease.domain && each.outcome === 'done');
       if (kind !== 'other issuer' || used)
-        await record(own, kind, kind === 'overtaken' ? grant(`${prefix}d`) : lease, other);
+        await record(own, kind, kind === 'overtaken' ? grant(`${prefix}d`) : lease, { other });
     }
   }
 
   await Promise.all(Array.from({ length: WORKERS }, (_, at) => worker(createRandom(seed * WORKERS + at))));
+  if (crashes) await crashWhenQuiet();
   const ledger = await subject.session((query) =>
     query(`select domain, token, began from ledger where domain like '${prefix}%' order by id`),
   );
-  return { calls, ledger: ledger as unknown as Entry[] };
+  return { calls, outages, ledger: ledger as unknown as Entry[] };
 }
 
-async function perform(subject: Subject, random: Random, call: Call, overtake: () => Promise<void>): Promise<unknown> {
+/** Whether the caller has learnt that the fences have its tokens. */
+export function isAcknowledged({ kind, outcome }: Call): boolean {
+  return outcome === 'done' && kind !== 'prune';
+}
+
+async function perform(subject: Subject, random: Random, call: Call, means: Means): Promise<unknown> {
   const [lease, other] = call.offered;
-  const level = pick(random, ['read committed', ...LEVELS] as const);
-  const guard = subject.guard(level);
+  const { level, guard, overtake, crash } = means;
   const pause = () => sleep(pick(random, [0, 0, 0, 2, 5, 30]));
   const values = call.leases.map(({ domain, token }) => `('${domain}', ${token}, ${call.began})`);
   const insert = `insert into ledger (domain, token, began) values ${values.join(', ')}`;
@@ -104,6 +165,7 @@ async function perform(subject: Subject, random: Random, call: Call, overtake: (
     await pause();
     if (call.kind !== 'read') await query(insert);
     await pause();
+    if (call.kind === 'crash') await crash();
     if (call.kind === 'throw') throw new Error('the work failed');
     if (call.kind === 'disconnect') await query(subject.disconnect);
   };
@@ -143,6 +205,7 @@ async function perform(subject: Subject, random: Random, call: Call, overtake: (
     case 'read':
     case 'throw':
     case 'disconnect':
+    case 'crash':
       return guard.fenced(call.leases, work);
     case 'prune':
       return subject.prune(lease.domain.slice(0, -1));

@@ -1,0 +1,41 @@
+import { mysql } from '../../../src/guard/mysql/admin/store.js';
+import { mysqlFence } from '../../../src/guard/mysql/index.js';
+import type { MariadbServer } from '../../servers/mariadb.js';
+import { COLUMNS, INDEX, LIMIT_MS, prune, requireApplied, type Rows, rowsOf, type Subject } from './subjects.js';
+
+let databases = 0;
+
+export function onMysql(server: MariadbServer, schema: string): Promise<Subject> {
+  const name = `history_${++databases}`;
+  server.apply(`create database ${name}; create user ${name}; grant select, insert, execute on ${name}.* to ${name}`);
+  server.apply(`${schema}\ncreate table ledger (${COLUMNS}); ${INDEX}`, name);
+  for (const procedure of ["fencing_protect_by_column_sql('ledger', 'domain')", 'fencing_enable_floors_sql()'])
+    server.apply(server.apply(`call ${procedure}`, name), name);
+  const pool = server.pool({ database: name, user: name });
+  return Promise.resolve({
+    guard(isolation) {
+      const guard = mysqlFence(pool, { isolation, limitMs: LIMIT_MS });
+      return {
+        fenced: (leases, work) => guard.fenced(leases, (tx) => work(rowsOf(tx))),
+        write: (lease, sql) => guard.fenced(lease, (tx) => tx.query(sql)),
+        run: (lease, work) => guard.run(lease, (tx) => work(rowsOf(tx))).then(requireApplied),
+      };
+    },
+    async session(work) {
+      const connection = await pool.getConnection();
+      try {
+        return await work(async (sql) => (await connection.query(sql))[0] as Rows);
+      } finally {
+        for (const sql of ['rollback', 'set @fencing_maintenance = null']) await connection.query(sql);
+        connection.release();
+      }
+    },
+    crash: () => server.kill().then(() => server.run()),
+    prune: (prefix) => prune(mysql, `mysql://root@127.0.0.1:${server.connection.port}/${name}`, prefix),
+    begin: (level) => [`set transaction isolation level ${level}`, 'begin'],
+    advance: ({ domain, token }) => `call fencing_advance('${domain}', ${token}, 'fencepost:prod', 'a')`,
+    maintenance: "set @fencing_maintenance = 'on'",
+    disconnect: 'kill connection_id()',
+    [Symbol.asyncDispose]: () => pool.end(),
+  });
+}
