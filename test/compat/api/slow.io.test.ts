@@ -10,6 +10,7 @@ describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
     ['the flags that each command declares', 'flags'],
     ['config check, and settings with units', 'config'],
     ['bearer tokens, locks, elections, semaphores and backups', 'operations'],
+    ['the tasks of init', 'tasks'],
     ['the JSON routes', 'json'],
   ] as const)('%s', async (_name, surface) => {
     expect(await breaksOf(surface)).toEqual([]);

@@ -14,8 +14,11 @@ describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
     expect(await breaksOf('mariadb')).toEqual([]);
   });
 
-  it('the flags, JSON fields and exit codes of fencepost fence', async (context) => {
-    if (postgresKind === undefined) context.skip(NO_POSTGRES);
-    expect(await breaksOf('fence')).toEqual([]);
-  });
+  it.for(['fence', 'outbox'] as const)(
+    'the flags, JSON fields and exit codes of fencepost %s',
+    async (command, context) => {
+      if (postgresKind === undefined) context.skip(NO_POSTGRES);
+      expect(await breaksOf(command)).toEqual([]);
+    },
+  );
 });

@@ -79,9 +79,13 @@ async function leaseCommands({ workspace, transcript, rpc, cluster }: Stage): Pr
   await transcript.step('verify', words(`verify --json --local orders/eu ${token}`, ...cluster));
   await transcript.step('get', words('get --json --local orders/eu', ...cluster));
   await transcript.step('list', words('list --json --local orders/', ...cluster));
+  const query = '--details --waiting orders/ --sort queue --principal CN=billing';
+  await transcript.step('list --details', words(`list --json ${query}`, ...cluster));
   await transcript.step('force-release', words(`force-release --json orders/eu ${token} --note stuck`, ...cluster));
   const [second] = (await transcript.finish('acquire after waiting', waiter)) as [Granted];
   await transcript.step('release', words(`release --json orders/eu ${second.lease.token}`, ...cluster));
+  await transcript.step('history --token', words(`history --json orders/eu --token ${token}`, ...cluster));
+  await transcript.step('history', words('history --json --prefix orders/ --limit 1 --since', '1h ago', ...cluster));
 
   const watch = workspace.start(words(`watch --json orders/ --from ${token}`, ...cluster));
   const events = (type: string) => jsonLines(watch.stdout).filter((event) => event['type'] === type);
@@ -94,7 +98,7 @@ async function leaseCommands({ workspace, transcript, rpc, cluster }: Stage): Pr
 async function runCommand({ workspace, transcript, cluster }: Stage, incarnation: string): Promise<void> {
   const flags =
     '--ttl-ms 900000 --wait-ms 1000 --slots 2 --cool-down-ms 1000 --holder ann --meta team=red ' +
-    '--signal SIGINT --kill-after-ms 1000';
+    '--signal SIGINT --kill-after-ms 1000 --time-limit-ms 900000';
   const script = 'console.log(JSON.stringify(process.env)); process.exitCode = Number(process.argv[1])';
   const run = workspace.start(words(`run gpu ${flags}`, ...cluster, '--', process.execPath, '-e', script, '7'));
   await transcript.finish('run of a command that exits with 7', run);

@@ -22,6 +22,7 @@ const SETTINGS = {
 const DURATIONS = {
   drain: '1m',
   hold: '1h30m',
+  formDelay: '2s',
   tick: '20ms',
   heartbeat: '200ms',
   electionMin: '1s',
@@ -41,9 +42,9 @@ export function observeConfig(root: string): Promise<string[]> {
     const { node: tls } = await makeCertificates(workspace);
     // A configuration may have only one name of a setting.
     const variants: Record<string, string | true>[] = [
-      { ...DURATIONS, memoryQuota: '16MiB' },
+      { ...DURATIONS, memoryQuota: '16MiB', history: '8MiB', monitoredDomains: 'nightly every=25h hold=2h vacancy=1m' },
       { ...tls, grantFreeze: '2m', metricsAddress: '127.0.0.1:7309', requireHold: true, spiffeIds: true },
-      { ...DURATIONS, memoryQuotaBytes: '17000000' },
+      { ...DURATIONS, memoryQuotaBytes: '17000000', historyBytes: '2000000' },
     ];
     for (const variant of variants) {
       const entries = Object.entries<string | true>({ ...SETTINGS, ...variant });

@@ -34,6 +34,11 @@ export function observeFence(root: string): Promise<string[]> {
       await step('reset of a domain without a fence', `reset other ${token} --note mistake ${at}`);
       await server.pool().query('create table prices (cents integer); create table orders (id text)');
       await step('migrate --protect', `migrate --protect prices=catalog --protect-column orders=id ${at}`);
+      const only = '--only-columns prices=cents --only-operations prices=update';
+      await step('migrate --only-columns', `migrate --protect prices=catalog ${only} ${at}`);
+      await server.pool().query(`select fencing.advance('jobs/1', ${token}, 'fencepost:compat', 'first')`);
+      await step('allow-issuer', `allow-issuer jobs/ staging --note copy ${at}`);
+      await step('prune', `prune jobs/ --older-than-ms 0 --note old ${at}`);
 
       const closed = await freeAddress();
       await step('show, unreachable', `show --at postgres://${user}@${closed}/${database}`);

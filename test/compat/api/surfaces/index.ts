@@ -11,8 +11,10 @@ import { observeJson } from './json.js';
 import { observeLifecycle } from './lifecycle.js';
 import { observeNode } from './node.js';
 import { observeOperations } from './operations.js';
+import { observeOutbox } from './outbox.js';
 import { observeSettings } from './settings.js';
 import { observeMariadb, observePostgres } from './sql.js';
+import { observeTasks } from './tasks.js';
 
 /** Every surface, by the name of its baseline file. `since` is the first release whose baseline has that file. */
 export const SURFACES = {
@@ -32,4 +34,6 @@ export const SURFACES = {
   python: { since: '0.2.0', observe: observePython },
   go: { since: '0.2.0', observe: observeGo },
   java: { since: '0.3.0', observe: observeJava },
+  outbox: { since: '0.5.0', observe: observeOutbox },
+  tasks: { since: '0.5.0', observe: observeTasks },
 } as const satisfies Record<string, { since: Version; observe: Surface }>;

@@ -82,11 +82,13 @@ export function observeJson(root: string): Promise<string[]> {
     await routes.call(`${LEASE}/Acquire`, { domain, holder: 'bob', ttl_ms: 900_000 }, 'of a held domain');
     await routes.call(`${LEASE}/Get`, { domain });
     await routes.call(`${LEASE}/List`, { prefix: domain, pageSize: 1 });
+    await routes.call(`${LEASE}/List`, { prefix: domain, query: { sort: 'LIST_SORT_AGE' } }, 'with a query');
     for (const variant of ['of a live lease', 'of an ended lease']) {
       await routes.call(`${LEASE}/Renew`, { leases: [lease] }, variant);
       await routes.call(`${LEASE}/Verify`, { lease }, variant);
       await routes.call(`${LEASE}/Release`, { lease }, variant);
     }
+    await routes.call(`${CLUSTER}/GetHistory`, lease);
     await routes.call(`${LEASE}/Withdraw`, { domain, requestId: randomUUID() });
 
     const slot = await routes.call<Granted>(`${LEASE}/Acquire`, { ...request, domain: 'gpu', slots: 2 }, 'of a slot');

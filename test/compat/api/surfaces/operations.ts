@@ -28,6 +28,8 @@ export function observeOperations(root: string): Promise<string[]> {
     await step('get without a token', `get --json a ${anonymous}`);
     for (const env of [{ FENCEPOST_BEARER_TOKEN: secret }, { FENCEPOST_BEARER_TOKEN_FILE: 'ops.token' }])
       await transcript.step(`get with ${Object.keys(env).join()}`, words(`get a ${anonymous}`), { env });
+    const tokenCommand = words(`health --json --wait 1m ${anonymous} --bearer-token-command`, 'cat ops.token');
+    await transcript.step('health --wait with a token command', tokenCommand);
     const metrics = metricFacts(await (await request(settings, '/metrics')).text());
     transcript.facts.push(...metrics.filter((fact) => fact.includes('_access_')));
     await holdLeases(workspace, transcript, cluster);
@@ -36,6 +38,7 @@ export function observeOperations(root: string): Promise<string[]> {
       await step(`semaphore ${line}`, `semaphore ${line} --json ${cluster}`);
 
     await step('snapshot save', `snapshot save --json --local a.backup ${cluster}`);
+    await step('snapshot save --keep', `snapshot save --json hourly.backup --keep 2 ${cluster}`);
     await step('snapshot inspect', 'snapshot inspect --json a.backup');
     await step('snapshot inspect of another file', 'snapshot inspect --json access.json');
     await step('snapshot restore', 'snapshot restore --json a.backup --data-dir restored --floor 5 --hold 1s');
@@ -53,6 +56,8 @@ export function observeOperations(root: string): Promise<string[]> {
     await step('init', 'init --dir shop --cluster shop --node n1=127.0.0.1 --client billing=billing/');
     for (const path of readdirSync(join(workspace.folder, 'shop'), { recursive: true, encoding: 'utf8' }))
       transcript.facts.push(`init: writes ${path}`);
+    await workspace.start(words('init --dir lost --cluster compat --node n1=127.0.0.1')).success();
+    await step('init --restore', 'init --dir lost --restore a.backup --grant-freeze 1m');
     return transcript.facts;
   });
 }

@@ -59,7 +59,8 @@ export async function withPostgres<T>(work: (server: PostgresServer) => Promise<
 export function observePostgres(root: string): Promise<string[]> {
   return withPostgres(async (server) => {
     const pool = server.pool();
-    for (const file of ['fencing', 'protect', 'outbox']) await pool.query(exportedSql(root, `postgres/${file}`));
+    for (const file of ['fencing', 'protect', 'prune', 'outbox'])
+      await pool.query(exportedSql(root, `postgres/${file}`));
     const routines = await pool.query<Routine>(POSTGRES_ROUTINES);
     const columns = await pool.query<{ fact: string }>(POSTGRES_COLUMNS);
     return [...routines.rows.flatMap(routineFacts), ...columns.rows.map(({ fact }) => fact)];
