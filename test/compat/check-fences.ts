@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import type { Call } from '../guard/calls.js';
 import { ROOT } from '../process/harness/package.js';
 import { CURRENT } from './build.js';
 import type { Fixture, StoredFence } from './manifest.js';
@@ -12,12 +13,13 @@ const DRIVERS = join(ROOT, 'test/servers');
 export async function checkStore(
   fixture: Fixture,
   kind: StoreKind,
+  call: Call,
   { migrate = false, build = CURRENT } = {},
 ): Promise<void> {
   const expected = fixture.stores[kind.name];
   const [first] = fixture.fences;
   if (expected === undefined || first === undefined) throw new Error(`the fixture has no fences in ${kind.name}`);
-  await using store = await kind.start(build);
+  await using store = await kind.start(build, call);
   await store.restore(join(fixture.folder, 'fences', kind.name));
   if (migrate) await CURRENT.command(['fence', 'migrate', '--at', store.address ?? ''], DRIVERS);
 

@@ -1,6 +1,7 @@
 /** The current build on data directories and LevelDB fences that earlier builds wrote. */
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { CALLS } from '../guard/calls.js';
 import type { AcquireRequest } from './api-client.js';
 import { CURRENT } from './build.js';
 import { checkStore } from './check-fences.js';
@@ -62,7 +63,9 @@ for (const fixture of readFixtures()) {
       }
     });
 
-    test('the LevelDB guard enforces the stored fences', () => checkStore(fixture, leveldb));
+    test.for(CALLS)('the LevelDB guard enforces the stored fences through %s', (call) =>
+      checkStore(fixture, leveldb, call),
+    );
   });
 }
 

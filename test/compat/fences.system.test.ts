@@ -1,10 +1,11 @@
 /** The current guards on fences that earlier builds stored in servers and in SQLite. LevelDB is in data.io.test.ts. */
 import { describe, expect, test } from 'vitest';
+import { type Call, CALLS } from '../guard/calls.js';
 import { POSTGRES } from '../servers/postgres.js';
 import { checkStore } from './check-fences.js';
 import { buildRelease } from './history.js';
 import { readFixtures } from './manifest.js';
-import { RELEASES } from './releases.js';
+import { isBefore, RELEASES } from './releases.js';
 import { STORES } from './stores/index.js';
 import { leveldb } from './stores/leveldb.js';
 import { postgres } from './stores/postgres.js';
@@ -15,6 +16,8 @@ const KINDS = [
 ];
 
 const FIXTURES = readFixtures();
+/** The SQL schemas of earlier formats lack the routines of `fenced`. */
+const FIRST_FORMAT_WITH_FENCED = 8;
 
 for (const fixture of FIXTURES) {
   describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
@@ -28,9 +31,12 @@ for (const fixture of FIXTURES) {
       const between = FIXTURES.filter(({ stores }) => kind.name in stores).slice(1, -2);
       const tags = between.includes(fixture) ? ['full'] : [];
       for (const migrate of kind.migrates === true ? [false, true] : [false]) {
-        test(`${title}, ${migrate ? 'after fence migrate' : 'as stored'}`, { tags }, async (context) => {
+        const hasOldSchema = !migrate && kind.schemaFolder !== undefined && fixture.format < FIRST_FORMAT_WITH_FENCED;
+        const calls: readonly Call[] = hasOldSchema ? ['run'] : CALLS;
+        const state = migrate ? 'after fence migrate' : 'as stored';
+        test.for(calls)(`${title}, ${state}, through %s`, { tags }, async (call, context) => {
           if (kind.missing !== undefined) context.skip(kind.missing);
-          await checkStore(fixture, kind, { migrate });
+          await checkStore(fixture, kind, call, { migrate });
         });
       }
     }
@@ -38,12 +44,13 @@ for (const fixture of FIXTURES) {
 }
 
 for (const release of RELEASES) {
+  const calls: readonly Call[] = isBefore(release.version, '0.4.0') ? ['run'] : CALLS;
   describe(`the guards of release ${release.version}`, { timeout: 600_000, tags: ['full'] }, () => {
     for (const kind of STORES.filter(({ migrates }) => migrates === true)) {
-      test(`work on the current schema of ${kind.name}`, async (context) => {
+      test.for(calls)(`work on the current schema of ${kind.name} through %s`, async (call, context) => {
         if (kind.missing !== undefined) context.skip(kind.missing);
         const oldest = FIXTURES[0] ?? expect.fail('no fixture');
-        await checkStore(oldest, kind, { migrate: true, build: await buildRelease(release, context) });
+        await checkStore(oldest, kind, call, { migrate: true, build: await buildRelease(release, context) });
       });
     }
   });

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/dynamodb';
 import { createTable, DYNAMODB, DynamoServer, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
+import { through } from '../../guard/calls.js';
 import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'tables.json';
@@ -13,7 +14,7 @@ type Tables = Record<string, NonNullable<TransactWriteItem['Put']>['Item'][]>;
 export const dynamodb: StoreKind = {
   name: 'dynamodb',
   missing: DYNAMODB.isHere ? undefined : DYNAMODB.name,
-  async start(build) {
+  async start(build, call) {
     const { dynamoFence } = build.load('fencepost/guard/dynamodb') as typeof guard;
     const server = await DynamoServer.start();
     const db = openDynamo(server.url);
@@ -35,7 +36,7 @@ export const dynamodb: StoreKind = {
         }
       },
       guards() {
-        const fence = dynamoFence<TransactWriteItem>(db, { table: 'fences' });
+        const fence = through(call, dynamoFence<TransactWriteItem>(db, { table: 'fences' }));
         return Promise.resolve([
           {
             layout: 'domain',

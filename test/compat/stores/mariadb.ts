@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/mysql';
 import { execute } from '../../process/harness/child.js';
 import { MARIADB, MariadbServer } from '../../servers/mariadb.js';
+import { through } from '../../guard/calls.js';
 import type { StoreKind } from './store.js';
 
 const FILE = 'dump.sql';
@@ -25,7 +26,7 @@ export const mariadb: StoreKind = {
   migrates: true,
   schemaFolder: 'src/guard/mysql',
   missing: KIND.program === undefined ? KIND.name : undefined,
-  async start(build) {
+  async start(build, call) {
     const { mysqlFence, mysqlRows } = build.load('fencepost/guard/mysql') as typeof guard;
     const server = await MariadbServer.start(KIND);
     const { user, host, port, database } = server.connection;
@@ -33,7 +34,7 @@ export const mariadb: StoreKind = {
     const query = async (sql: string, ...values: string[]) =>
       (await pool.query(sql, values))[0] as Record<string, unknown>[];
     // The default limit of three seconds can pass on a busy machine.
-    const fence = () => mysqlFence(pool, { limitMs: 60_000 });
+    const fence = () => through(call, mysqlFence(pool, { limitMs: 60_000 }));
     return {
       address: `mysql://${user}@${host}:${port}/${database}`,
       async create() {

@@ -7,6 +7,7 @@ import type * as guard from 'fencepost/guard/postgres';
 import { execute } from '../../process/harness/child.js';
 import { type Pool, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
 import type { Build } from '../build.js';
+import { type Call, through } from '../../guard/calls.js';
 import type { Guard, Store, StoreKind } from './store.js';
 
 const FILE = 'dump.sql';
@@ -27,23 +28,25 @@ export function postgres(kind: PostgresKind): StoreKind {
     migrates: true,
     schemaFolder: 'src/guard/postgres',
     missing: kind.bin === undefined ? kind.name : undefined,
-    start: async (build) => new PostgresStore(build, await PostgresServer.start(kind), kind.bin ?? ''),
+    start: async (build, call) => new PostgresStore(build, call, await PostgresServer.start(kind), kind.bin ?? ''),
   };
 }
 
 class PostgresStore implements Store {
   readonly address: string;
   readonly #build: Build;
+  readonly #call: Call;
   readonly #server: PostgresServer;
   readonly #bin: string;
   readonly #pool: Pool;
   readonly #guard: typeof guard;
   readonly #outbox: typeof outbox;
 
-  constructor(build: Build, server: PostgresServer, bin: string) {
+  constructor(build: Build, call: Call, server: PostgresServer, bin: string) {
     const { user, host, port, database } = server.connection;
     this.address = `postgres://${user}@${host}:${port}/${database}`;
     this.#build = build;
+    this.#call = call;
     this.#server = server;
     this.#bin = bin;
     this.#pool = server.pool();
@@ -181,7 +184,7 @@ class PostgresStore implements Store {
 
   #fence(): guard.PostgresFence {
     // The default limit of three seconds can pass on a busy machine.
-    return this.#guard.postgresFence(this.#pool, { limitMs: 60_000 });
+    return through(this.#call, this.#guard.postgresFence(this.#pool, { limitMs: 60_000 }));
   }
 
   async #rows(sql: string, ...values: string[]): Promise<Record<string, unknown>[]> {

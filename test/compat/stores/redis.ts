@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/redis';
 import { newIoredis, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
+import { through } from '../../guard/calls.js';
 import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'keys.json';
@@ -12,7 +13,7 @@ type Keys = Record<string, string | Record<string, string>>;
 export const redis: StoreKind = {
   name: 'redis',
   missing: REDIS_MISSING,
-  async start(build) {
+  async start(build, call) {
     const { redisFence } = build.load('fencepost/guard/redis') as typeof guard;
     const server = await RedisServer.start();
     const client = newIoredis(server.port);
@@ -34,7 +35,7 @@ export const redis: StoreKind = {
         }
       },
       guards() {
-        const fence = redisFence(client);
+        const fence = through(call, redisFence(client));
         return Promise.resolve([
           {
             layout: 'domain',

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/s3';
 import { keysOf, MINIO, openS3 } from '../../servers/s3.js';
+import { through } from '../../guard/calls.js';
 import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'objects.json';
@@ -11,7 +12,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 export const s3: StoreKind = {
   name: 's3',
   missing: MINIO.isHere ? undefined : MINIO.name,
-  async start(build) {
+  async start(build, call) {
     if (openS3 === undefined) throw new Error(MINIO.name);
     const { s3Fence } = build.load('fencepost/guard/s3') as typeof guard;
     const server = await MINIO.start();
@@ -33,7 +34,7 @@ export const s3: StoreKind = {
           await client.putObject({ Bucket: bucket, Key: key, Body: body });
       },
       guards() {
-        const fence = s3Fence(client, { bucket, prefix: 'shop/' });
+        const fence = through(call, s3Fence(client, { bucket, prefix: 'shop/' }));
         return Promise.resolve([
           {
             layout: 'domain',

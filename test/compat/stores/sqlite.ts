@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/sqlite';
 import type { SqliteConnection, SqliteDriver } from '../../servers/sqlite.js';
+import { through } from '../../guard/calls.js';
 import type { StoreKind } from './store.js';
 
 const FILE = 'app.sqlite';
@@ -13,7 +14,7 @@ export function sqlite({ name, open }: SqliteDriver): StoreKind {
     name: 'sqlite',
     migrates: true,
     missing: open === undefined ? name : undefined,
-    async start(build) {
+    async start(build, call) {
       if (open === undefined) throw new Error(name);
       const { sqliteFence } = build.load('fencepost/guard/sqlite') as typeof guard;
       const home = await mkdtemp(join(tmpdir(), 'fencepost-compat-'));
@@ -30,7 +31,7 @@ export function sqlite({ name, open }: SqliteDriver): StoreKind {
         save: (folder) => copyFile(file, join(folder, FILE)),
         restore: (folder) => copyFile(join(folder, FILE), file),
         guards() {
-          const fence = sqliteFence(db());
+          const fence = through(call, sqliteFence(db()));
           return Promise.resolve([
             {
               layout: 'domain',

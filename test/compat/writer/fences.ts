@@ -29,7 +29,8 @@ export async function formatWithSameSchema(
 
 /** Stores {@link FENCES} through every guard of `build` for this store, and saves the store in `folder`. */
 export async function writeFences(kind: StoreKind, build: Build, folder: string): Promise<StoreManifest> {
-  await using store = await kind.start(build);
+  // Every commit has `run`.
+  await using store = await kind.start(build, 'run');
   await store.create();
   const guards = await store.guards();
   for (const guard of guards) {

@@ -7,12 +7,18 @@ import type * as http from '../../../src/guard/http/index.js';
 import type * as redis from '../../../src/guard/redis/index.js';
 import { GrpcCaller } from '../grpc/service.js';
 import { ALL_REDIS_DRIVERS } from '../../servers/redis.js';
+import { type Call, through } from '../calls.js';
 import { toDynamo } from './dynamodb.js';
 import type { Connection, Status, ResourceAddress } from './resource.js';
 import { withoutS3Guard, throughS3Guard } from './s3.js';
 
 /** Connects to a resource. If `guarded` is false, the guard is bypassed. `path` is the root of the package. */
-export async function connectTo(where: ResourceAddress, guarded: boolean, path: string): Promise<Connection> {
+export async function connectTo(
+  where: ResourceAddress,
+  guarded: boolean,
+  call: Call,
+  path: string,
+): Promise<Connection> {
   switch (where.kind) {
     case 'server':
       return overHttp(where.url, guarded);
@@ -21,11 +27,11 @@ export async function connectTo(where: ResourceAddress, guarded: boolean, path: 
     case 'grpc':
       return withMetadata(where.address, where.package, guarded);
     case 'redis':
-      return await toRedis(where, guarded, path);
+      return await toRedis(where, guarded, call, path);
     case 's3':
-      return guarded ? throughS3Guard(where.place) : withoutS3Guard(where.place);
+      return guarded ? throughS3Guard(where.place, call) : withoutS3Guard(where.place);
     case 'dynamodb':
-      return toDynamo(where.url, guarded);
+      return toDynamo(where.url, guarded, call);
   }
 }
 
@@ -88,6 +94,7 @@ function toService(
 async function toRedis(
   { driver: name, port, cluster }: Extract<ResourceAddress, { kind: 'redis' }>,
   guarded: boolean,
+  call: Call,
   path: string,
 ): Promise<Connection> {
   const key = '{guarded}:text';
@@ -95,7 +102,8 @@ async function toRedis(
   if (driver === undefined) throw new Error(`unknown driver ${name}`);
   const guards = (await import(join(path, 'dist/guard/redis/index.js'))) as typeof redis;
   const connection = await (cluster ? driver.connectCluster(port) : driver.connect(port));
-  const fence = (cluster ? guards.redisClusterFence : guards.redisFence)(connection.client);
+  const create = cluster ? guards.redisClusterFence : guards.redisFence;
+  const fence = through(call, create(connection.client), []);
   return {
     open: async (lease) => (guarded ? (await retryUntilSettled(() => fence.open(lease))).status : 'applied'),
     read: async () => ((await connection.send('GET', key)) ?? '') as string,

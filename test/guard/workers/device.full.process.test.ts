@@ -34,7 +34,7 @@ syncBuiltinESMExports();
 const { durableMemoryFence, fenceFile } = await import('${builtModule('guard/memory.js')}');
 const guard = await durableMemoryFence({}, fenceFile(file));
 step('loaded');
-await guard.run(${JSON.stringify({ ...PROD, domain: D, token: '6' })}, (act) => act(() => step('acted')));
+await guard.fenced(${JSON.stringify({ ...PROD, domain: D, token: '6' })}, (act) => act(() => step('acted')));
 await guard.close();
 step('unlocked');`;
 

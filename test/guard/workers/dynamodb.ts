@@ -1,15 +1,16 @@
 /** A worker's access to one string in DynamoDB, with or without the guard. */
 import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
 import { openDynamo } from '../../servers/dynamodb.js';
+import { type Call, through } from '../calls.js';
 import type { Connection } from './resource.js';
 
 export const FENCES = 'fences';
 export const TEXTS = 'texts';
 const KEY = { id: { S: 'text' } };
 
-export function toDynamo(url: string, guarded: boolean): Connection {
+export function toDynamo(url: string, guarded: boolean, call: Call): Connection {
   const db = openDynamo(url);
-  const fence = dynamoFence(db, { table: FENCES });
+  const fence = through(call, dynamoFence(db, { table: FENCES }));
   return {
     open: async (lease) => (guarded ? (await fence.open(lease)).status : 'applied'),
     async read() {

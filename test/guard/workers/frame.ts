@@ -13,6 +13,7 @@ import { until } from '../../support/until.js';
 import { ProcessCluster } from '../../process/harness/cluster.js';
 import { bundle, IpcChild } from '../../process/harness/ipc-child.js';
 import { ROOT } from '../../process/harness/package.js';
+import type { Call } from '../calls.js';
 import type { RunningResource } from './resource.js';
 import type { ServerConfig } from './store-server-child.js';
 import type { StoreKind } from './stores.js';
@@ -21,16 +22,18 @@ import type { WorkerReport, WorkerConfig, WorkerTask } from './worker-child.js';
 const TTL_MS = 3_000;
 const WAIT_MS = 60_000;
 
-/** The folders that a test needs to start its resource. */
-export interface Folders {
+/** What a test needs to start its resource. */
+export interface Stage {
   /** The folder of the bundled programs. */
   readonly programs: string;
   /** A scratch folder, deleted after the tests. */
   readonly home: string;
+  /** The call of a guard that runs in the resource's process. */
+  readonly call: Call;
 }
 
 /** Registers the tests for one resource. `start` must start a new, empty resource on each call. */
-export function describeStaleHolder(name: string, start: (stage: Folders) => Promise<RunningResource>): void {
+export function describeStaleHolder(name: string, start: (stage: Stage) => Promise<RunningResource>): void {
   describe(`${name}: a worker that is paused past its TTL between a read and a write`, () => {
     let cluster: ProcessCluster;
     let programs: string;
@@ -49,10 +52,13 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
     });
 
     /** Runs the scenario. Returns the status of the paused worker's late write and the resource's final content. */
-    async function runScenario(guarded: boolean): Promise<{ readonly late: string; readonly text: string }> {
-      const folder = join(home, guarded ? 'guarded' : 'unguarded');
+    async function runScenario(
+      guarded: boolean,
+      call: Call = 'fenced',
+    ): Promise<{ readonly late: string; readonly text: string }> {
+      const folder = join(home, guarded ? call : 'unguarded');
       await mkdir(folder);
-      await using resource = await start({ programs, home: folder });
+      await using resource = await start({ programs, home: folder, call });
       const workers: IpcChild<WorkerReport, WorkerTask>[] = [];
       const worker = (name: string): IpcChild<WorkerReport, WorkerTask> => {
         const order: WorkerConfig = {
@@ -64,6 +70,7 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
           waitMs: WAIT_MS,
           where: resource.where,
           guarded,
+          call,
         };
         const child = new IpcChild<WorkerReport, WorkerTask>(join(programs, 'worker-child.mjs'), order);
         workers.push(child);
@@ -96,24 +103,28 @@ export function describeStaleHolder(name: string, start: (stage: Folders) => Pro
       }
     }
 
-    // Both tests mostly wait for a TTL, and each has its own domain and resource.
-    it.concurrent('has its late write rejected by the guard', async () => {
+    // These two tests mostly wait for a TTL, and each has its own domain and resource.
+    it.concurrent('has its late write rejected by fenced', async () => {
       expect(await runScenario(true)).toEqual({ late: 'stale', text: 'second ' });
     });
 
     it.concurrent('overwrites the write of its successor when there is no guard', async () => {
       expect(await runScenario(false)).toEqual({ late: 'applied', text: 'first ' });
     });
+
+    it('has its late write rejected by run', { tags: ['full'] }, async () => {
+      expect(await runScenario(true, 'run')).toEqual({ late: 'stale', text: 'second ' });
+    });
   });
 }
 
 /** Returns a function that starts a single-process store behind a small HTTP server. */
-export function startStore(kind: StoreKind): (stage: Folders) => Promise<RunningResource> {
-  return async ({ programs, home }) => {
+export function startStore(kind: StoreKind): (stage: Stage) => Promise<RunningResource> {
+  return async ({ programs, home, call }) => {
     const port = await freePort();
     const directory = join(home, 'store');
     await mkdir(directory);
-    const order: ServerConfig = { kind, package: ROOT, directory, port };
+    const order: ServerConfig = { kind, call, package: ROOT, directory, port };
     const log = join(home, 'store.log');
     const server = new Program(kind, join(programs, 'store-server-child.mjs'), () => order, log);
     await server.start();

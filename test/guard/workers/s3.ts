@@ -1,12 +1,13 @@
 /** A worker's access to one string in S3, with or without the guard. */
 import { s3Fence } from '../../../src/guard/s3/index.js';
 import { openS3, type S3, type S3Location } from '../../servers/s3.js';
+import { type Call, through } from '../calls.js';
 import type { Connection } from './resource.js';
 
 const NAME = 'text';
 
-export function throughS3Guard(place: S3Location): Connection {
-  const fence = s3Fence(clientOf(place), place);
+export function throughS3Guard(place: S3Location, call: Call): Connection {
+  const fence = through(call, s3Fence(clientOf(place), place));
   let opened = '';
   return {
     async open(lease) {

@@ -7,7 +7,7 @@ import { GrpcCaller } from '../grpc/service.js';
 import { HTTP } from '../http/frameworks.js';
 import { bundle, IpcChild } from '../../process/harness/ipc-child.js';
 import { ROOT } from '../../process/harness/package.js';
-import { describeStaleHolder } from './frame.js';
+import { describeStaleHolder, type Stage } from './frame.js';
 import type { RunningResource } from './resource.js';
 import type { ServiceConfig } from './service-child.js';
 import type { StoreKind } from './stores.js';
@@ -23,13 +23,13 @@ beforeAll(async () => {
 });
 afterAll(() => rm(programs, { recursive: true, force: true }));
 
-function startService(framework: string, kind: StoreKind, directory: string): IpcChild<Listening, object> {
-  const order: ServiceConfig = { framework, kind, package: ROOT, directory, domain: 'guarded' };
+function startService(framework: string, kind: StoreKind, { home, call }: Stage): IpcChild<Listening, object> {
+  const order: ServiceConfig = { framework, kind, call, package: ROOT, directory: home, domain: 'guarded' };
   return new IpcChild(join(programs, 'service-child.mjs'), order);
 }
 
-async function startHttp(framework: string, kind: StoreKind, directory: string): Promise<RunningResource> {
-  const service = startService(framework, kind, directory);
+async function startHttp(framework: string, kind: StoreKind, stage: Stage): Promise<RunningResource> {
+  const service = startService(framework, kind, stage);
   const { url } = await service.next('listening');
   return {
     where: { kind: 'http', url, package: ROOT },
@@ -42,8 +42,8 @@ async function startHttp(framework: string, kind: StoreKind, directory: string):
   };
 }
 
-async function startGrpc(kind: StoreKind, directory: string): Promise<RunningResource> {
-  const service = startService('gRPC', kind, directory);
+async function startGrpc(kind: StoreKind, stage: Stage): Promise<RunningResource> {
+  const service = startService('gRPC', kind, stage);
   const { url: address } = await service.next('listening');
   const caller = new GrpcCaller(address, fencedCall);
   return {
@@ -60,9 +60,9 @@ const STORE_OF: Readonly<Record<string, StoreKind>> = { express: 'LevelDB', fast
 
 for (const { name } of HTTP) {
   const kind = STORE_OF[name] ?? 'in-process';
-  describeStaleHolder(`HTTP by ${name}, ${kind}`, ({ home }) => startHttp(name, kind, home));
+  describeStaleHolder(`HTTP by ${name}, ${kind}`, (stage) => startHttp(name, kind, stage));
 }
 
 for (const kind of ['in-process', 'LevelDB'] as const) {
-  describeStaleHolder(`gRPC, ${kind}`, ({ home }) => startGrpc(kind, home));
+  describeStaleHolder(`gRPC, ${kind}`, (stage) => startGrpc(kind, stage));
 }

@@ -6,6 +6,7 @@ import type * as leveldb from '../../../src/guard/leveldb.js';
 import type * as memory from '../../../src/guard/memory.js';
 import type * as sqlite from '../../../src/guard/sqlite/index.js';
 import { SQLITE } from '../../servers/sqlite.js';
+import { type Call, through } from '../calls.js';
 import type { Status } from './resource.js';
 
 /** One string behind a guard. */
@@ -19,13 +20,13 @@ export interface Store {
 
 export type StoreKind = keyof typeof STORES;
 
-/** Each function opens a store, given the root of the package with the guard and a folder for the data. */
+/** Each function opens a store, given the guard's call, the root of the package and a folder for the data. */
 export const STORES = {
-  async LevelDB(path: string, directory: string): Promise<Store> {
+  async LevelDB(call: Call, path: string, directory: string): Promise<Store> {
     const { levelFence } = (await import(join(path, 'dist/guard/leveldb.js'))) as typeof leveldb;
     const db = new ClassicLevel(directory);
     await db.open();
-    const fence = levelFence(db);
+    const fence = through(call, levelFence(db));
     return {
       open: (lease) => fence.open(lease),
       write: (lease, value) =>
@@ -37,14 +38,14 @@ export const STORES = {
     };
   },
 
-  async SQLite(path: string, directory: string): Promise<Store> {
+  async SQLite(call: Call, path: string, directory: string): Promise<Store> {
     const { sqliteFence } = (await import(join(path, 'dist/guard/sqlite/index.js'))) as typeof sqlite;
     const db = SQLITE[0]?.open?.(join(directory, 'data.db'));
     if (db === undefined) throw new Error('no SQLite driver is installed');
     db.exec('pragma journal_mode = WAL');
     db.exec('pragma synchronous = FULL');
     db.exec("create table data (text text); insert into data values ('')");
-    const fence = sqliteFence(db);
+    const fence = through(call, sqliteFence(db));
     const write = db.prepare('update data set text = ?');
     return {
       open: (lease) => Promise.resolve(fence.open(lease)),
@@ -57,10 +58,10 @@ export const STORES = {
     };
   },
 
-  async 'in-process'(path: string): Promise<Store> {
+  async 'in-process'(call: Call, path: string): Promise<Store> {
     const { memoryFence } = (await import(join(path, 'dist/guard/memory.js'))) as typeof memory;
     const state = { text: '' };
-    const fence = memoryFence(state);
+    const fence = through(call, memoryFence(state));
     return {
       open: (lease) => fence.open(lease),
       write: (lease, value) =>

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { endWithTest } from '../../../support/cleanup.js';
 import { ProcessCluster } from '../../../process/harness/cluster.js';
 import { IpcChild } from '../../../process/harness/ipc-child.js';
+import { CALLS } from '../../calls.js';
 
 type Report =
   | { readonly type: 'held'; readonly token: string }
@@ -68,7 +69,7 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
       return { successor, late, between, after, tokens };
     };
 
-    it.each(['fence', 'rows'])(
+    it.each([...CALLS, 'rows'])(
       'between its read and its write, %s: its write is stale, the successor’s stands',
       async (guard) => {
         const { successor, late, after, tokens } = await paused(guard, 'read');
@@ -84,11 +85,11 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
       expect(after).toEqual({ qty: 9, by: tokens.first });
     });
 
-    it(
-      'inside an open transaction: the server ends it, and the successor gets in without any option set',
+    it.for(CALLS)(
+      'inside an open transaction of %s: the server ends it, and the successor gets in without any option set',
       { tags: ['full'] },
-      async () => {
-        const { successor, late, between, after, tokens } = await paused('fence', 'inside');
+      async (call) => {
+        const { successor, late, between, after, tokens } = await paused(call, 'inside');
         expect([successor.status, late.status]).toEqual(['applied', 'thrown']);
         expect(between).toEqual({ qty: 9, by: tokens.second });
         expect(after).toEqual(between);

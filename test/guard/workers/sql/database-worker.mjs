@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import process from 'node:process';
 import { connect } from '../../../../dist/client/index.js';
+import { outcomeOf } from '../../../../dist/guard/http/index.js';
 
 export const read = 'select qty from stock where id = 1';
 
@@ -47,12 +48,28 @@ export async function work(guards, pool) {
 }
 
 /**
- * Decrements through the guard that keeps fences in a separate table.
+ * Decrements through `fenced`, with one call for the read and one for the write.
+ * @param {any} guard
+ * @param {any} lease
+ * @param {string} write A statement with two parameters: the new quantity and the token.
+ */
+export async function inFenced(guard, lease, write) {
+  const { rows } = await guard.fenced(lease, (/** @type {any} */ tx) => tx.query(read));
+  await pause('read');
+  const written = guard.fenced(lease, async (/** @type {any} */ tx) => {
+    await tx.change(write, [rows[0].qty - 1, lease.token.toString()]);
+    await pause('inside');
+  });
+  return outcomeOf(written);
+}
+
+/**
+ * Decrements through the deprecated `open` and `run`.
  * @param {any} fence
  * @param {any} lease
  * @param {string} write A statement with two parameters: the new quantity and the token.
  */
-export async function inTransactions(fence, lease, write) {
+export async function inTenure(fence, lease, write) {
   const opened = await fence.open(lease);
   if (opened.status !== 'applied') return opened;
   const seen = await opened.value.run(async (/** @type {any} */ tx) => (await tx.query(read)).rows[0].qty);
