@@ -1,9 +1,6 @@
 /** Tests `mysqlTransactions` with an adapter for plain `mysql2`. `orms.full.system.test.ts` runs the recipes for real libraries. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
-  FenceError,
-  type GuardEvent,
-  isStale,
   mysqlFence,
   mysqlTransactions,
   type TransactionAdapter,
@@ -11,21 +8,20 @@ import {
 } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../servers/mariadb.js';
 import { until } from '../../support/until.js';
+import { CALLS, through } from '../calls.js';
 import { D, lease } from '../lease.js';
+import { describeAdapterGuard } from '../sql/adapter-suite.js';
+import { APPLIED, mysqlDialect, PATIENT, put, set } from '../sql/dialect.js';
 import { FencedDatabase, series, settingsSql } from './database.js';
-import { checkFenced } from '../fenced-store.js';
 
 type Adapter = TransactionAdapter<PoolConnection>;
 
-const set = (qty: number, id = 1) => `update stock set qty = ${qty} where id = ${id}`;
-const put = (qty: number) => (tx: PoolConnection) => tx.query(set(qty)).then(() => undefined);
-const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };
-
-function adapterOf(pool: Pool): Adapter {
+function adapterOf(pool: Pool, isolation?: string): Adapter {
   return {
     async transaction(work) {
       const connection = await pool.getConnection();
       try {
+        if (isolation !== undefined) await connection.query(`set transaction isolation level ${isolation}`);
         await connection.query('start transaction');
         await work(connection);
         await connection.query('commit');
@@ -44,314 +40,239 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlTransactions', () => {
     let db: FencedDatabase;
     let adapter: Adapter;
-    let fence: TransactionFence<PoolConnection>;
 
     beforeAll(async () => {
       db = await FencedDatabase.start(kind);
       adapter = adapterOf(db.pool);
-      fence = guardOf(adapter);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
     beforeEach(() => db.clear());
 
-    const guardOf = (through: Adapter) => mysqlTransactions(through, { limitMs: 60_000 });
     const qty = () => db.one('select qty from stock where id = 1');
     const highest = (domain = D) => db.one('select token from fencing_fences where domain = ?', [domain]);
 
-    it('warns only if the adapter has used its transaction before the guard', async () => {
-      using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-      // The warning comes once in a process, so each server needs a new copy of the module.
-      vi.resetModules();
-      const { mysqlTransactions: create } = await import('../../../src/guard/mysql/index.js');
-      for (const [count, before] of ['set @tenant = 1', 'select * from stock'].entries()) {
-        const transaction: Adapter['transaction'] = (work) =>
-          adapter.transaction((tx) => tx.query(before).then(() => work(tx)));
-        expect(await create({ ...adapter, transaction }, { limitMs: 60_000 }).run(lease(5), put(5))).toEqual(applied);
-        expect(warning).toHaveBeenCalledTimes(count);
-      }
-    });
+    describeAdapterGuard(
+      () => mysqlDialect(db),
+      (isolation, route) => adapterOf(route ? db.server.pool(route) : db.pool, isolation),
+      mysqlTransactions,
+    );
 
-    it('fenced keeps its promises', () =>
-      checkFenced<PoolConnection>({
-        guard: fence,
-        lower: ({ token }) => db.one(`update fencing_fence set token = ${token}`),
-        write: (tx, value) => put(Number(value))(tx),
-        read: qty,
-      }));
+    describe.each(CALLS)('%s', (call) => {
+      const guardOf = (on: Adapter) => through(call, mysqlTransactions(on, PATIENT));
+      let fence: TransactionFence<PoolConnection>;
+      beforeEach(() => {
+        fence = guardOf(adapter);
+      });
 
-    it('fenced with a shared and an exclusive lease writes only in the domain of the latter', async () => {
-      await db.protect('fencing_protect_by_column', ['stock', 'domain']);
-      const leases = [lease(5), lease(5, { domain: 'orders/us', shared: true })];
-      const guard = guardOf(adapter);
-      await guard.fenced(leases, put(1));
-      await expect(guard.fenced(leases, (tx) => tx.query('update stock set qty = 2'))).rejects.toThrow(
-        /shared|protected/,
-      );
-      expect(await qty()).toBe(1);
-    });
+      it('warns only if the adapter has used its transaction before the guard', async () => {
+        using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+        // The warning comes once in a process, so each server needs a new copy of the module.
+        vi.resetModules();
+        const { mysqlTransactions: create } = await import('../../../src/guard/mysql/index.js');
+        for (const [count, before] of ['set @tenant = 1', 'select * from stock'].entries()) {
+          const transaction: Adapter['transaction'] = (work) =>
+            adapter.transaction((tx) => tx.query(before).then(() => work(tx)));
+          expect(await through(call, create({ ...adapter, transaction }, PATIENT)).run(lease(5), put(5))).toEqual(
+            APPLIED,
+          );
+          expect(warning).toHaveBeenCalledTimes(count);
+        }
+      });
 
-    it('returns the outcomes of mysqlFence, and reports each to the observer', async () => {
-      const events: GuardEvent[] = [];
-      const observed = mysqlTransactions(adapter, { limitMs: 60_000, observer: (event) => events.push(event) });
-      const token = 2n ** 53n + 1n;
-      const issuer = "etcd:?$1:name'\\";
-      expect(await observed.run(lease(token, { issuer }), () => 'value')).toEqual({ ...applied, value: 'value' });
-      expect(await observed.run(lease(token - 1n, { issuer }), put(1))).toEqual({ status: 'stale', fence: token });
-      expect(await observed.run(lease(token), put(2))).toMatchObject({ reason: 'issuer' });
-      expect(await observed.open(lease(token, { issuer, incarnation: 'b' }))).toMatchObject({ reason: 'incarnation' });
-      expect(await observed.open(lease(2n ** 62n, { issuer }))).toMatchObject({ reason: 'jump' });
-      const next = await observed.open(lease(token + 1n, { issuer, incarnation: 'b' }));
-      expect(next).toMatchObject({ earlierIncarnation: lease(1).incarnation, value: { domain: D, token: token + 1n } });
-      expect(events.map(({ outcome }) => outcome.status).join()).toBe(
-        'applied,stale,rejected,rejected,rejected,applied',
-      );
-      expect(await qty()).toBe(10);
-    });
-
-    describe('under a token that equals the fence', () => {
-      /** Returns both guards on one connection, with the fence raised. */
-      const opened = async () => {
-        const one = db.server.pool({ connectionLimit: 1 });
-        const outcome = await guardOf(adapterOf(one)).open(lease(5, { incarnation: 'a' }));
-        if (outcome.status !== 'applied') throw new Error(outcome.status);
-        const pooled = mysqlFence(one, { limitMs: 60_000 });
-        return {
-          one,
-          adapted: () => outcome.value.run(put(5)),
-          pooled: () => pooled.run(lease(5, { incarnation: 'a' }), (tx) => tx.query(set(5))),
+      describe('under a token that equals the fence', () => {
+        /** Returns both guards on one connection, with the fence raised. */
+        const opened = async () => {
+          const one = db.server.pool({ connectionLimit: 1 });
+          const outcome = await guardOf(adapterOf(one)).open(lease(5, { incarnation: 'a' }));
+          if (outcome.status !== 'applied') throw new Error(outcome.status);
+          const pooled = through(call, mysqlFence(one, PATIENT));
+          return {
+            one,
+            adapted: () => outcome.value.run(put(5)),
+            pooled: () => pooled.run(lease(5, { incarnation: 'a' }), (tx) => tx.query(set(5))),
+          };
         };
-      };
 
-      it('takes six round trips for one write, where mysqlFence takes three, and few statements', async () => {
-        const { one, adapted, pooled } = await opened();
-        const costOf = async (counter: string, run: () => Promise<unknown>) => {
-          const read = async () =>
-            Number(((await one.query('show status like ?', [counter]))[0] as { Value: string }[])[0]?.Value);
-          const before = await read();
-          await run();
-          // The second read counts itself.
-          return (await read()) - before - 1;
-        };
-        expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([6, 3]);
-        // This counter includes the statements of procedures.
-        expect(await costOf('Queries', adapted)).toBeLessThan(80);
-        expect(await costOf('Queries', pooled)).toBeLessThan(70);
-      });
+        it('takes six round trips for one write, where mysqlFence takes three, and few statements', async () => {
+          const { one, adapted, pooled } = await opened();
+          const costOf = async (counter: string, run: () => Promise<unknown>) => {
+            const read = async () =>
+              Number(((await one.query('show status like ?', [counter]))[0] as { Value: string }[])[0]?.Value);
+            const before = await read();
+            await run();
+            // The second read counts itself.
+            return (await read()) - before - 1;
+          };
+          expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([6, 3]);
+          // This counter includes the statements of procedures.
+          expect(await costOf('Queries', adapted)).toBeLessThan(call === 'fenced' ? 130 : 80);
+          expect(await costOf('Queries', pooled)).toBeLessThan(call === 'fenced' ? 130 : 70);
+        });
 
-      it('may write to a protected table', async () => {
-        await db.protect('fencing_protect', ['stock', D]);
-        expect(await (await opened()).adapted()).toEqual(applied);
-      });
+        it('may write to a protected table', async () => {
+          await db.protect('fencing_protect', ['stock', D]);
+          expect(await (await opened()).adapted()).toEqual(APPLIED);
+        });
 
-      it.each([
-        ['issuer', 'fencepost:PROD'],
-        ['issuer', 'fencepost:prod '],
-        ['incarnation', 'A'],
-        ['incarnation', 'a '],
-      ])('is rejected if the %s of the fence is "%s"', async (reason, stored) => {
-        const { adapted, pooled } = await opened();
-        await db.pool.query('update fencing_fence set ?? = ?', [reason, stored]);
-        expect([await adapted(), await pooled()]).toMatchObject([{ reason }, { reason }]);
-      });
-    });
-
-    it('raises all fences or none, and none if the work throws', async () => {
-      const us = (token: number) => lease(token, { domain: 'orders/us' });
-      await fence.open(us(9));
-      expect(await fence.run([lease(5), us(5)], put(5))).toEqual({ status: 'stale', fence: 9n });
-      await expect(
-        fence.run(lease(5), (tx) => put(5)(tx).then(() => Promise.reject(new Error('no paper')))),
-      ).rejects.toThrow('no paper');
-      expect([await highest(), await qty()]).toEqual([undefined, 10]);
-      expect(await fence.run([lease(5), us(10)], put(5))).toEqual(applied);
-      expect([await highest(), await highest('orders/us'), await qty()]).toEqual([5, 10, 5]);
-    });
-
-    it("runs a tenure's transactions concurrently, and a successor waits and reads their commits", async () => {
-      const opened = await fence.open(lease(5));
-      if (opened.status !== 'applied') throw new Error(opened.status);
-      let inside = 0;
-      const work = async (tx: PoolConnection) => {
-        inside++;
-        await until('the successor to wait', async () => (await db.waiting()) > 0);
-        await tx.query('update stock set qty = qty + 1 where id = 1');
-      };
-      const both = Promise.all([opened.value.run(work), opened.value.run(work)]);
-      await until('both to be inside', () => inside === 2);
-      const successor = await fence.run(
-        lease(6),
-        async (tx) => (await tx.query('select qty from stock where id = 1'))[0],
-      );
-      expect([await both, successor]).toMatchObject([[applied, applied], { value: [{ qty: 12 }] }]);
-      expect(await opened.value.run(put(1))).toEqual({ status: 'stale', fence: 6n });
-    });
-
-    it('leaves no changed setting and no claim on the connection, whatever the outcome', async () => {
-      await db.protect('fencing_protect', ['stock', D]);
-      const one = db.server.pool({ connectionLimit: 1 });
-      const state = async () => (await one.query(`${settingsSql(kind)}, connection_id() as id`))[0];
-      const before = await state();
-      const guard = guardOf(adapterOf(one));
-      const operations = [
-        () => guard.run(lease(5), put(5)),
-        () => guard.run(lease(4), put(4)),
-        () => expect(guard.run(lease(5), (tx) => tx.query('select nothing'))).rejects.toThrow(/nothing/),
-        () => adapterOf(one).transaction((tx) => guard.advance(tx, lease(5)).then(() => put(55)(tx))),
-      ];
-      for (const operation of operations) {
-        await operation();
-        expect(await state()).toEqual(before);
-        await expect(one.query(set(0))).rejects.toMatchObject({ sqlState: 'FT002' });
-      }
-      expect(await qty()).toBe(55);
-    });
-
-    it('closes the connection if the library rolls back without the guard', async () => {
-      let id: unknown;
-      const done = fence.run(lease(5), async (tx) => {
-        id = tx.threadId;
-        await tx.query(set(5));
-        await tx.query('rollback');
-      });
-      await expect(done).rejects.toThrow();
-      const connected = 'select count(*) from information_schema.processlist where id = ?';
-      await until('the end of the connection', async () => (await db.one(connected, [id])) === 0);
-      expect(await qty()).toBe(10);
-    });
-
-    it('retries if the pool hands out the connection that such a rollback has closed', async () => {
-      let begun = 0;
-      const slowToNotice = guardOf({
-        ...adapter,
-        transaction: (work) => (++begun === 2 ? Promise.reject(new Error('closed')) : adapter.transaction(work)),
-      });
-      const done = await slowToNotice.run(lease(5), async (tx) => {
-        if (begun > 1) return put(5)(tx);
-        await tx.query('rollback');
-        throw Object.assign(new Error('Deadlock found'), { errno: 1213 });
-      });
-      expect([done, begun, await qty()]).toEqual([applied, 3, 5]);
-    });
-
-    it('throws and writes nothing if the work swallows a deadlock and continues', async () => {
-      const other = await db.pool.getConnection();
-      await other.query('start transaction');
-      // This makes the transaction heavier, so the server picks the guarded one as the deadlock victim.
-      await other.query(`insert into stock select seq, null, 0 from ${series(100, 400)}`);
-      await other.query(set(0, 2));
-      const done = fence.run(lease(5), async (tx) => {
-        await tx.query(set(5));
-        const crossed = expect(tx.query(set(5, 2))).rejects.toMatchObject({ errno: 1213 });
-        await until('the wait', async () => (await db.waiting()) === 1);
-        await other.query(set(0));
-        await crossed;
-        await other.query('rollback');
-        await tx.query(set(99));
-      });
-      await expect(done).rejects.toThrow(/the transaction ended during the guarded work/);
-      other.release();
-      expect([await qty(), await highest()]).toEqual([10, undefined]);
-    });
-
-    it("does not lock the fence while a holder pauses before its library's commit", async () => {
-      const pausing = guardOf({
-        ...adapter,
-        transaction: (work) =>
-          adapter.transaction(async (tx) => {
-            await work(tx);
-            expect(await fence.run(lease(6), put(6))).toEqual(applied);
-          }),
-      });
-      expect([await pausing.run(lease(5), put(5)), await qty()]).toEqual([applied, 6]);
-    });
-
-    it('never repeats work that has been committed', async () => {
-      const deadlock = Object.assign(new Error('a hook failed'), { errno: 1213 });
-      const hooked = guardOf({
-        ...adapter,
-        transaction: (work) => adapter.transaction(work).then(() => Promise.reject(deadlock)),
-      });
-      expect((await hooked.run(lease(5), (tx) => tx.query('update stock set qty = qty + 1'))).status).toBe('applied');
-      expect(await qty()).toBe(11);
-    });
-
-    it('rolls back a statement that failed work sends late', async () => {
-      const late = guardOf({
-        ...adapter,
-        transaction: (work) => adapter.transaction((tx) => work(tx).finally(() => put(1)(tx))),
-      });
-      await expect(late.run(lease(5), () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
-      expect(await qty()).toBe(10);
-    });
-
-    it('does not repeat writes that DDL committed before it timed out', async () => {
-      const reader = await db.pool.getConnection();
-      await reader.query('start transaction');
-      await reader.query('select * from stock');
-      const run = guardOf(adapterOf(db.server.pool())).run(lease(5), async (tx) => {
-        await tx.query('set lock_wait_timeout = 1');
-        await tx.query('update stock set qty = qty + 1');
-        await tx.query('truncate stock');
-      });
-      await expect(run).rejects.toThrow(/ended during the guarded work/);
-      await reader.query('rollback');
-      reader.release();
-      expect(await qty()).toBe(11);
-    });
-
-    it('keeps the full spelling of an issuer when an SQL client gives the bare name', async () => {
-      await fence.open(lease(5));
-      await adapter.transaction(async (tx) => {
-        await tx.query("call fencing_advance(?, 6, 'prod', null)", [D]);
-      });
-      expect(await db.one('select issuer from fencing_fences')).toBe('fencepost:prod');
-    });
-
-    it('returns retry when a predecessor locks the fence for too long', async () => {
-      const hasty = db.server.pool({ connectionLimit: 1 });
-      await hasty.query('set innodb_lock_wait_timeout = 1');
-      await mysqlFence(db.pool, { limitMs: 60_000 }).run(lease(5), async () => {
-        expect(await guardOf(adapterOf(hasty)).open(lease(6))).toMatchObject({
-          status: 'retry',
-          attempts: 1,
-          cause: { errno: 1205 },
+        it.each([
+          ['issuer', 'fencepost:PROD'],
+          ['issuer', 'fencepost:prod '],
+          ['incarnation', 'A'],
+          ['incarnation', 'a '],
+        ])('is rejected if the %s of the fence is "%s"', async (reason, stored) => {
+          const { adapted, pooled } = await opened();
+          await db.pool.query('update fencing_fence set ?? = ?', [reason, stored]);
+          expect([await adapted(), await pooled()]).toMatchObject([{ reason }, { reason }]);
         });
       });
-      expect(await highest()).toBe(5);
+
+      it('leaves no changed setting and no claim on the connection, whatever the outcome', async () => {
+        await db.protect('fencing_protect', ['stock', D]);
+        const one = db.server.pool({ connectionLimit: 1 });
+        const state = async () => (await one.query(`${settingsSql(kind)}, connection_id() as id`))[0];
+        const before = await state();
+        const guard = guardOf(adapterOf(one));
+        const operations = [
+          () => guard.run(lease(5), put(5)),
+          () => guard.run(lease(4), put(4)),
+          () => expect(guard.run(lease(5), (tx) => tx.query('select nothing'))).rejects.toThrow(/nothing/),
+          () => adapterOf(one).transaction((tx) => guard.advance(tx, lease(5)).then(() => put(55)(tx))),
+        ];
+        for (const operation of operations) {
+          await operation();
+          expect(await state()).toEqual(before);
+          await expect(one.query(set(0))).rejects.toMatchObject({ sqlState: 'FT002' });
+        }
+        expect(await qty()).toBe(55);
+      });
+
+      it('closes the connection if the library rolls back without the guard', async () => {
+        let id: unknown;
+        const done = fence.run(lease(5), async (tx) => {
+          id = tx.threadId;
+          await tx.query(set(5));
+          await tx.query('rollback');
+        });
+        await expect(done).rejects.toThrow();
+        const connected = 'select count(*) from information_schema.processlist where id = ?';
+        await until('the end of the connection', async () => (await db.one(connected, [id])) === 0);
+        expect(await qty()).toBe(10);
+      });
+
+      it('throws and writes nothing if the work swallows a deadlock and continues', async () => {
+        const other = await db.pool.getConnection();
+        await other.query('start transaction');
+        // This makes the transaction heavier, so the server picks the guarded one as the deadlock victim.
+        await other.query(`insert into stock select seq, null, 0 from ${series(100, 400)}`);
+        await other.query(set(0, 2));
+        const done = fence.run(lease(5), async (tx) => {
+          await tx.query(set(5));
+          const crossed = expect(tx.query(set(5, 2))).rejects.toMatchObject({ errno: 1213 });
+          await until('the wait', async () => (await db.waiting()) === 1);
+          await other.query(set(0));
+          await crossed;
+          await other.query('rollback');
+          await tx.query(set(99));
+        });
+        await expect(done).rejects.toThrow(/the transaction ended during the guarded work/);
+        other.release();
+        expect([await qty(), await highest()]).toEqual([10, call === 'fenced' ? 5 : undefined]);
+      });
+
+      it("does not lock the fence while a holder pauses before its library's commit", async () => {
+        await fence.open(lease(5));
+        const pausing = guardOf({
+          ...adapter,
+          transaction: (work) =>
+            adapter.transaction(async (tx) => {
+              await work(tx);
+              expect(await fence.run(lease(6), put(6))).toEqual(APPLIED);
+            }),
+        });
+        expect([await pausing.run(lease(5), put(5)), await qty()]).toEqual([APPLIED, 6]);
+      });
+
+      it('rolls back a statement that failed work sends late', async () => {
+        await fence.open(lease(5));
+        const late = guardOf({
+          ...adapter,
+          transaction: (work) => adapter.transaction((tx) => work(tx).finally(() => put(1)(tx))),
+        });
+        await expect(late.run(lease(5), () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
+        expect(await qty()).toBe(10);
+      });
+
+      it('does not repeat writes that DDL committed before it timed out', async () => {
+        const reader = await db.pool.getConnection();
+        onTestFinished(() => {
+          reader.destroy();
+        });
+        await reader.query('start transaction');
+        await reader.query('select * from stock');
+        const run = guardOf(adapterOf(db.server.pool())).run(lease(5), async (tx) => {
+          await tx.query('set lock_wait_timeout = 1');
+          await tx.query('update stock set qty = qty + 1');
+          await tx.query('truncate stock');
+        });
+        await expect(run).rejects.toThrow(call === 'fenced' ? /Lock wait timeout/ : /ended during the guarded work/);
+        expect(await qty()).toBe(11);
+      });
+
+      it('keeps the full spelling of an issuer when an SQL client gives the bare name', async () => {
+        await fence.open(lease(5));
+        await adapter.transaction(async (tx) => {
+          await tx.query("call fencing_advance(?, 6, 'prod', null)", [D]);
+        });
+        expect(await db.one('select issuer from fencing_fences')).toBe('fencepost:prod');
+      });
+
+      it('returns retry when a predecessor locks the fence for too long', { tags: ['full'] }, async () => {
+        const hasty = db.server.pool({ connectionLimit: 1 });
+        await hasty.query('set innodb_lock_wait_timeout = 1');
+        await mysqlFence(db.pool, PATIENT).run(lease(5), async () => {
+          expect(await guardOf(adapterOf(hasty)).open(lease(6))).toMatchObject({
+            status: 'retry',
+            attempts: call === 'fenced' ? 5 : 1,
+            cause: { errno: 1205 },
+          });
+        });
+        expect(await highest()).toBe(5);
+      });
+
+      it('rejects an adapter that does not keep to its contract, and writes nothing', async () => {
+        const manual = db.server.pool({ connectionLimit: 1 });
+        await manual.query('set autocommit = 0');
+        const wrong: [Partial<Adapter>, RegExp][] = [
+          [{ execute: (_, sql) => db.pool.query(sql) }, /handle of an open transaction/],
+          [{ execute: (_, sql) => manual.query(sql) }, /handle of an open transaction/],
+          [{ execute: (tx, sql) => tx.query(sql).then(() => undefined) }, /return its rows/],
+          [{ transaction: () => Promise.resolve() }, /await the work/],
+        ];
+        for (const [part, message] of wrong)
+          await expect(guardOf({ ...adapter, ...part }).run(lease(5), put(5))).rejects.toThrow(message);
+        await expect(fence.advance(db.pool as unknown as PoolConnection, lease(5))).rejects.toThrow(TypeError);
+        expect(() => guardOf(db.pool as unknown as Adapter)).toThrow(/takes an adapter/);
+        expect([await qty(), await highest()]).toEqual([10, undefined]);
+      });
     });
 
-    it('advance throws a FenceError that rolls the transaction back', async () => {
-      await fence.open(lease(6));
-      const advanced = (token: number, cluster = 'prod') =>
-        adapter
-          .transaction((tx) => fence.advance(tx, lease(token, { cluster })).then(() => put(token)(tx)))
-          .then(undefined, (error: unknown) => error);
-      const [stale, foreign] = [await advanced(5), await advanced(7, 'dev')];
-      expect(stale).toBeInstanceOf(FenceError);
-      expect([isStale(stale), isStale(foreign), foreign]).toMatchObject([true, false, { code: 'FT003' }]);
-      expect([await qty(), await advanced(8), await qty(), await highest()]).toEqual([10, undefined, 8, 8]);
-    });
-
-    it('rejects an adapter that does not keep to its contract, and writes nothing', async () => {
-      const manual = db.server.pool({ connectionLimit: 1 });
-      await manual.query('set autocommit = 0');
-      const wrong: [Partial<Adapter>, RegExp][] = [
-        [{ execute: (_, sql) => db.pool.query(sql) }, /handle of an open transaction/],
-        [{ execute: (_, sql) => manual.query(sql) }, /handle of an open transaction/],
-        [{ execute: (tx, sql) => tx.query(sql).then(() => undefined) }, /return its rows/],
-        [{ transaction: () => Promise.resolve() }, /await the work/],
-      ];
-      for (const [part, message] of wrong)
-        await expect(guardOf({ ...adapter, ...part }).run(lease(5), put(5))).rejects.toThrow(message);
-      await expect(fence.advance(db.pool as unknown as PoolConnection, lease(5))).rejects.toThrow(TypeError);
-      expect(() => guardOf(db.pool as unknown as Adapter)).toThrow(/takes an adapter/);
-      expect([await qty(), await highest()]).toEqual([10, undefined]);
-    });
-
-    it('throws a SetupError for a database without the procedures', async () => {
-      await db.pool.query('create database bare');
-      const bare = guardOf(adapterOf(db.server.pool({ database: 'bare' })));
-      await expect(bare.open(lease(5))).rejects.toMatchObject({ name: 'SetupError', code: 'NOT_MIGRATED' });
+    describe('only run', { tags: ['full'] }, () => {
+      it('retries if the pool hands out the connection that such a rollback has closed', async () => {
+        let begun = 0;
+        const slowToNotice = mysqlTransactions<PoolConnection>(
+          {
+            ...adapter,
+            transaction: (work) => (++begun === 2 ? Promise.reject(new Error('closed')) : adapter.transaction(work)),
+          },
+          PATIENT,
+        );
+        const done = await slowToNotice.run(lease(5), async (tx) => {
+          if (begun > 1) return put(5)(tx);
+          await tx.query('rollback');
+          throw Object.assign(new Error('Deadlock found'), { errno: 1213 });
+        });
+        expect([done, begun, await qty()]).toEqual([APPLIED, 3, 5]);
+      });
     });
   });
 });

@@ -1,0 +1,51 @@
+/** The tests that `postgresTransactions` and `mysqlTransactions` both pass. */
+import { describe, expect, it } from 'vitest';
+import type { TransactionAdapter, TransactionFence } from '../../../src/guard/core/adapter.js';
+import type { GuardEvent } from '../../../src/guard/core/observer.js';
+import { FenceError, isStale } from '../../../src/guard/core/sql-errors.js';
+import { CALLS, through } from '../calls.js';
+import { lease } from '../lease.js';
+import { type Dialect, type Options, PATIENT, put, type Route, stored, type Tx } from './dialect.js';
+import { describeSqlGuard } from './guard-suite.js';
+
+export function describeAdapterGuard<T extends Tx>(
+  dialect: () => Dialect,
+  adapterOf: (isolation?: Options['isolation'], route?: Route) => TransactionAdapter<T>,
+  create: (adapter: TransactionAdapter<T>, options: Options) => TransactionFence<T>,
+): void {
+  describeSqlGuard(dialect, ({ isolation, ...options }, route) => create(adapterOf(isolation, route), options));
+
+  it('advance throws a FenceError that rolls the transaction back, and reports to the observer', async () => {
+    const events: GuardEvent[] = [];
+    const adapter = adapterOf();
+    const guard = create(adapter, { ...PATIENT, observer: (event) => events.push(event) });
+    const errorOf = (token: number, cluster = 'prod') =>
+      adapter
+        .transaction((tx) => guard.advance(tx, lease(token, { cluster })).then(() => put(token)(tx)))
+        .then(undefined, (error: unknown) => error);
+    await guard.fenced(lease(6), () => undefined);
+    const [stale, foreign] = [await errorOf(5), await errorOf(7, 'staging')];
+    expect(stale).toBeInstanceOf(FenceError);
+    expect(foreign).toMatchObject({ code: 'FT003', outcome: { status: 'rejected', reason: 'issuer' } });
+    expect([isStale(stale), isStale(foreign), await stored(dialect())]).toEqual([true, false, { qty: 10, fence: 6 }]);
+    expect([await errorOf(8), await stored(dialect())]).toEqual([undefined, { qty: 8, fence: 8 }]);
+    const reported = events.map(({ leases, outcome }) => `${leases[0]?.token} ${outcome.status}`);
+    expect(reported).toEqual(['6 applied', '5 stale', '7 rejected', '8 applied']);
+  });
+
+  describe.each(CALLS)('%s', (call) => {
+    it('never repeats work that has been committed', async () => {
+      const adapter = adapterOf();
+      await create(adapter, PATIENT).fenced(lease(5), () => undefined);
+      const deadlock = Object.assign(new Error('a hook failed'), dialect().errors.deadlock);
+      const transaction: typeof adapter.transaction = (work) =>
+        adapter.transaction(work).then(() => Promise.reject(deadlock));
+      const hooked = through(call, create({ ...adapter, transaction }, PATIENT));
+      const done = hooked.run(lease(5), (tx) => tx.query('update stock set qty = qty + 1'));
+      // On PostgreSQL, `fenced` leaves the commit to the library, and throws the library's error.
+      if (call === 'fenced' && dialect().name === 'postgres') await expect(done).rejects.toBe(deadlock);
+      else expect((await done).status).toBe('applied');
+      expect((await stored(dialect())).qty).toBe(11);
+    });
+  });
+}
