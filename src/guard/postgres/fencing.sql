@@ -1,7 +1,8 @@
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 7.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 8.
 --
--- This file is idempotent: it creates missing objects and upgrades older ones. It fails if a newer version is
--- installed. To make tables reject unfenced writes, also apply protect.sql:
+-- This file is idempotent: it creates missing objects and upgrades older ones. If a newer version is installed, it
+-- changes nothing, and fails unless that version is compatible. To make tables reject unfenced writes, also apply
+-- protect.sql:
 --   psql --single-transaction -v ON_ERROR_STOP=1 -f fencing.sql -f protect.sql
 -- The role that applies the file owns all its objects. Prefer a role without login that also owns the guarded tables.
 -- Never use the application's role.
@@ -17,11 +18,20 @@
 --   FT008  The work left the transaction of fencing.start.
 --   FT009  The fence does not match the lease of a batch.
 
+-- The file is one block, so that it can skip itself.
+do $file$
+begin
+
 -- Serializes concurrent runs of this file.
-select pg_catalog.pg_advisory_xact_lock(1718969203, 0);
+perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 
 create schema if not exists fencing;
-revoke all on schema fencing from public;
+if pg_catalog.to_regprocedure('fencing.compatible_from(integer)') is not null
+  and pg_catalog.to_regclass('fencing.settings') is not null then
+  if exists (select from fencing.settings s where s.version > 8 and fencing.compatible_from(s.version) <= 8) then
+    return;
+  end if;
+end if;
 
 -- Runs a statement of an upgrade that needs a lock. Other sessions queue behind it, so each wait is short.
 create or replace function fencing.alter_briefly(statement text) returns void
@@ -48,25 +58,28 @@ create table if not exists fencing.settings (
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 );
-do $$
-begin
-  if exists (select from fencing.settings s where s.version > 7) then
-    raise exception 'this database has a newer version of fencing than this file: apply the newer file';
-  end if;
-  insert into fencing.settings (version) select 7 where not exists (select from fencing.settings);
-  update fencing.settings set version = 7 where version < 7;
-  -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
-  if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
-    perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
-  end if;
-end
+if exists (select from fencing.settings s where s.version > 8) then
+  raise exception 'this database has a newer version of fencing than this file: apply the newer file';
+end if;
+insert into fencing.settings (version) select 8 where not exists (select from fencing.settings);
+update fencing.settings set version = 8 where version < 8;
+-- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
+if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
+  perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
+end if;
+
+-- Returns the oldest version whose `migrate` may leave a schema of `version` as it is, or null if that is unknown. Each
+-- version replaces this function. A new column of the settings would make the upgrade wait for every holder.
+create or replace function fencing.compatible_from(version integer) returns integer language sql stable as $$
+  select case version when 8 then 8 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
 -- The row `floor of PREFIX` stands for the fences that prune.sql has deleted. It lives here so that it travels with them.
+-- The functions validate each domain and token, because the server would parse a CHECK constraint at every raise.
 create table if not exists fencing.fence (
-  domain text collate "C" primary key check (pg_catalog.octet_length(domain) between 1 and 255),
-  token bigint not null check (token > 0),
+  domain text collate "C" primary key,
+  token bigint not null,
   issuer text collate "C",
   incarnation text collate "C",
   raised_at timestamptz not null default pg_catalog.clock_timestamp()
@@ -98,6 +111,12 @@ create table if not exists fencing.history (
   issuer_after text,
   note text not null
 );
+
+-- Lets a waiting raise end this transaction after `deadline`, in seconds since 1970. Other sessions cannot read this
+-- one's settings, but can read its locks. The key holds the deadline's low 32 bits, in milliseconds.
+create or replace function fencing.publish_deadline(deadline numeric) returns boolean language sql as $$
+  select pg_try_advisory_xact_lock_shared((1718969204::bigint << 32) | ((deadline * 1000)::bigint & 4294967295))
+$$;
 
 -- Limits how long this transaction can block the next holder to `ms` milliseconds, even if the client hangs.
 -- PostgreSQL 17 and later limit the whole transaction. Older versions allow a third each for one statement (including
@@ -136,10 +155,9 @@ begin
       was := set_config(each, part::text, true);
     end if;
   end loop;
-  -- Other sessions cannot read this one's settings, but can read its locks. The key holds the deadline's low 32 bits, in
-  -- milliseconds. The margin spares the lock table when many domains give almost the same deadline.
+  -- The margin spares the lock table when many domains give almost the same deadline.
   if running is null or wanted < running - 0.05 then
-    was := pg_try_advisory_xact_lock_shared((1718969204::bigint << 32) | ((wanted * 1000)::bigint & 4294967295));
+    was := fencing.publish_deadline(wanted);
     was := set_config('fencing.deadline', wanted::text, true);
   end if;
   return part;
@@ -423,16 +441,29 @@ begin
   return null;
 end
 $$;
-do $$
+
+-- Before version 8, the fences had CHECK constraints, and that trigger on every column. Both only cost time, so an
+-- upgrade that finds the fences busy leaves them to the next run.
+create or replace function fencing.drop_old_constraints() returns void
+language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' as $$
 begin
-  if not exists (select from pg_catalog.pg_trigger t where t.tgfoid = 'fencing.check_snapshot'::regproc) then
-    perform fencing.alter_briefly($sql$
-      create constraint trigger old_snapshot after insert or update on fencing.fence deferrable initially deferred
-      for each row when (pg_catalog.current_setting('fencing.old_snapshot', true) = 'on')
-      execute function fencing.check_snapshot()$sql$);
+  if exists (select from pg_constraint c where c.conrelid = 'fencing.fence'::regclass and c.conname = 'fence_token_check') then
+    alter table fencing.fence drop constraint fence_token_check, drop constraint if exists fence_domain_check;
+    drop trigger if exists old_snapshot on fencing.fence;
   end if;
+exception when lock_not_available then
+  null;
 end
 $$;
+perform fencing.drop_old_constraints();
+
+-- Every raise by try_advance assigns the incarnation. The short path does not, and so skips this trigger's condition.
+if not exists (select from pg_catalog.pg_trigger t where t.tgname = 'old_snapshot' and t.tgrelid = 'fencing.fence'::regclass) then
+  perform fencing.alter_briefly($sql$
+    create constraint trigger old_snapshot after insert or update of incarnation on fencing.fence deferrable initially deferred
+    for each row when (pg_catalog.current_setting('fencing.old_snapshot', true) = 'on')
+    execute function fencing.check_snapshot()$sql$);
+end if;
 
 -- Left over from earlier versions.
 drop function if exists fencing.try_start(integer, jsonb);
@@ -443,6 +474,9 @@ drop function if exists fencing.note_claim(text, jsonb);
 --
 -- The first claims are in `fencing.claims`. Every access parses a whole setting, so further claims are spread over 256
 -- others. The key '' in the first setting says so.
+--
+-- `fencing.admitted` names one domain whose claim is applied, so that a row trigger need parse nothing. Each new claim
+-- replaces it. It counts only while `fencing.claims` is set, because a client clears that setting to end its claims.
 create or replace function fencing.claims_in(setting text) returns jsonb language plpgsql as $$
 declare
   stored text := current_setting(setting, true);
@@ -455,7 +489,10 @@ create or replace function fencing.set_claim(domain text, claim jsonb) returns t
 declare
   setting text := 'fencing.claims';
   claims jsonb := coalesce(fencing.claims_in(setting), '{}');
+  was text;
 begin
+  was := set_config('fencing.admitted',
+    case when claim ->> 'status' = 'applied' then concat(pg_current_xact_id(), ' ', domain) else '' end, true);
   if jsonb_exists(claims, '') and not jsonb_exists(claims, domain) then
     setting := 'fencing.claims_' || (hashtext(domain collate "C") & 255);
     claims := coalesce(fencing.claims_in(setting), '{}');
@@ -472,6 +509,57 @@ declare
 begin
   if jsonb_exists(claims, domain) or jsonb_exists(claims, '') is not true then return claims -> domain; end if;
   return fencing.claims_in('fencing.claims_' || (hashtext(domain collate "C") & 255)) -> domain;
+end
+$$;
+
+-- Returns the lease on a domain that this connection was opened with, as {domain, token, issuer, incarnation}, or null.
+--
+-- Only the value from the start of the connection counts. A transaction pooler passes a SET on to other clients, and so
+-- would give a successor's lease to a stale holder.
+create or replace function fencing.connection_lease(domain text) returns text[] language plpgsql as $$
+declare
+  -- A null restores that first value.
+  leases text := set_config('fencing.lease', null, true);
+  lease text;
+begin
+  foreach lease in array string_to_array(leases, ';') loop
+    if lease !~ '^[^,]+,[1-9][0-9]{0,18},[^,]+,[^,]+$' then
+      raise invalid_parameter_value using message = format('the connection option fencing.lease has %L, which is not a '
+        'lease: write DOMAIN,TOKEN,ISSUER,INCARNATION, with a semicolon between two leases', left(lease, 600));
+    end if;
+    if split_part(lease, ',', 1) = domain then return string_to_array(lease, ','); end if;
+  end loop;
+  return null;
+end
+$$;
+
+-- Like claim_of, for a write. Without a claim, it checks the connection's lease, and locks the fence for it.
+--
+-- It never raises the fence. The program may already have read, and an earlier holder could have written since then.
+create or replace function fencing.claim_for_write(domain text) returns jsonb language plpgsql as $$
+declare
+  claim jsonb := fencing.claim_of(domain);
+  lease text[];
+  presented bigint;
+  highest bigint;
+begin
+  if claim is not null or coalesce(current_setting('fencing.lease', true), '') = '' then return claim; end if;
+  lease := fencing.connection_lease(domain);
+  if lease is null then return null; end if;
+  presented := lease[2];
+
+  -- No timeout limits this transaction. Only a successor ends it, and first leaves it a second to finish.
+  perform fencing.publish_deadline(extract(epoch from clock_timestamp()) + 1);
+  -- This lock keeps a reset from lowering the fence between the comparison and try_advance.
+  perform pg_advisory_xact_lock_shared(1718969203, hashtext(domain));
+  highest := fencing.highest(domain);
+  if presented <= coalesce(highest, (fencing.floor_of(domain)).token - 1) then
+    perform fencing.try_advance(domain, presented, lease[3], lease[4]);
+    return fencing.claim_of(domain);
+  end if;
+  return jsonb_build_object('status', 'unraised', 'presented', presented, 'highest', highest, 'message', format(
+    'this connection has token %s of %s, but the fence is below it. Commit fencing.advance with that token before the '
+    'first read. If that was done, the database has lost commits: check the data, and acquire a new lease', presented, domain));
 end
 $$;
 
@@ -538,50 +626,78 @@ begin
 end
 $$;
 
--- The two short paths of fencing.start, for one exclusive lease at read committed without a competitor at its fence. They
--- return null in any other case, and for every rejection. Each statement and expression costs time in every transaction.
---
--- This one is for a transaction that only raises the fence.
-create or replace function fencing.try_raise(ms integer, name text, presented bigint, lease jsonb) returns text
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+-- Returns the `database` of a report. It is declared immutable, so that a session computes it once. A database with
+-- sessions cannot be renamed, and only this file sets the id. It also replaces the callers, which clears their plans.
+create or replace function fencing.database_id() returns text language sql immutable as $$
+  select concat((select s.id from fencing.settings s), '/', encode(convert_to(current_database(), 'UTF8'), 'hex'))
+$$;
+
+-- Creates a domain's first fence for start_short, which holds its lock. Returns false if the general path must decide.
+create or replace function fencing.add_fence(name text, presented bigint, lease jsonb) returns boolean language plpgsql as $$
 declare
   floor fencing.fence;
 begin
-  if not (pg_try_advisory_xact_lock(1718969205, hashtext(name)) and pg_try_advisory_xact_lock(1718969203, hashtext(name))) then
-    return null;
-  end if;
-  update fencing.fence f set token = presented, raised_at = clock_timestamp()
-    where f.domain = name and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation'
-      and f.token < presented and presented - f.token <= (select s.max_jump from fencing.settings s);
-  if not found then
-    perform from fencing.fence f where f.domain = name;
-    if found or (presented > 0 and octet_length(name) between 1 and 255) is not true then return null; end if;
-    floor := fencing.floor_of(name);
-    insert into fencing.fence (domain, token, issuer, incarnation)
-      select name, presented, lease ->> 'issuer', lease ->> 'incarnation' from fencing.settings s
-      where floor.token is null or presented - floor.token between 0 and s.max_jump and floor.issuer = lease ->> 'issuer';
-    if not found then return null; end if;
-  end if;
-  -- The commit of the work flushes this one: see fencing.rely_on.
-  return case when fencing.limit_work(ms) and set_config('synchronous_commit', 'off', true) = 'off'
-    then '{"status":"raised", "earlier": null, "waited": 0}' end;
+  perform from fencing.fence f where f.domain = name;
+  if found or (presented > 0 and octet_length(name) between 1 and 255) is not true then return false; end if;
+  floor := fencing.floor_of(name);
+  insert into fencing.fence (domain, token, issuer, incarnation)
+    select name, presented, lease ->> 'issuer', lease ->> 'incarnation' from fencing.settings s
+    where floor.token is null or presented - floor.token between 0 and s.max_jump and floor.issuer = lease ->> 'issuer';
+  return found;
 end
 $$;
 
--- This one is for a token that the fence already has. The attempt to lock fails while a raise holds or awaits the lock.
-create or replace function fencing.try_resume(ms integer, name text, presented bigint, lease jsonb) returns text
+-- The short path of fencing.start, for one exclusive lease at read committed without a competitor at its fence. It
+-- returns null in any other case, and for every rejection.
+--
+-- The server prepares each expression again in every transaction, and each call of a helper adds to that. So this
+-- function repeats the usual case of limit_work, rely_on and set_claim.
+create or replace function fencing.start_short(ms integer, leases jsonb) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-  began timestamptz := clock_timestamp();
+  lease jsonb := leases -> 0;
+  name text := lease ->> 'domain';
+  presented bigint := lease ->> 'token';
   raised_by xid;
   raised timestamptz;
-  id uuid;
+  started text;
+  waited bigint;
+  was text;
 begin
-  begin
-    if current_setting('fencing.claims', true) <> '' or not pg_try_advisory_xact_lock_shared(1718969203, hashtext(name)) then
+  if (ms between 1 and 86400000 and leases -> 1 is null and current_setting('transaction_isolation') = 'read committed') is not true then
+    return null;
+  end if;
+  if current_setting('lock_timeout') = '0' then
+    was := set_config('lock_timeout', ms::text, true);
+  elsif extract(epoch from current_setting('lock_timeout')::interval) * 1000 > ms then
+    was := set_config('lock_timeout', ms::text, true);
+  end if;
+
+  -- This transaction only raises the fence. The commit of the work flushes it: see fencing.rely_on.
+  if lease @> '{"raise": true}' then
+    if not (pg_try_advisory_xact_lock(1718969205, hashtext(name)) and pg_try_advisory_xact_lock(1718969203, hashtext(name))) then
       return null;
     end if;
-    select f.xmin, f.raised_at, (select s.id from fencing.settings s) into strict raised_by, raised, id from fencing.fence f
+    update fencing.fence f set token = presented, raised_at = clock_timestamp()
+      where f.domain = name and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation'
+        and f.token < presented and presented - f.token <= (select s.max_jump from fencing.settings s);
+    if found and current_setting('transaction_timeout', true) = '0' then
+      was := set_config('synchronous_commit', 'off', true) || set_config('transaction_timeout', ms::text, true);
+    elsif found or fencing.add_fence(name, presented, lease) then
+      was := set_config('synchronous_commit', 'off', true) || fencing.limit_work(ms);
+    else
+      return null;
+    end if;
+    return '{"status":"raised", "earlier": null, "waited": 0}';
+  end if;
+
+  -- The fence must already have this token. The attempt to lock fails while a raise holds or awaits the lock.
+  begin
+    if lease ->> 'shared' <> 'false' or current_setting('fencing.claims', true) <> ''
+      or not pg_try_advisory_xact_lock_shared(1718969203, hashtext(name)) then
+      return null;
+    end if;
+    select f.xmin, f.raised_at into strict raised_by, raised from fencing.fence f
       where f.domain = name and f.token = presented and f.issuer = lease ->> 'issuer' and f.incarnation = lease ->> 'incarnation';
   exception when no_data_found then
     -- The error frees the lock. Two transactions that kept it and then had to raise the fence would deadlock.
@@ -590,18 +706,35 @@ begin
   if pg_sequence_last_value('fencing.ended_tenure') is not null then
     if fencing.tenure_id(name, raised) = pg_sequence_last_value('fencing.ended_tenure') then return null; end if;
   end if;
-  return case when fencing.rely_on(raised_by) is not null and fencing.limit_work(ms) and set_config('fencing.claims',
-    format('%s {%s: {"status": "applied", "presented": %s, "highest": %3$s, "message": null}}',
-      pg_current_xact_id(), to_json(name), presented), true) is not null
-  then format('{"status": "ready", "fences": ["%s"], "message": null, "earlier": null, "waited": %s, "database": "%s/%s", '
-    '"transaction": "%s"}', presented, floor(date_part('epoch', began - statement_timestamp()) * 1000), id,
-    encode(convert_to(current_database(), 'UTF8'), 'hex'), set_config('fencing.started', pg_current_xact_id()::text, true)) end;
+  -- A job's first call directly follows its raise, so it flushes without asking whether the raise is durable. The times
+  -- only choose the cheaper branch: both flush the raise and set the limit.
+  if transaction_timestamp() - raised < '0.25 ms' and clock_timestamp() - statement_timestamp() < '1 ms'
+    and current_setting('transaction_timeout', true) = '0' and current_setting('transaction_read_only') = 'off' then
+    was := setval('fencing.flushed', 1) || set_config('transaction_timeout', ms::text, true);
+  else
+    waited := floor(date_part('epoch', clock_timestamp() - statement_timestamp()) * 1000);
+    was := concat(fencing.rely_on(raised_by), fencing.limit_work(ms));
+  end if;
+  started := set_config('fencing.started', pg_current_xact_id()::text, true);
+  was := set_config('fencing.claims', format('%s {%s: {"status": "applied", "presented": %s, "highest": %3$s, "message": null}}',
+    started, to_json(name), presented), true) || set_config('fencing.admitted', started || ' ' || name, true);
+  return format('{"status": "ready", "fences": ["%s"], "message": null, "earlier": null, "waited": %s, "database": "%s", '
+    '"transaction": "%s"}', presented, coalesce(waited, 0), fencing.database_id(), started);
 end
 $$;
 
--- The first statement of a transaction of `fenced`. docs/internals/fenced.md specifies the arguments, the JSON result and
--- the client's part. The fences are locked and the limit is set in one statement, because the client may pause.
-create or replace function fencing.start(ms integer, leases text) returns text
+-- The two halves of the short path, under the names that version 7 gave them.
+create or replace function fencing.try_raise(ms integer, name text, presented bigint, lease jsonb) returns text
+language sql security definer set search_path = pg_catalog, pg_temp as $$
+  select fencing.start_short(ms, jsonb_build_array(lease || jsonb_build_object('domain', name, 'token', presented, 'raise', true)))
+$$;
+create or replace function fencing.try_resume(ms integer, name text, presented bigint, lease jsonb) returns text
+language sql security definer set search_path = pg_catalog, pg_temp as $$
+  select fencing.start_short(ms, jsonb_build_array(lease || jsonb_build_object('domain', name, 'token', presented, 'raise', false)))
+$$;
+
+-- The general path of fencing.start.
+create or replace function fencing.start_general(ms integer, leases text) returns text
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
   list jsonb := leases;
@@ -621,15 +754,6 @@ begin
     was := set_config('lock_timeout', ms::text, true);
   elsif extract(epoch from current_setting('lock_timeout')::interval) * 1000 > ms then
     was := set_config('lock_timeout', ms::text, true);
-  end if;
-  if list -> 1 is null and coalesce(list #>> '{0,shared}', 'false') = 'false'
-    and current_setting('transaction_isolation') = 'read committed' then
-    if list @> '[{"raise": true}]' then
-      was := fencing.try_raise(ms, list #>> '{0,domain}', (list #>> '{0,token}')::bigint, list -> 0);
-    else
-      was := fencing.try_resume(ms, list #>> '{0,domain}', (list #>> '{0,token}')::bigint, list -> 0);
-    end if;
-    if was is not null then return was; end if;
   end if;
 
   status := 'ready';
@@ -681,12 +805,19 @@ begin
 end
 $$;
 
+-- The first statement of a transaction of `fenced`. docs/internals/fenced.md specifies the arguments, the JSON result and
+-- the client's part. The fences are locked and the limit is set in one statement, because the client may pause.
+--
+-- The planner inlines this function. It runs as its caller, with whose rights the general path ends stale sessions.
+create or replace function fencing.start(ms integer, leases text) returns text language sql as $$
+  select coalesce(fencing.start_short(ms, leases::pg_catalog.jsonb), fencing.start_general(ms, leases))
+$$;
+
 -- The last statement before the commit of `fenced`. `started` is the `transaction` that fencing.start returned. The
 -- setting ends together with the fence's lock: at a commit, a rollback, or a rollback to an earlier savepoint.
-create or replace function fencing.finish(started text) returns boolean
-language plpgsql set search_path = pg_catalog, pg_temp as $$
+create or replace function fencing.finish(started text) returns boolean language plpgsql as $$
 begin
-  if current_setting('fencing.started', true) = started then return true; end if;
+  if pg_catalog.current_setting('fencing.started', true) operator(pg_catalog.=) started then return true; end if;
   raise sqlstate 'FT008' using message = 'the work left its fenced transaction by a commit or a rollback. Some of its '
     'writes may be committed: check the data, and let fenced end the transaction.';
 end
@@ -742,6 +873,8 @@ begin
   end if;
   if reset.token is null or reset.token < 1 or coalesce(btrim(note), '') = '' then
     raise exception 'reset: token must be 1 to 2^63 - 1, and note must not be empty' using errcode = '22023';
+  elsif octet_length(reset.domain) not between 1 and 255 then
+    raise check_violation using message = 'reset: domain must have 1 to 255 bytes';
   end if;
   perform pg_advisory_xact_lock(1718969203, hashtext(reset.domain));
   select * into old from fencing.fence f where f.domain = reset.domain for update;
@@ -794,7 +927,7 @@ begin
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
-        'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures')
+        'start_short', 'start_general', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -820,23 +953,46 @@ begin
     union all select format('grant execute on function fencing.%I to %s', name, a.grantee::regrole)
         || case when a.is_grantable then ' with grant option' else '' end
       from pg_proc p, aclexplode(p.proacl) a, unnest(names) name
-      where grants and p.oid = model and a.grantee not in (0, p.proowner)
+      where grants and p.oid = model and a.grantee not in (0, p.proowner) and not exists (
+        select from pg_proc named, aclexplode(named.proacl) has
+        where named.oid = to_regproc('fencing.' || name) and has.grantee = a.grantee and has.is_grantable >= a.is_grantable)
   loop
     perform fencing.alter_briefly(statement);
   end loop;
 end
 $$;
 
-do $$
+-- Leaves to the roles without a grant only what gives them no power over a fence. Every file ends with this call.
+create or replace function fencing.set_public_rights() returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
 begin
-  perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_access', 'tenure_id', 'check_snapshot',
-    'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like');
-  -- A role that was granted an older version may use `fenced` too.
-  perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
-  perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
-    'try_resume', 'start_batch', 'finish_batch');
+  revoke all on schema fencing from public;
+  revoke all on all tables in schema fencing from public;
+  revoke all on all functions in schema fencing from public;
+  grant usage on schema fencing to public;
+  -- Work may end under any role, as with SET LOCAL ROLE for row-level security.
+  grant execute on function fencing.finish, fencing.finish_batch to public;
+  -- The callers of the other functions may have grants for a fixed list, which lacks these helpers.
+  grant execute on function fencing.publish_deadline, fencing.compatible_from to public;
+  if to_regclass('fencing.own_protection') is not null then
+    grant execute on function fencing.triggers, fencing.row_check, fencing.trigger_changes, fencing.register,
+      fencing.retired, fencing.drop_retired, fencing.protected_roots to public;
+    grant select, delete on fencing.own_protection to public;
+    -- Every role can read the same settings in pg_trigger.
+    grant select on fencing.protection to public;
+  end if;
 end
 $$;
 
-revoke all on all tables in schema fencing from public;
-revoke all on all functions in schema fencing from public;
+perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_access', 'tenure_id', 'check_snapshot',
+  'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like',
+  'compatible_from', 'publish_deadline', 'connection_lease', 'claim_for_write', 'add_fence', 'database_id',
+  'drop_old_constraints', 'set_public_rights');
+-- A role that was granted an older version may use `fenced` too.
+perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
+perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
+  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general');
+perform fencing.set_public_rights();
+
+end
+$file$;

@@ -17,13 +17,20 @@
 --
 -- These functions fail with FT001 if the lease is stale, and with FT002 if the transaction has not advanced the fence.
 
-do $$
+-- The file is one block, so that it can skip itself if a newer, compatible version is installed.
+do $file$
+declare
+  installed integer;
 begin
-  if (select s.version from fencing.settings s) is distinct from 7 then
-    raise exception 'this file needs version 7 of fencing: apply fencing.sql of the same package first';
-  end if;
-end
-$$;
+
+perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
+select s.version into installed from fencing.settings s;
+if installed > 8 then
+  if fencing.compatible_from(installed) <= 8 then return; end if;
+end if;
+if installed is distinct from 8 then
+  raise exception 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
+end if;
 
 -- Delivered messages are deleted. The states of the others:
 --   pending    The message is waiting for delivery.
@@ -133,7 +140,7 @@ $$;
 create or replace function fencing.outbox_token(domain text, what text) returns bigint
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  claim jsonb := fencing.claim_of(outbox_token.domain);
+  claim jsonb := fencing.claim_for_write(outbox_token.domain);
 begin
   if claim ->> 'status' is distinct from 'applied' then
     raise exception using errcode = fencing.error_code(claim ->> 'status'),
@@ -393,5 +400,7 @@ $$;
 
 -- Only the owner has access by default. fencing.grant_access lets a role produce and dispatch. A role that only produces
 -- needs neither fencing.outbox_claim nor fencing.outbox_mark, so you may revoke those.
-revoke all on all tables in schema fencing from public;
-revoke all on all functions in schema fencing from public;
+perform fencing.set_public_rights();
+
+end
+$file$;

@@ -6,17 +6,29 @@
 --
 -- Such a write fails with SQLSTATE FT002. The other codes are listed in fencing.sql. A table's owner can write without a
 -- lease after `set local fencing.maintenance = on`.
+--
+-- The file has four parts: the record of observe mode, the checks, the functions that install the checks, and the
+-- upgrade. docs/internals/protected-tables.md gives the design.
 
-do $$
+-- The file is one block, so that it can skip itself if a newer, compatible version is installed.
+do $file$
+declare
+  installed integer;
 begin
-  if (select s.version from fencing.settings s) is distinct from 7 then
-    raise exception 'this file needs version 7 of fencing: apply fencing.sql of the same package first';
-  end if;
-end
-$$;
 
--- The writes that enforce mode would have rejected. Each server process has its own rows, so recording an observation
--- never makes one transaction wait for another.
+perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
+select s.version into installed from fencing.settings s;
+if installed > 8 then
+  if fencing.compatible_from(installed) <= 8 then return; end if;
+end if;
+if installed is distinct from 8 then
+  raise exception 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
+end if;
+
+-- Part 1: the record of observe mode
+
+-- The writes that enforce mode would have rejected. The table grows with the writers, and not with their domains or
+-- connections: `domain` is empty, and `pid` is the negative number of a slot. Only rows from before version 8 differ.
 create table if not exists fencing.observation (
   relation text not null,
   operation text not null,
@@ -33,63 +45,97 @@ create table if not exists fencing.observation (
 );
 
 -- The later observations of open transactions. Each update of a row passes all the versions that its transaction has
--- made, so counting in fencing.observation alone would take quadratic time.
+-- made, so counting in fencing.observation alone would take quadratic time. A row stands for a series of equal
+-- observations. `position` counts the transaction's observed writes, up to the first of that series.
 create unlogged table if not exists fencing.tally (
   relation text, operation text, code text, domain text, count bigint, detail text, position bigint
 );
 
+-- A transaction locks a slot and writes only that slot's rows, so it never waits for another. The key `other_domains`
+-- in the detail says that a row counts the writes of more than one domain.
 create or replace function fencing.add_observations(seen fencing.tally[]) returns void language plpgsql as $$
 begin
-  insert into fencing.observation as o (relation, operation, code, domain, role, application, pid, count, last_detail)
-    select s.relation, s.operation, s.code, s.domain, session_user, current_setting('application_name'), pg_backend_pid(),
-      s.count, s.detail from unnest(seen) s
-    on conflict on constraint observation_pkey do update
-      set count = o.count + excluded.count, last_at = clock_timestamp(), last_detail = excluded.last_detail;
-exception when others then
-  raise warning 'fencing could not record an observation: %', sqlerrm;
+  for slot in 1..10000 loop
+    begin
+      continue when not pg_try_advisory_xact_lock(1718969206, slot);
+      insert into fencing.observation as o (relation, operation, code, domain, role, application, pid, count, last_detail)
+        select s.relation, s.operation, s.code, '', session_user, current_setting('application_name'), -slot, s.count, s.detail
+        from unnest(seen) s
+        on conflict on constraint observation_pkey do update
+          set count = o.count + excluded.count, last_at = clock_timestamp(), last_detail = excluded.last_detail::jsonb || case
+            when jsonb_exists(o.last_detail::jsonb, 'other_domains')
+              or o.last_detail::jsonb -> 'domain' <> excluded.last_detail::jsonb -> 'domain'
+            then '{"other_domains": true}' else '{}' end::jsonb;
+      return;
+    exception
+      -- Another transaction has used this slot since this one's snapshot.
+      when serialization_failure then null;
+      when others then
+        raise warning 'fencing could not record an observation: %', sqlerrm;
+        return;
+    end;
+  end loop;
+  raise warning 'fencing could not record an observation, because other transactions use every slot';
 end
 $$;
 
--- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own. As in
--- check_statement, the domains beyond the first hundred are counted together.
+-- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own.
 create or replace function fencing.add_tally() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  next_position bigint := concat(0, current_setting('fencing.observations', true))::bigint + 1;
 begin
   perform fencing.add_observations(array(
-    select (t.relation, t.operation, t.code, t.domain, sum(t.count), max(t.detail), null)::fencing.tally
-    from (select l.relation, l.operation, l.code, l.count, l.detail,
-      case when dense_rank() over (order by l.domain) > 100 then '' else l.domain end as domain from fencing.tally l) t
-    group by t.relation, t.operation, t.code, t.domain));
+    with series as (
+      select t.*, lead(t.position, 1, next_position) over (order by t.position) - t.position as writes from fencing.tally t
+    )
+    select (s.relation, s.operation, s.code, '', sum(s.writes), max(s.detail)::jsonb
+      || case when min(s.domain) <> max(s.domain) then '{"other_domains": true}' else '{}' end::jsonb, null)::fencing.tally
+    from series s group by s.relation, s.operation, s.code));
   delete from fencing.tally where true;
-  perform set_config('fencing.observations', '', true);
+  perform set_config('fencing.observations', '', true), set_config('fencing.series', '', true);
   return null;
 end
 $$;
 
--- Records writes that enforce mode would have rejected.
+-- Records writes that enforce mode would have rejected. A transaction's first 15 calls are stored at once.
 create or replace function fencing.observe(relation text, operation text, domain text, count bigint) returns void
 language plpgsql as $$
 declare
-  claim jsonb := fencing.claim_of(domain);
-  seen fencing.tally := (relation, operation, fencing.error_code(claim ->> 'status'), coalesce(domain, ''), count,
-    jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'),
-    set_config('fencing.observations', (concat(0, current_setting('fencing.observations', true))::bigint + 1)::text, true));
+  earlier bigint := concat(0, current_setting('fencing.observations', true));
+  series text := current_setting('fencing.series', true);
+  claim jsonb := case when current_setting('fencing.claims', true) <> '' then fencing.claim_of(domain) end;
+  code text := fencing.error_code(claim ->> 'status');
+  any_domain text := concat(code, ' ', operation, ' ', relation);
+  this_domain text := concat(any_domain, ' of ', domain);
+  seen fencing.tally;
+  was text;
 begin
-  if seen.position < 16 then
+  was := set_config('fencing.observations', (earlier + case when earlier < 15 then 1 else count end)::text, true);
+  -- Most rows of a bulk update end here.
+  if series in (this_domain, any_domain) then return; end if;
+
+  seen := (relation, operation, code, coalesce(domain, ''), count,
+    jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'), earlier + 1);
+  if earlier < 15 then
     perform fencing.add_observations(array[seen]);
     return;
-  elsif seen.position = 16 then
+  elsif earlier = 15 then
     set constraints fencing.add_tally deferred;
   end if;
   insert into fencing.tally select seen.*;
+  -- Once a second domain has appeared, further ones add nothing to the record.
+  was := set_config('fencing.series', case when starts_with(series, any_domain || ' of ') then any_domain else this_domain end, true);
 end
 $$;
+
+-- Part 2: the checks
 
 -- Rejects a write unless this transaction has advanced its domain. In observe mode it records the write instead.
 create or replace function fencing.judge(mode text, relation text, operation text, domain text) returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-  claim jsonb := fencing.claim_of(domain);
+  claim jsonb := fencing.claim_for_write(domain);
 begin
   if claim ->> 'status' = 'applied' then return; end if;
   if mode = 'enforce' then
@@ -105,16 +151,34 @@ begin
 end
 $$;
 
--- Whether the writer owns the table, or null if it has not asked for maintenance. An owner could drop the triggers anyway.
-create or replace function fencing.in_maintenance(relation oid) returns boolean language plpgsql as $$
+-- Whether the writer owns the table. An owner could drop the triggers anyway.
+create or replace function fencing.writer_owns(relation oid) returns boolean language plpgsql as $$
+declare
+  -- In a trigger, current_user is the owner of the schema.
+  writer name := coalesce(nullif(current_setting('role'), 'none'), session_user);
+  question text := concat(pg_current_xact_id(), ' ', relation, ' ', writer);
 begin
-  if lower(current_setting('fencing.maintenance', true)) in ('on', 'true', 'yes', '1') then
-    -- In a trigger, current_user is the owner of the schema.
-    return (select pg_has_role(coalesce(nullif(current_setting('role'), 'none'), session_user)::name, c.relowner, 'usage')
-      from pg_class c where c.oid = relation);
-  end if;
-  return null;
+  -- The setting spares the further rows of a bulk update the query.
+  if current_setting('fencing.owned', true) = question then return true; end if;
+  perform from pg_class c where c.oid = relation and pg_has_role(writer, c.relowner, 'usage');
+  if not found then return false; end if;
+  perform set_config('fencing.owned', question, true);
+  return true;
 end
+$$;
+
+-- Whether the writer owns the table, or null if it has not asked for maintenance.
+create or replace function fencing.in_maintenance(relation oid) returns boolean language sql as $$
+  select case when lower(current_setting('fencing.maintenance', true)) in ('on', 'true', 'yes', '1')
+    then fencing.writer_owns(relation) end
+$$;
+
+-- Whether this session loads a dump. A parallel restore can create a partitioned table's trigger before it has loaded
+-- the partitions. PGAPPNAME or the address can replace the program's name, but every dump makes these two settings.
+create or replace function fencing.is_restoring() returns boolean language sql as $$
+  select current_setting('application_name') = 'pg_restore'
+    or current_setting('check_function_bodies') = 'off' and current_setting('row_security') = 'off'
+      and starts_with(current_query(), 'COPY ')
 $$;
 
 -- The arguments of the triggers, from index 0, are the mode, 'domain' or 'column', and the domain or the column's name. A
@@ -131,15 +195,26 @@ $$;
 
 -- Returns whether `count` writes of a domain may pass. If not, it rejects or records them.
 create or replace function fencing.admit(relation oid, args text[], operation text, domain text, count bigint)
-returns boolean language plpgsql as $$
+returns boolean language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  status text := fencing.claim_of(domain) ->> 'status';
+  status text;
   reason text;
+  was text;
 begin
-  if status = 'applied' then return true; end if;
-  if status is null and fencing.in_maintenance(relation) then return true; end if;
+  if current_setting('fencing.claims', true) <> '' or current_setting('fencing.lease', true) <> '' then
+    status := fencing.claim_for_write(domain) ->> 'status';
+    if status = 'applied' then
+      -- The next row probably has the same domain.
+      was := set_config('fencing.admitted', concat(pg_current_xact_id(), ' ', domain), true);
+      return true;
+    end if;
+  end if;
+  if status is null then
+    if fencing.in_maintenance(relation) then return true; end if;
+    if operation = 'INSERT' and fencing.is_restoring() and fencing.writer_owns(relation) then return true; end if;
+  end if;
   if args[0] = 'observe' then
-    perform fencing.observe(relation::regclass::text, operation, domain, count);
+    was := fencing.observe(relation::regclass::text, operation, domain, count);
     return false;
   end if;
   reason := coalesce(
@@ -189,21 +264,55 @@ begin
 end
 $$;
 
--- Checks each domain of a statement once. As a BEFORE trigger, it has no rows: it checks TRUNCATE, and the writes to a
--- table that was protected before version 6.
+-- Checks one row of any table. It plans a query for each row, so it serves only where a generated function cannot.
+create or replace function fencing.admit_row(relation oid, args text[], operation text, old_row anyelement, new_row anyelement)
+returns void language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  domain text := fencing.domain_sql(relation, args);
+  covered text := case when operation = 'UPDATE' then fencing.covered_sql(relation, args) end;
+  old_domain text;
+  new_domain text;
+  differs boolean;
+  was boolean;
+begin
+  execute format('select %s, %s, %s', format(domain, '($1)'), format(domain, '($2)'),
+      coalesce('record_image_ne(' || format(covered, '($1)') || ', ' || format(covered, '($2)') || ')', 'true'))
+    into old_domain, new_domain, differs using old_row, new_row;
+  if operation <> 'INSERT' and (differs or new_domain is distinct from old_domain) then
+    was := fencing.admit(relation, args, operation, old_domain, 1);
+  end if;
+  if operation <> 'DELETE' and (operation = 'INSERT' or new_domain is distinct from old_domain) then
+    was := fencing.admit(relation, args, operation, new_domain, 1);
+  end if;
+end
+$$;
+
+-- The row trigger of a table without a generated function. Every row trigger is an AFTER trigger, so that it sees stored
+-- generated columns and changes made by other triggers.
+create or replace function fencing.check_row() returns trigger
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  was text;
+begin
+  if tg_argv[1] = 'domain' and coalesce(tg_argv[4], '{}') = '{}' then
+    -- fencing.trigger_changes explains the setting.
+    was := set_config('fencing.queued', '', true) || fencing.admit(tg_relid, tg_argv, tg_op, tg_argv[2], 1);
+  else
+    was := fencing.admit_row(tg_relid, tg_argv, tg_op, old, new);
+  end if;
+  return null;
+end
+$$;
+
+-- Checks TRUNCATE. It also serves the statement triggers of older versions, until fencing.protect has replaced them.
 create or replace function fencing.check_statement() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp set jit = off as $$
 declare
-  domain text;
   covered text;
   -- A query with a row for each version of a changed row. The weight counts each changed row once.
   changes text;
   written text;
-  moved_to text;
-  several boolean;
   times bigint;
-  observed text[];
-  rest bigint;
 begin
   if tg_when = 'BEFORE' then
     if tg_nargs = 3 or 'delete' = any(tg_argv[3]::text[]) then
@@ -211,22 +320,8 @@ begin
     end if;
     return null;
   end if;
-  if tg_argv[1] = 'domain' and fencing.claim_of(tg_argv[2]) ->> 'status' = 'applied'
-    or fencing.in_maintenance(tg_relid) is true and fencing.claims() is null then
-    return null;
-  end if;
 
-  domain := format(fencing.domain_sql(tg_relid, tg_argv), 'r');
-  perform from changed offset 1 limit 1;
-  several := found;
-  -- The usual statement changes one row under its lease. These queries are planned each time, so they are minimal.
-  if not several and current_setting('fencing.claims', true) <> '' then
-    execute 'select ' || domain || ' from changed r' into written;
-    if tg_op = 'UPDATE' then execute 'select ' || domain || ' from updated r' into moved_to; end if;
-    if (tg_op <> 'UPDATE' or moved_to = written) and fencing.claim_of(written) ->> 'status' = 'applied' then return null; end if;
-  end if;
-
-  covered := case when tg_op = 'UPDATE' and tg_nargs > 3 then format(fencing.covered_sql(tg_relid, tg_argv), 'r') end;
+  covered := case when tg_op = 'UPDATE' then format(fencing.covered_sql(tg_relid, tg_argv), 'r') end;
   changes := format(case
     when tg_op <> 'UPDATE' then 'select %1$s, 1 from changed r'
     when covered is null then 'select %1$s, 1 from changed r union all select %1$s, 0 from updated r'
@@ -234,89 +329,271 @@ begin
     else 'select d.* from (select row_number() over (), %1$s, %2$s from changed r) o (at, domain, covered) '
       'join (select row_number() over (), %1$s, %2$s from updated r) n (at, domain, covered) using (at), '
       'lateral (values (o.domain, 1), (n.domain, 0)) d where o.domain is distinct from n.domain or o.covered *<> n.covered'
-    end, domain, covered);
-  for written, times in execute format(case when several or tg_argv[0] = 'observe'
-    then 'select domain, greatest(sum(weight), count(*) - sum(weight)) from (%s) c (domain, weight) group by 1'
-    else '%s' end, changes)
+    end, format(fencing.domain_sql(tg_relid, tg_argv), 'r'), covered);
+  for written, times in
+    execute format('select domain, greatest(sum(weight), count(*) - sum(weight)) from (%s) c (domain, weight) group by 1', changes)
   loop
-    continue when fencing.admit(tg_relid, tg_argv, tg_op, written, times);
-    observed := observed || coalesce(written, '');
-    continue when cardinality(observed) < 100;
-    -- With a domain for each row, a complete list would be as large as the table. The rest is counted without a domain.
-    execute format('select sum(weight) from (%s) c (domain, weight) where not jsonb_exists($1, coalesce(domain, %L))', changes, '')
-      into rest using jsonb_object(observed, observed) || (select coalesce(jsonb_object_agg(c.key, true), '{}')
-        from jsonb_each(fencing.claims()) c where c.value ->> 'status' = 'applied');
-    if rest > 0 then perform fencing.admit(tg_relid, tg_argv, tg_op, null, rest); end if;
-    exit;
+    perform fencing.admit(tg_relid, tg_argv, tg_op, written, times);
   end loop;
   return null;
 end
 $$;
 
--- Runs as an AFTER trigger, so that it sees stored generated columns and changes made by other triggers.
-create or replace function fencing.check_row() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+-- Returns the name and the body of a trigger function that reads the named columns directly. Returns nulls if the table
+-- needs fencing.check_row: it has no named column, or domain_sql would read its domain through JSON.
+--
+-- The function runs with the rights of the schema's owner. A search path would cost time for every row, so the body must
+-- qualify every function, operator and type. It must not cast a column, whose type can change: see domain_sql.
+create or replace function fencing.row_check(relation oid, args text[], out name text, out body text)
+language plpgsql stable set search_path = pg_catalog, pg_temp as $$
 declare
-  domain text;
-  covered text;
-  before_domain text;
-  after_domain text;
-  differs boolean;
-  was text;
+  by_column boolean := args[1] = 'column';
+  columns text[] := coalesce(args[4], '{}');
+  covers_every_update boolean := columns = '{}' and 'update' = any(coalesce(args[3], '{update}')::text[]);
+  -- Quoting is unconditional, because PL/pgSQL reserves more words than quote_ident knows.
+  field text := '"' || replace(args[2], '"', '""') || '"';
+  domain text := 'tg_argv[2]';
+  keeps_domain text := 'true';
+  skip_free_update text := '';
 begin
-  if tg_argv[1] = 'domain' and coalesce(tg_argv[4], '{}') = '{}' then
-    -- fencing.protect explains the setting.
-    was := set_config('fencing.queued', '', true) || fencing.admit(tg_relid, tg_argv, tg_op, tg_argv[2], 1);
-    return null;
+  if by_column then
+    perform from pg_attribute a join pg_type t on t.oid = a.atttypid, coalesce(nullif(t.typbasetype, 0), t.oid) base
+      where a.attrelid = relation and a.attname = args[2]::name
+        and (base >= 16384 or base = any('{text,varchar,bpchar,int2,int4,int8,numeric,uuid}'::regtype[]));
+    if not found then return; end if;
+    domain := format('coalesce(old.%1$s, new.%1$s)', field);
+    keeps_domain := format($sql$(pg_catalog.texteq(pg_catalog.concat(old.%1$s) collate pg_catalog."C", pg_catalog.concat(new.%1$s))
+      or pg_catalog.textne(tg_op, 'UPDATE'))$sql$, field);
+  elsif columns = '{}' then
+    return;
   end if;
-  domain := fencing.domain_sql(tg_relid, tg_argv);
-  covered := case when tg_op = 'UPDATE' then fencing.covered_sql(tg_relid, tg_argv) end;
-  execute format('select %s, %s, %s', format(domain, '($1)'), format(domain, '($2)'),
-      coalesce('record_image_ne(' || format(covered, '($1)') || ', ' || format(covered, '($2)') || ')', 'true'))
-    into before_domain, after_domain, differs using old, new;
-  if tg_op <> 'INSERT' and (differs or after_domain is distinct from before_domain) then
-    was := fencing.admit(tg_relid, tg_argv, tg_op, before_domain, 1);
+  if not covers_every_update then
+    select format($sql$if pg_catalog.texteq(tg_op, 'UPDATE') and pg_catalog.record_image_eq(row(%s), row(%s)) then
+        return null;
+      end if;$sql$, string_agg('old.' || quoted, ', '), string_agg('new.' || quoted, ', '))
+      into skip_free_update from unnest(columns) c, concat('"', replace(c, '"', '""'), '"') quoted;
   end if;
-  if tg_op <> 'DELETE' and (tg_op = 'INSERT' or after_domain is distinct from before_domain) then
-    was := fencing.admit(tg_relid, tg_argv, tg_op, after_domain, 1);
+
+  body := format($body$
+declare
+  domain pg_catalog.text;
+  was boolean;
+begin
+  begin
+    -- The usual row has the domain that the transaction has admitted last.
+    if pg_catalog.textne(pg_catalog.current_setting('fencing.claims', true), '')
+      and pg_catalog.texteq(pg_catalog.current_setting('fencing.admitted', true) collate pg_catalog."C",
+        pg_catalog.concat(pg_catalog.pg_current_xact_id(), ' ', %3$s))
+      and %1$s then
+      return null;
+    elsif %1$s then
+      %2$s
+      domain := pg_catalog.concat(%3$s);
+    end if;
+  exception when undefined_column or datatype_mismatch then
+    -- A column was renamed or dropped, or its type has changed since this session first ran this function.
+    null;
+  end;
+  if pg_catalog.textne(domain, '') then
+    was := fencing.admit(tg_relid, tg_argv, tg_op, domain, 1);
+  else
+    -- The row has changed its domain, has none, or could not be read above.
+    perform fencing.admit_row(tg_relid, tg_argv, tg_op, old, new);
   end if;
   return null;
 end
+$body$, keeps_domain, skip_free_update, domain);
+  -- Equal bodies share a function. A function never changes, so its triggers survive a rename, a dump and an upgrade.
+  name := 'check_row_' || left(encode(sha256(convert_to(body, 'UTF8')), 'hex'), 24);
+end
+$$;
+
+-- Part 3: installing the checks
+
+-- The tables that should be protected. Triggers stay with a table that a migration replaces by a copy, so `fence doctor`
+-- looks for them under these names. `is_partition` tells whether the table was a partition when it was first protected.
+create table if not exists fencing.protection (
+  table_schema text,
+  table_name text,
+  mode text not null,
+  domain text,
+  domain_column text,
+  columns text[],
+  operations text[],
+  is_partition boolean not null,
+  primary key (table_schema, table_name)
+);
+
+-- Lists the triggers that check writes. `args` starts at index 0, as in a trigger. A partition has a copy of its parent's
+-- row trigger. `type` has the bits 1 for each row, 2 before, 4 insert, 8 delete, 16 update and 32 truncate.
+create or replace function fencing.triggers() returns table (
+  relation regclass, name text, function regproc, args text[], type smallint, enabled "char", has_condition boolean, is_copy boolean
+) language sql stable as $$
+  select t.tgrelid, t.tgname, t.tgfoid, (
+      select format('[0:%s]=%s', count(*) - 1, array_agg(convert_from(decode(a[1], 'hex'), getdatabaseencoding())))::text[]
+      from regexp_matches(encode(t.tgargs, 'hex'), '((?:..)*?)00', 'g') a having count(*) > 0
+    ), t.tgtype, t.tgenabled, t.tgqual is not null, t.tgparentid <> 0
+  from pg_trigger t join pg_proc p on p.oid = t.tgfoid
+  where p.pronamespace = 'fencing'::regnamespace and (p.proname = 'check_statement' or starts_with(p.proname, 'check_row'))
 $$;
 
 -- Returns the table, its partitions and the tables that inherit from it. An inheriting table that is protected with
 -- other settings is left out, so that a change to its parent cannot weaken it.
 create or replace function fencing.tables_of(relation regclass) returns setof regclass
 language sql stable set search_path = pg_catalog, pg_temp as $$
-  with recursive settings as (
-    select t.tgrelid, t.tgargs from pg_trigger t
-    where t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
+  with recursive settings as not materialized (
+    select t.relation as of, t.args from fencing.triggers() t
   ), family(member) as (
     select relation::oid
     union select c.oid from family f join pg_inherits i on i.inhparent = f.member join pg_class c on c.oid = i.inhrelid
-    where c.relispartition or not exists (select s.tgargs from settings s where s.tgrelid = c.oid
-      except select s.tgargs from settings s where s.tgrelid = relation)
+    where c.relispartition or not exists (select s.args from settings s where s.of = c.oid
+      except select s.args from settings s where s.of = relation)
   )
   select f.member::regclass from family f
 $$;
 
--- Removes the protection from a table. Returns false if it had none. The caller must own the table.
+-- Returns the statements that give `tables`, which are those of `relation`, the triggers for `args`. A new trigger must
+-- then be enabled, and may wait for its generated function. So the caller asks again until no statement is left.
+create or replace function fencing.trigger_changes(relation regclass, tables regclass[], args text[]) returns setof text
+language plpgsql set search_path = pg_catalog, pg_temp set jit = off as $$
+#variable_conflict use_variable
+declare
+  reads_rows boolean := args[1] = 'column' or coalesce(args[4], '{}') <> '{}';
+  generated regproc := to_regproc('fencing.' || (fencing.row_check(relation, args)).name);
+  row_function regproc := case when has_function_privilege(generated, 'execute') then generated else 'fencing.check_row' end;
+  row_type integer;
+  row_events text;
+begin
+  select 1 + sum(e.bit), 'after ' || string_agg(e.name, ' or ') into row_type, row_events
+    from (values ('insert', 4), ('delete', 8), ('update', 16)) e (name, bit)
+    where args[3] is null or e.name = any(args[3]::text[]) or e.name = 'update' and args[1] = 'column';
+
+  return query
+    with present as (
+      select t.*, exists (select from pg_subscription_rel s
+        where s.srrelid = t.relation or s.srrelid in (select pg_partition_ancestors(t.relation))) as subscribed
+      from fencing.triggers() t where t.relation = any(tables)
+    ), wanted (of, name, type, events, level, function, condition) as materialized (
+      select c.oid::regclass,
+        case
+          -- Partitions get a copy of this trigger, so no table that is attached later may already use its name.
+          when c.relkind = 'p' then coalesce(
+            (select min(p.name) from present p where p.relation = c.oid and not p.is_copy and starts_with(p.name, 'fencing_rows_')),
+            'fencing_rows_' || left(gen_random_uuid()::text, 8))
+          when args[1] = 'domain' and not exists (select from pg_inherits i where i.inhrelid = c.oid) then 'fencing_writes'
+          else 'fencing_rows'
+        end,
+        row_type, row_events, 'row', row_function,
+        -- If all rows have one domain, a statement queues one check. That check clears the setting.
+        case when not reads_rows then format($sql$case when current_setting('fencing.queued', true) = %1$s then false
+          else set_config('fencing.queued', %1$s, true) is not null end$sql$,
+          format('pg_current_xact_id()::text || %L', ' ' || gen_random_uuid()))
+        end
+      from pg_class c where c.oid = any(tables) and (c.oid = relation or not c.relispartition)
+        and not exists (select from present p where p.relation = c.oid and p.is_copy and p.args = args)
+      union all
+      -- Before PostgreSQL 16, a foreign table cannot have this trigger.
+      select c.oid, 'fencing_truncate', 34, 'before truncate', 'statement', 'fencing.check_statement', null
+      from pg_class c where c.oid = any(tables) and (c.relkind <> 'f' or current_setting('server_version_num')::integer >= 160000)
+    ), replacements (of, statement) as (
+      select p.relation, format('create or replace trigger %I after insert on %s for each %s when (false) '
+        'execute function fencing.retired()', p.name, p.relation, case p.type & 1 when 1 then 'row' else 'statement' end)
+      from present p
+      where not p.is_copy and starts_with(p.name, 'fencing_') and (p.relation, p.name) not in (select w.of, w.name from wanted w)
+      union all
+      select w.of, format('create or replace trigger %I %s on %s for each %s %s execute function %s(%s)', w.name, w.events, w.of,
+        w.level, 'when (' || w.condition || ')', w.function, (select string_agg(quote_literal(a), ', ') from unnest(args) a))
+      from wanted w where not exists (select from present p where (p.relation, p.name, p.type, p.function, p.has_condition, p.args)
+        = (w.of, w.name, w.type, w.function, w.condition is not null, args))
+    ), steps (of, statement) as (
+      table replacements
+      union all
+      select p.relation,
+        format('alter table only %s enable %s trigger %I', p.relation, case when not p.subscribed then 'always' end, p.name)
+      from present p where p.enabled <> case when p.subscribed then 'O' else 'A' end and not exists (table replacements)
+    )
+    select s.statement from steps s order by s.of <> relation;
+end
+$$;
+
+-- Dropping a trigger waits for the table's readers, such as a dump, but replacing it does not. So a needless trigger
+-- first gets this function, and is dropped when the table is free.
+create or replace function fencing.retired() returns trigger language plpgsql as $$
+begin
+  return null;
+end
+$$;
+
+create or replace function fencing.drop_retired(tables regclass[]) returns void
+language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '1ms' as $$
+declare
+  statement text;
+begin
+  for statement in
+    select format('drop trigger if exists %I on %s', t.tgname, t.tgrelid::regclass) from pg_trigger t
+    where t.tgrelid = any(tables) and t.tgfoid = 'fencing.retired'::regproc and t.tgparentid = 0
+  loop
+    execute statement;
+  end loop;
+exception when lock_not_available or insufficient_privilege then
+  null;
+end
+$$;
+
+-- Records a table's protection, and creates its generated function. Any role may call it, because it only follows the
+-- triggers that the table's owner has created. It writes nothing if nothing has changed.
+create or replace function fencing.register(relation regclass) returns void
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  args text[] := (select t.args from fencing.triggers() t
+    where t.relation = register.relation and not t.is_copy and t.type & 28 <> 0 order by t.name limit 1);
+  generated record;
+begin
+  if args is null then return; end if;
+  generated := fencing.row_check(relation, args);
+  if generated.name is not null then
+    if to_regproc('fencing.' || generated.name) is null then
+      perform pg_advisory_xact_lock(1718969203, 0);
+      execute format('create or replace function fencing.%I() returns trigger language plpgsql security definer as %L',
+        generated.name, generated.body);
+      execute format('revoke all on function fencing.%I from public', generated.name);
+    end if;
+    perform fencing.own_like('fencing.check_row', true, generated.name);
+  end if;
+
+  insert into fencing.protection
+    select w.*, c.relispartition from pg_class c join pg_namespace n on n.oid = c.relnamespace, lateral (
+      select n.nspname::text, c.relname::text, args[0],
+        case args[1] when 'domain' then args[2] end, case args[1] when 'column' then args[2] end,
+        nullif(args[4], '{}')::text[], nullif(args[3], '{delete,insert,update}')::text[]
+      except select p.table_schema, p.table_name, p.mode, p.domain, p.domain_column, p.columns, p.operations from fencing.protection p
+    ) w
+    where c.oid = relation and c.relpersistence <> 't'
+    on conflict on constraint protection_pkey do update set mode = excluded.mode, domain = excluded.domain,
+      domain_column = excluded.domain_column, columns = excluded.columns, operations = excluded.operations;
+end
+$$;
+
+-- Removes the protection from a table, and its record. Returns false if it had no trigger. The caller must own the table.
 create or replace function fencing.unprotect(relation regclass) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
+  tables regclass[] := array(select fencing.tables_of(relation));
   each record;
   found_any boolean := false;
 begin
   for each in
-    select t.tgrelid::regclass as of, t.tgname as name from pg_trigger t
-    where t.tgrelid in (select fencing.tables_of(unprotect.relation)) and t.tgname like 'fencing\_%' and t.tgparentid = 0
-      and t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
+    select t.relation as of, t.name from fencing.triggers() t
+    where t.relation = any(tables) and starts_with(t.name, 'fencing_') and not t.is_copy
     -- A writer locks a parent before its partitions. The opposite order would deadlock.
-    order by t.tgrelid <> unprotect.relation
+    order by t.relation <> unprotect.relation
   loop
     execute format('drop trigger %I on %s', each.name, each.of);
     found_any := true;
   end loop;
+  perform fencing.drop_retired(tables);
+  delete from fencing.own_protection p using pg_class c join pg_namespace n on n.oid = c.relnamespace
+    where c.oid = any(tables) and (p.table_schema, p.table_name) = (n.nspname, c.relname);
   return found_any;
 end
 $$;
@@ -341,16 +618,16 @@ $$;
 -- other waits up to 500 ms at a time, and fails with 55P03 after about five seconds.
 --
 -- The triggers fire even if session_replication_role is replica, except on a table that a subscription writes to. Logical
--- replication advances no fence, so they would stop it. The function calls no helper but tables_of, because the owners
--- of tables have grants for a fixed list of functions.
+-- replication advances no fence, so they would stop it. The owners of tables have grants for a fixed list of
+-- functions, so a new helper of this one must be listed in fencing.set_public_rights.
 create or replace function fencing.protect(
   relation regclass, domain text default null, domain_column name default null, mode text default null,
   columns text[] default null, operations text[] default null
 ) returns void language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' set jit = off as $$
 declare
   known constant text[] := '{delete,insert,update}';
-  args text[] := array[mode, case when domain is null then 'column' else 'domain' end, coalesce(domain, domain_column)];
-  reads_rows boolean := domain is null or columns is not null;
+  args text[];
+  statement text;
   tables regclass[];
   each record;
 begin
@@ -383,81 +660,33 @@ begin
         each.n, relation using errcode = '0A000';
     end if;
   end loop;
+  args[0] := mode;
+  args[1] := case when domain is null then 'column' else 'domain' end;
+  args[2] := coalesce(domain, domain_column);
   if operations <> known or columns is not null then
     args := args || operations::text || array(select distinct c collate "C" from unnest(columns) c order by 1)::text;
   end if;
   tables := array(select fencing.tables_of(relation));
 
   loop
-    declare
-      locked boolean := false;
     begin
-      -- The second pass holds the lock, and so sees the work of a concurrent call. The last enables the new triggers.
-      for pass in 1..3 loop
-        for each in
-          with event (name, bit) as (
-            select * from (values ('insert', 4), ('delete', 8), ('update', 16)) e (name, bit)
-            where e.name = any(operations) or e.name = 'update' and domain is null
-          ), member as (
-            select c.oid::regclass as of, c.relkind, c.relispartition, c.relkind = 'r'
-              and not exists (select from pg_inherits i where i.inhrelid = c.oid or reads_rows and i.inhparent = c.oid) as alone
-            from pg_class c where c.oid = any(tables)
-          ), wanted (of, name, type, events, level, condition) as (
-            -- Statement triggers fire only for the table that a statement names, not for its partitions or its parent.
-            select m.of, format('fencing_%ss', e.name), e.bit, 'after ' || e.name, 'statement', null
-            from member m, event e where m.alone and reads_rows
-            union all
-            -- A partition gets a copy of its parent's row trigger.
-            select m.of, case when m.alone and domain is not null then 'fencing_writes' else 'fencing_rows' end,
-              (select 1 + sum(e.bit) from event e), (select 'after ' || string_agg(e.name, ' or ') from event e), 'row',
-              case
-                -- All rows have one domain, so a statement queues one check. That check clears the setting.
-                when not reads_rows then format($sql$case when current_setting('fencing.queued', true) = %1$s then false
-                  else set_config('fencing.queued', %1$s, true) is not null end$sql$,
-                  format('pg_current_xact_id()::text || %L', ' ' || gen_random_uuid()))
-                -- This trigger is idle unless the table becomes a partition.
-                when m.alone then format('pg_partition_root(%L) is not null', m.of)
-              end
-            from member m where m.of = relation or not m.relispartition
-            union all
-            -- Before PostgreSQL 16, a foreign table cannot have this trigger.
-            select m.of, 'fencing_truncate', 34, 'before truncate', 'statement', null from member m
-            where m.relkind <> 'f' or current_setting('server_version_num')::integer >= 160000
-          ), present as (
-            select t.tgrelid::regclass as of, t.tgname::text as name, t.*, exists (select from pg_subscription_rel s
-              where s.srrelid = t.tgrelid or s.srrelid in (select pg_partition_ancestors(t.tgrelid))) as subscribed
-            from pg_trigger t where t.tgrelid = any(tables)
-              and t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)
-          ), steps (stage, of, statement) as (
-            -- Only a drop blocks readers.
-            select 1, p.of, format('drop trigger if exists %I on %s', p.name, p.of) from present p
-            where p.tgparentid = 0 and p.name like 'fencing\_%' and (p.of, p.name) not in (select w.of, w.name from wanted w)
-            union all
-            select 2, w.of, format('create or replace trigger %I %s on %s %s for each %s %s execute function fencing.check_%5$s(%7$s)',
-              w.name, w.events, w.of, 'referencing ' || case w.type when 4 then 'new table changed'
-                when 8 then 'old table changed' when 16 then 'old table changed new table updated' end,
-              w.level, 'when (' || w.condition || ')', (select string_agg(quote_literal(a), ', ') from unnest(args) a))
-            from wanted w where not exists (select from present p
-              where (p.of, p.name, p.tgtype, p.tgqual is null) = (w.of, w.name, w.type, w.condition is null)
-                and p.tgargs = (select string_agg(convert_to(a, getdatabaseencoding()) || decode('00', 'hex'), '') from unnest(args) a))
-            union all
-            select 3, p.of, format('alter table only %s enable %s trigger %I', p.of, case when not p.subscribed then 'always' end, p.name)
-            from present p where pass = 3 and p.tgenabled <> case when p.subscribed then 'O' else 'A' end
-          )
-          select s.statement from steps s order by s.stage, s.of <> relation
-        loop
-          -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
-          if not locked then
-            set local lock_timeout = '1500ms';
-            execute format('lock table %s in share update exclusive mode', relation);
-            set local lock_timeout = '500ms';
-            locked := true;
-          end if;
-          -- A writer locks a parent before its partitions. The opposite order would deadlock.
-          execute format('lock table only %s in share row exclusive mode', relation);
-          execute each.statement;
+      perform fencing.register(relation);
+      if exists (select from fencing.trigger_changes(relation, tables, args)) then
+        -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
+        set local lock_timeout = '1500ms';
+        execute format('lock table %s in share update exclusive mode', relation);
+        set local lock_timeout = '500ms';
+        -- A writer locks a parent before its partitions. The opposite order would deadlock.
+        execute format('lock table only %s in share row exclusive mode', relation);
+        -- The passes create the triggers, give them their generated function, and enable them.
+        for pass in 1..3 loop
+          for statement in select * from fencing.trigger_changes(relation, tables, args) loop
+            execute statement;
+          end loop;
+          perform fencing.register(relation);
         end loop;
-      end loop;
+      end if;
+      perform fencing.drop_retired(tables);
       return;
     exception when lock_not_available then
       -- Further attempts would also prolong the locks that this transaction has on other tables.
@@ -502,6 +731,49 @@ begin
 end
 $$;
 
+-- Part 4: the upgrade
+
+-- Lists the tables that were protected by name, and not through a parent.
+create or replace function fencing.protected_roots() returns table (relation regclass, args text[], is_outdated boolean)
+language sql stable set search_path = pg_catalog, pg_temp set jit = off as $$
+  select t.relation, t.args,
+    bool_or(t.type & 1 = 0 or c.relkind = 'p' and t.name = 'fencing_rows'
+      or t.function::text <> 'fencing.' || coalesce((fencing.row_check(t.relation, t.args)).name, 'check_row'))
+  from fencing.triggers() t join pg_class c on c.oid = t.relation
+  where t.type & 28 <> 0 and not t.is_copy and c.relpersistence <> 't' and not exists (
+    select from pg_inherits i join fencing.triggers() p on p.relation = i.inhparent where i.inhrelid = c.oid and p.args = t.args)
+  group by t.relation, t.args
+$$;
+
+-- Records every protected table, and replaces the triggers of older versions. Those still protect, so a table keeps them
+-- if it is busy, belongs to another role or has a fault. `fence doctor` then names it.
+create or replace function fencing.upgrade_tables() returns void
+language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' set jit = off as $$
+declare
+  each record;
+  may_wait boolean := true;
+begin
+  for each in select * from fencing.protected_roots() r order by r.relation loop
+    perform fencing.register(each.relation), fencing.drop_retired(array(select fencing.tables_of(each.relation)));
+    continue when not (each.is_outdated and may_wait);
+    -- fencing.protect would also undo what an operator has chosen: a disabled trigger, or a partition's own settings.
+    continue when exists (select from fencing.triggers() t
+      where t.relation in (select fencing.tables_of(each.relation)) and (t.enabled in ('D', 'R') or t.args <> each.args));
+    begin
+      execute format('lock table %s in share row exclusive mode', each.relation);
+      perform fencing.protect(each.relation,
+        domain => case each.args[1] when 'domain' then each.args[2] end,
+        domain_column => case each.args[1] when 'column' then each.args[2] end,
+        mode => each.args[0], columns => nullif(each.args[4], '{}')::text[], operations => each.args[3]::text[]);
+    exception when others then
+      raise warning 'fencing keeps the older triggers of %: %', each.relation, sqlerrm;
+      -- The writers of the tables before this one are waiting.
+      may_wait := sqlstate <> '55P03';
+    end;
+  end loop;
+end
+$$;
+
 -- These statements would take their locks even with nothing to change.
 do $$
 begin
@@ -510,30 +782,36 @@ begin
       for each row when (new.position = 16) execute function fencing.add_tally();
     alter table fencing.tally enable always trigger add_tally;
   end if;
-  if pg_catalog.to_regclass('fencing.observed') is null then
-    create view fencing.observed as
-      select relation, operation, code, domain, role, application, pg_catalog.sum(count)::bigint as count,
-        pg_catalog.min(first_at) as first_at, pg_catalog.max(last_at) as last_at,
-        (pg_catalog.array_agg(last_detail order by last_at desc))[1] as last_detail
-      from fencing.observation
-      group by relation, operation, code, domain, role, application;
-  end if;
-  -- The triggers and their settings. `active` is false if the trigger is disabled or does not always fire. `operations`
-  -- and `columns` are null if they do not limit the protection.
-  if not exists (select from pg_catalog.pg_attribute a
-    where a.attrelid = pg_catalog.to_regclass('fencing.protected') and a.attname = 'columns') then
+  if pg_catalog.to_regclass('fencing.own_protection') is null or pg_catalog.to_regclass('fencing.observed') is null
+    or pg_catalog.to_regclass('fencing.protected') is null then
+    -- `domain` is empty if the counted writes have several domains, or none.
+    perform fencing.alter_briefly($sql$
+      create or replace view fencing.observed as
+      select relation, operation, code, written.domain, role, application, sum(count)::bigint as count,
+        min(first_at) as first_at, max(last_at) as last_at, (array_agg(last_detail order by last_at desc))[1] as last_detail
+      from fencing.observation o, lateral (select case when o.pid > 0 or jsonb_exists(o.last_detail::jsonb, 'other_domains')
+        then o.domain else coalesce(o.last_detail::jsonb ->> 'domain', '') end) written (domain)
+      group by relation, operation, code, written.domain, role, application$sql$);
+    -- The triggers and their settings. `active` is false if the trigger is disabled or does not always fire. `operations`
+    -- and `columns` are null if they do not limit the protection.
     perform fencing.alter_briefly($sql$
       create or replace view fencing.protected as
-      select t.tgrelid::regclass as relation, t.tgname as trigger, args[1] as mode, args[2] as by, args[3] as value,
-        t.tgenabled = 'A' as active, nullif(args[4], '{delete,insert,update}')::text[] as operations,
-        nullif(args[5], '{}')::text[] as columns
-      from pg_trigger t, lateral (select array_agg(convert_from(decode(a, 'escape'), getdatabaseencoding()) collate "default")
-        from unnest(string_to_array(encode(t.tgargs, 'escape'), '\000')) a where a <> '') decoded (args)
-      where t.tgfoid in ('fencing.check_statement'::regproc, 'fencing.check_row'::regproc)$sql$);
+      select t.relation, t.name::name collate "C" as trigger, t.args[0] as mode, t.args[1] as by, t.args[2] as value,
+        t.enabled = 'A' as active, nullif(t.args[3], '{delete,insert,update}')::text[] as operations,
+        nullif(t.args[4], '{}')::text[] as columns
+      from fencing.triggers() t$sql$);
+    -- Through this view, the owner of a table can delete its record, and no other.
+    perform fencing.alter_briefly($sql$
+      create or replace view fencing.own_protection with (security_barrier) as
+      select p.table_schema, p.table_name from fencing.protection p where exists (
+        select from pg_class c join pg_namespace n on n.oid = c.relnamespace
+        where (n.nspname, c.relname) = (p.table_schema, p.table_name) and pg_has_role(c.relowner, 'usage'))$sql$);
   end if;
 
   perform fencing.own_like('fencing.judge', false, 'tally', 'add_observations', 'add_tally', 'observe', 'in_maintenance',
-    'missing_column', 'admit', 'domain_sql', 'covered_sql');
+    'missing_column', 'admit', 'domain_sql', 'covered_sql', 'writer_owns', 'is_restoring', 'admit_row', 'row_check',
+    'protection', 'own_protection', 'triggers', 'trigger_changes', 'retired', 'drop_retired', 'register',
+    'protected_roots', 'upgrade_tables');
   if pg_catalog.to_regproc('fencing.protect_5') is not null then
     perform fencing.own_like('fencing.protect_5', true, 'protect', 'protect_all');
     drop function fencing.protect_5;
@@ -541,6 +819,9 @@ begin
 end
 $$;
 
--- Only the owner has access. An application needs no privileges on these objects to write to protected tables.
-revoke all on all tables in schema fencing from public;
-revoke all on all functions in schema fencing from public;
+perform fencing.upgrade_tables();
+-- An application needs no privileges on these objects to write to protected tables.
+perform fencing.set_public_rights();
+
+end
+$file$;

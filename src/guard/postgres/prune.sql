@@ -1,13 +1,20 @@
 -- For operators: functions that change all fences under a prefix. Apply this file after fencing.sql from the same
 -- package. It is idempotent. Like fencing.reset, the functions run with the rights of their caller.
 
-do $$
+-- The file is one block, so that it can skip itself if a newer, compatible version is installed.
+do $file$
+declare
+  installed integer;
 begin
-  if (select s.version from fencing.settings s) is distinct from 7 then
-    raise exception 'this file needs version 7 of fencing: apply fencing.sql of the same package first';
-  end if;
-end
-$$;
+
+perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
+select s.version into installed from fencing.settings s;
+if installed > 8 then
+  if fencing.compatible_from(installed) <= 8 then return; end if;
+end if;
+if installed is distinct from 8 then
+  raise exception 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
+end if;
 
 -- Validates a call, and waits for any other. fencing.try_advance relies on the update of the settings.
 create or replace function fencing.lock_prefix(caller text, prefix text, note text) returns void language plpgsql as $$
@@ -113,4 +120,7 @@ begin
   perform fencing.own_like('fencing.reset', false, 'lock_prefix', 'is_under', 'prune', 'allow_issuer_under');
 end
 $$;
-revoke all on all functions in schema fencing from public;
+perform fencing.set_public_rights();
+
+end
+$file$;

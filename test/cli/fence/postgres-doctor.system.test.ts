@@ -5,12 +5,16 @@ import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { newPool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
 import { until } from '../../support/until.js';
-import { addressOf, doctor, fence } from './support.js';
+import { addressOf, doctor, fence, FOLDER } from './support.js';
 
 const { version: VERSION } = postgres.migration();
 const PROTECT = "select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')";
 const OBSERVE = "select fencing.protect('stock', domain => 'orders/eu', mode => 'observe')";
 const BY_COLUMN = "select fencing.protect('stock', domain_column => 'domain', mode => 'enforce', columns => '{qty}')";
+const UNPROTECT = "select fencing.unprotect('stock')";
+const SWAP = 'alter table stock rename to parts; create table stock (like parts including all)';
+const ADD_PARENT =
+  'create table parts (like stock) partition by list (id); alter table parts attach partition stock default';
 const TIMEOUT = "alter role app set idle_in_transaction_session_timeout = '10s'";
 const SLOT = "select pg_create_physical_replication_slot('standby')";
 const NO_SLOT = "select pg_drop_replication_slot('standby')";
@@ -28,7 +32,7 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   [['alter table stock enable replica trigger fencing_truncate'], [PROTECT], ['trigger-disabled public.stock']],
   [['alter table stock enable trigger fencing_writes'], [PROTECT], ['trigger-not-always public.stock']],
   [['drop trigger fencing_writes on stock'], [PROTECT], ['trigger-missing public.stock']],
-  [[BY_COLUMN, 'drop trigger fencing_updates on stock'], [BY_COLUMN], ['trigger-missing public.stock']],
+  [[BY_COLUMN, 'drop trigger fencing_rows on stock'], [BY_COLUMN], ['trigger-missing public.stock']],
   [[BY_COLUMN, 'alter table stock rename domain to region'], [PROTECT], ['column-missing public.stock']],
   [[BY_COLUMN, 'alter table stock drop qty'], [PROTECT], ['column-missing public.stock']],
   [['drop trigger fencing_truncate on stock'], [PROTECT], ['truncate-unprotected public.stock']],
@@ -54,13 +58,12 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   [
     [OBSERVE, 'update stock set qty = 1', "select fencing.unprotect('stock')"],
     ['truncate fencing.observation'],
-    ['observed public.stock', 'trigger-missing public.stock'],
+    ['observed public.stock'],
   ],
-  [
-    [BY_COLUMN, 'create table parts (id int)', 'alter table stock inherit parts'],
-    [BY_COLUMN],
-    ['trigger-missing public.stock'],
-  ],
+  [[SWAP], [PROTECT], ['trigger-missing public.stock']],
+  [[SWAP, 'drop table parts', postgres.migration().sql], [UNPROTECT], ['trigger-missing public.stock']],
+  [[ADD_PARENT, PROTECT], [PROTECT.replace('stock', 'parts')], ['parent-unprotected public.parts']],
+  [[ADD_PARENT], [UNPROTECT, PROTECT], ['parent-unprotected public.parts']],
   [
     // Before version 4 of the schema, the grant was enough.
     ['alter function fencing.reset security definer', 'grant execute on function fencing.reset to app'],
@@ -178,7 +181,29 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
     });
 
     it.each([
-      ["select fencing.unprotect('stock')", PROTECT, 'no-protected-tables database'],
+      ['trigger-missing', 'create table "Odd\'s" (id int, domain text, qty int)'],
+      ['table-missing', ''],
+    ])('prints the statement that ends the finding %s', async (code, replacement) => {
+      onTestFinished(() => all([`drop table if exists "Odd's"`]));
+      await all([
+        `create table "Odd's" (like stock)`,
+        `select fencing.protect('"Odd''s"', null, 'domain', 'enforce', '{qty}', '{update}')`,
+        `drop table "Odd's"; ${replacement}`,
+      ]);
+      const find = async () => {
+        const store = await postgres.open(at, { folder: FOLDER, timeoutMs: 60_000 });
+        const { findings } = await store.diagnose().finally(() => store.close());
+        return findings.find((each) => each.code === code);
+      };
+      const finding = await find();
+      expect(finding?.subject).toBe(`public."Odd's"`);
+      await all([finding?.message.split('run: ')[1] ?? '']);
+      expect(await find()).toBeUndefined();
+    });
+
+    it.each([
+      [UNPROTECT, PROTECT, 'no-protected-tables database'],
+      ['alter table stock rename to parts', postgres.migration().sql, 'table-unrecorded public.parts'],
       [
         'create publication moved for table stock',
         'alter publication moved add table fencing.fence',

@@ -20,10 +20,14 @@ export const POSTGRES_MUTANTS: Mutants = {
   'the raise shares the transaction of the work': [["then status := 'raised'; end if;", 'then null; end if;']],
   'issuers are not compared': [['fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer)', 'false']],
   'a shared lease may write': [["jsonb_build_object('status', 'shared',", "jsonb_build_object('status', 'applied',"]],
-  'any claim admits a write': [
-    ["if status = 'applied' then return true;", 'if fencing.claims() is not null then return true;'],
+  'any claim admits a write': [["fencing.claim_for_write(domain) ->> 'status'", "'applied'"]],
+  'a generated trigger ignores the domain': [
+    ["pg_catalog.concat(pg_catalog.pg_current_xact_id(), ' ', %3$s)", "current_setting('fencing.admitted', true)"],
   ],
-  'any role may use maintenance': [["c.relowner, 'usage')", "c.relowner, 'usage') or true"]],
+  'a domain stays admitted after its claim has changed': [
+    ["case when claim ->> 'status' = 'applied' then concat(", 'case when true then concat('],
+  ],
+  'any role may use maintenance': [["pg_has_role(writer, c.relowner, 'usage')", 'true']],
   'floors are ignored': [['if absent then old := fencing.floor_of(try_advance.domain); end if;', '']],
   'the floor is the lowest pruned token': [['greatest(max(d.token) + 1, old.token)', 'least(min(d.token), old.token)']],
   'the floor forgets its issuer': [['floor.issuer := coalesce(each.issuer, floor.issuer);', '']],

@@ -27,7 +27,7 @@ export class FencedDatabase implements AsyncDisposable {
   /** Deletes all fences and observations, and recreates `stock`. */
   async clear(): Promise<void> {
     await this.pool.query(`
-      truncate fencing.fence, fencing.history, fencing.observation;
+      truncate fencing.fence, fencing.history, fencing.observation, fencing.protection;
       drop table if exists stock, parts cascade;
       create table stock (id int, domain text, qty int);
       insert into stock values (1, 'orders/eu', 10), (2, 'orders/us', 20)`);

@@ -82,6 +82,31 @@ describe.each(POSTGRES)('$name', (kind) => {
         await expect(run('update parts set amount = 8')).rejects.toThrow('the column qty, which was renamed');
       });
 
+      it('keeps checking in a session that has written before the columns changed', async () => {
+        await protect(", columns => '{qty}'");
+        const client = await open('');
+        const update = 'update parts set qty = qty + 1';
+        for (const change of ['', 'alter table parts alter qty type numeric, alter domain type varchar(99)']) {
+          await run(change);
+          await client.query(`select fencing.advance('${D}', 5); ${update}`);
+          await client.query("update parts set note = 'free'");
+          await refused(client.query(update), 'FT002');
+        }
+        await run('alter table parts rename domain to region; alter table parts drop qty');
+        await client.query("set local fencing.maintenance = on; update parts set note = 'migrated'");
+      });
+
+      it('can be attached to a protected parent', async () => {
+        await protect();
+        await run(`drop table stock; create table stock (like parts) partition by list (id);
+          select fencing.protect('stock', ${by}, mode => 'enforce'); alter table stock attach partition parts default`);
+        await refused(run('update stock set qty = 0'), 'FT002');
+        await run(`select fencing.protect('stock', ${by}, mode => 'enforce')`);
+        await refused(run('update parts set qty = 0'), 'FT002');
+        expect(await db.write('update stock set qty = 0', 5)).toBe(2);
+        expect(await db.one("select count(*) from pg_trigger where tgrelid = 'parts'::regclass")).toBe('2');
+      });
+
       it("lets only the table's owner write in maintenance", async () => {
         await run('alter table parts owner to keeper; alter table if exists parts_rest owner to keeper');
         await protect();
@@ -147,7 +172,78 @@ describe.each(POSTGRES)('$name', (kind) => {
       await refused(run('update stock set qty = 0'), 'FT002');
     });
 
-    it('checks hundreds of domains in a statement, and lists the first hundred in observe mode', async () => {
+    it.each([FIXED, BY_COLUMN])('stays protected when it inherits from another table, with %s', async (by) => {
+      await run(`select fencing.protect('stock', ${by}, mode => 'enforce');
+        create table parts (like stock); alter table stock inherit parts`);
+      await refused(run('update parts set qty = 0'), 'FT002');
+    });
+
+    it.each(['loop', 'a"b', '$body$ %s'])('reads a column with the name %s', async (name) => {
+      await run(`create table parts ("${name.replace('"', '""')}" text)`);
+      await db.one("select fencing.protect('parts', null, $1::text::name, 'enforce', array[$1::text])", [name]);
+      await refused(db.write("insert into parts values ('b')", 5, 'a'), 'FT002');
+      await db.write("insert into parts values ('a')", 5, 'a');
+    });
+
+    it("runs nothing from the writer's search path with the rights of the schema's owner", async () => {
+      await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'enforce', columns => '{qty}')`);
+      const lookalikes = [
+        'concat(text)',
+        'texteq(text, text)',
+        'textne(text, text)',
+        'to_json(text)',
+        'starts_with(text, text)',
+        'current_setting(text, boolean)',
+        'pg_current_xact_id()',
+        'record_image_eq(record, record)',
+      ].map(
+        (each) =>
+          `create function trap.${each} returns boolean language plpgsql as $$ begin raise 'a lookalike ran'; end $$`,
+      );
+      const client = await open(`begin; create schema trap; ${lookalikes.join(';')};
+        create operator trap.= (function = trap.texteq, leftarg = text, rightarg = text);
+        create operator trap.<> (function = trap.textne, leftarg = text, rightarg = text);
+        create domain trap.text as int; set local search_path = trap, pg_catalog, public`);
+      await client.query(`select fencing.advance('${D}', 5); update stock set qty = 0 where id = 1`);
+      await refused(client.query('update stock set qty = 0 where id = 2'), 'FT002');
+    });
+
+    it('observes one writer in one row, over all its domains and connections', async () => {
+      await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
+      const observed = async () => (await run('select domain, count from fencing.observed')).rows as unknown;
+      await run("insert into stock select n, 'order/0' from generate_series(1, 40) n");
+      expect(await observed()).toEqual([{ domain: 'order/0', count: '40' }]);
+      for (const order of [1, 2, 2]) await open(`insert into stock values (0, 'order/${order}')`);
+      expect(await observed()).toEqual([{ domain: '', count: '43' }]);
+      expect(await db.one('select count(*) from fencing.observation')).toBe('1');
+    });
+
+    it('observes a writer with an old snapshot, and forgets what a savepoint undoes', async () => {
+      await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
+      const insert = "insert into stock select n, 'a' from generate_series(1, 20) n";
+      const client = await open('begin isolation level repeatable read; select');
+      await run(insert);
+      await client.query(
+        `${insert}; savepoint s; delete from stock; rollback to s; delete from stock; ${insert}; commit`,
+      );
+      expect(await db.one('select json_object_agg(operation, count) from fencing.observed')).toEqual({
+        INSERT: 60,
+        DELETE: 22,
+      });
+    });
+
+    it("lets only a table's owner delete its record", async () => {
+      await run(`alter table stock owner to keeper; grant execute on function fencing.protect, fencing.unprotect,
+        fencing.tables_of, fencing.check_statement, fencing.check_row to keeper`);
+      await open("select fencing.protect('stock', domain_column => 'id', mode => 'enforce')", 'keeper');
+      expect(await db.one('select is_outdated from fencing.protected_roots()')).toBe(false);
+      await open('delete from fencing.own_protection', 'app');
+      expect(await db.one('select domain_column from fencing.protection')).toBe('id');
+      await open("select fencing.unprotect('stock')", 'keeper');
+      expect(await db.one('select count(*) from fencing.protection')).toBe('0');
+    });
+
+    it('checks hundreds of domains in a statement, and counts them together in observe mode', async () => {
       await run(`truncate stock; insert into stock select n, 'order/' || n from generate_series(1, 500) n;
         select fencing.protect('stock', ${BY_COLUMN}, mode => 'enforce')`);
       const update = (leases: number) =>
@@ -156,7 +252,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await update(500);
       await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
       await update(50);
-      expect(await db.one("select count(*) || ' ' || sum(count) from fencing.observed")).toBe('101 450');
+      expect(await db.one("select count(*) || ' ' || sum(count) from fencing.observed")).toBe('1 450');
     });
 
     it('lets writers pass while a migration waits for a busy table, and changes nothing if it gives up', async () => {

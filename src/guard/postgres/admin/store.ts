@@ -1,7 +1,7 @@
 /** Implements `fencepost fence` for the `fencing` schema of a PostgreSQL database. */
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
-import { fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
+import { compatibleVersionNote, fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -16,8 +16,10 @@ import type {
   StoredFence,
 } from '../../admin/store.js';
 import { literal } from '../transaction.js';
+import { diagnoseRecord } from './check-record.js';
+import { diagnoseRoles } from './check-roles.js';
 import { diagnoseServer } from './check-server.js';
-import { diagnoseRoles, diagnoseTables } from './check-tables.js';
+import { diagnoseTables } from './check-tables.js';
 import { PostgresConnection } from './connection.js';
 import { diagnoseOutbox } from './outbox.js';
 
@@ -106,9 +108,11 @@ class PostgresStore implements FenceStore {
   async observed(domain: string | undefined): Promise<readonly Observation[]> {
     // `protect.sql` is optional.
     if (!(await this.#connection.has('fencing.observed'))) return [];
+    // A row that counts several domains names none, and may include this one.
     const rows = await this.#connection.query(
       `select relation, operation, code, domain, role, application, count::text as count, ${iso('first_at')} as first_at,
-        ${iso('last_at')} as last_at from fencing.observed where $1::text is null or domain = $1 order by 1, 2, 3, 4, 5, 6`,
+        ${iso('last_at')} as last_at from fencing.observed where $1::text is null or domain = $1
+        or jsonb_exists(last_detail::jsonb, 'other_domains') order by 1, 2, 3, 4, 5, 6`,
       [domain ?? null],
     );
     return rows.map(({ count, first_at: firstAt, last_at: lastAt, ...texts }) => ({
@@ -164,7 +168,8 @@ class PostgresStore implements FenceStore {
     const installed = await this.#version();
     const { version: shipped } = postgres.migration();
     if (installed === undefined) return { findings: [NOT_MIGRATED], readable: false };
-    const findings: Finding[] = installed === shipped ? [] : [versionFinding('fencing', installed, shipped)];
+    const findings: Finding[] = installed === shipped ? [] : [await this.#versionFinding(installed, shipped)];
+    findings.push(...(await diagnoseRecord(this.#connection)));
     findings.push(...(await diagnoseTables(this.#connection)));
     findings.push(...(await diagnoseRoles(this.#connection)));
     findings.push(...(await diagnoseServer(this.#connection)));
@@ -185,6 +190,15 @@ class PostgresStore implements FenceStore {
     if (!(await this.#connection.has('fencing.settings'))) return undefined;
     const [row] = await this.#connection.query('select version from fencing.settings');
     return row === undefined ? undefined : Number(row['version']);
+  }
+
+  async #versionFinding(installed: number, shipped: number): Promise<Finding> {
+    if (installed > shipped) {
+      const sql = 'select fencing.compatible_from($1) <= $2 as compatible';
+      const [row] = await this.#connection.query(sql, [installed, shipped]);
+      if (row?.['compatible'] === true) return compatibleVersionNote('fencing', installed, shipped);
+    }
+    return versionFinding('fencing', installed, shipped);
   }
 
   async #requireSchema(): Promise<void> {

@@ -1,0 +1,62 @@
+/** Tests that PostgreSQL's own tools bring back the rows of a protected table, and its protection. */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { addressOf, doctor } from '../../cli/fence/support.js';
+import { POSTGRES } from '../../servers/postgres.js';
+import { FencedDatabase, refused } from './database.js';
+
+describe.each(POSTGRES)('$name', (kind) => {
+  describe.skipIf(kind.bin === undefined)('a restore', () => {
+    let db: FencedDatabase;
+    let dump: string;
+    let copies = 0;
+    const tool = (name: string, ...args: string[]) => execFileSync(join(kind.bin ?? '', name), args, { stdio: 'pipe' });
+    const newCopy = async () => {
+      const database = `copy_${++copies}`;
+      await db.pool.query(`create database ${database}`);
+      return { address: new URL(database, addressOf(db.server)).href, pool: db.server.pool({ database }) };
+    };
+
+    beforeAll(async () => {
+      db = await FencedDatabase.start(kind);
+      await db.clear();
+      await db.pool.query(`create table parts (id int, domain text) partition by list (id);
+        create table parts_0 partition of parts for values in (0); create table parts_1 partition of parts default;
+        insert into parts select n % 2, 'a' from generate_series(1, 1000) n; create role app login; grant all on parts to app;
+        select fencing.protect('parts', domain_column => 'domain', mode => 'enforce'),
+          fencing.protect('stock', domain => 'a', mode => 'enforce')`);
+      dump = join(db.server.dataDir, '..', 'piped.dump');
+      writeFileSync(dump, tool('pg_dump', '-Fc', addressOf(db.server)));
+    }, 120_000);
+    afterAll(() => db[Symbol.asyncDispose]());
+
+    it.each([
+      ['in parallel', '', ['--jobs=4']],
+      ['after the triggers', '', ['--schema-only', '--data-only']],
+      ['after the triggers, under another name', '?application_name=nightly', ['--schema-only', '--data-only']],
+    ])('loads every row %s', async (_, parameters, steps) => {
+      const { address, pool } = await newCopy();
+      for (const flag of steps) tool('pg_restore', flag, '-d', address + parameters, dump);
+      const { rows } = await pool.query('select (select count(*) from parts) as parts, count(*) as stock from stock');
+      expect(rows).toEqual([{ parts: '1000', stock: '2' }]);
+      await refused(pool.query('delete from parts'), 'FT002');
+      await pool.query("select fencing.advance('a', 5); delete from parts");
+    });
+
+    it('lets only the owner load rows, and nobody change them', async () => {
+      const as = (user: string) => db.server.pool({ user, application_name: 'pg_restore' });
+      await refused(as('app').query("insert into parts values (0, 'a')"), 'FT002');
+      await refused(as('postgres').query('delete from parts'), 'FT002');
+    });
+
+    it('of one table leaves out its triggers, which doctor reports', async () => {
+      const { address } = await newCopy();
+      tool('pg_restore', '-d', address, dump);
+      expect((await doctor(address)).faults).not.toContain('trigger-missing public.stock');
+      tool('pg_restore', '--clean', '--table=stock', '-d', address, dump);
+      expect((await doctor(address)).faults).toContain('trigger-missing public.stock');
+    });
+  });
+});

@@ -1,0 +1,112 @@
+/** Tests the upgrade from version 7 of the schema, and `migrate` beside a newer version. */
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import { addressOf, doctor } from '../../cli/fence/support.js';
+import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { refused } from './database.js';
+
+const { sql: MIGRATION, version: VERSION } = postgres.migration();
+const VERSION_7 = readFileSync('test/compat/fixtures/format-10/fences/postgres/dump.sql', 'utf8');
+const INSERT = "insert into stock values ('new')";
+const TRIGGERS = "select tgname from pg_trigger where tgrelid = 'stock'::regclass order by 1";
+
+describe.each(POSTGRES)('$name', (kind) => {
+  describe.skipIf(kind.bin === undefined)('migrate', () => {
+    let server: PostgresServer;
+    let databases = 0;
+    const create = async (schema: string) => {
+      const database = `versions_${++databases}`;
+      await server.pool().query(`create database ${database}`);
+      // A dump changes the settings of its session.
+      await server.pool({ database }).query(schema);
+      return { pool: server.pool({ database }), address: new URL(database, addressOf(server)).href };
+    };
+    const column = async (pool: Pool, text: string) =>
+      (await pool.query<unknown[]>({ text, rowMode: 'array' })).rows.flat();
+    const begin = async (pool: Pool, sql: string) => {
+      const client = await pool.connect();
+      onTestFinished(() => {
+        client.release(true);
+      });
+      await client.query(`begin; ${sql}`);
+      return client;
+    };
+    const expectProtected = async (pool: Pool) => {
+      await refused(pool.query("insert into stock values ('probe')"), 'FT002');
+      await pool.query("begin; select fencing.advance('probe', 5); insert into stock values ('probe'); rollback");
+    };
+
+    beforeAll(async () => {
+      server = await PostgresServer.start(kind);
+    }, 120_000);
+    afterAll(() => server[Symbol.asyncDispose]());
+
+    it('records and upgrades the tables of version 7, and keeps their settings', async () => {
+      const { pool } = await create(VERSION_7);
+      await pool.query(`create table parts (like stock) partition by list (domain);
+        create table parts_a partition of parts for values in ('a'); select fencing.protect('parts', null, 'domain', 'enforce')`);
+      const settings =
+        'select distinct (relation, mode, by, value, active, operations, columns)::text from fencing.protected order by 1';
+      const before = await column(pool, settings);
+      await pool.query(MIGRATION);
+      expect(await column(pool, settings)).toEqual(before);
+      expect(await column(pool, 'select table_name from fencing.protection order by 1')).toEqual([
+        'ledger',
+        'legacy',
+        'parts',
+        'stock',
+        'wallet',
+      ]);
+      expect(await column(pool, TRIGGERS)).toEqual(['fencing_rows', 'fencing_truncate']);
+      await expectProtected(pool);
+      await refused(pool.query("insert into parts values ('a')"), 'FT002');
+      await pool.query('alter table parts attach partition stock default');
+    });
+
+    it('replaces the triggers beside a reader, and drops the old ones in a later run', async () => {
+      const { pool, address } = await create(VERSION_7);
+      const reader = await begin(pool, 'select from stock, fencing.fence, fencing.settings, fencing.observation');
+      await pool.query(MIGRATION);
+      expect((await doctor(address)).notes).not.toContain('trigger-outdated public.stock');
+      await expectProtected(pool);
+      await reader.query('commit');
+      await pool.query(MIGRATION);
+      expect(await column(pool, TRIGGERS)).toEqual(['fencing_rows', 'fencing_truncate']);
+    });
+
+    it('leaves a table to its old triggers while it has a writer, and doctor says so', async () => {
+      const { pool, address } = await create(VERSION_7);
+      const writer = await begin(pool, `select fencing.advance('new', 5); ${INSERT}`);
+      await pool.query(MIGRATION);
+      await writer.query("delete from stock where domain = 'new'; commit");
+      await expectProtected(pool);
+      expect((await doctor(address)).notes).toContain('trigger-outdated public.stock');
+      await pool.query(MIGRATION);
+      expect((await doctor(address)).notes).not.toContain('trigger-outdated public.stock');
+    });
+
+    it('enables no trigger that an operator has disabled', async () => {
+      const { pool } = await create(VERSION_7);
+      await pool.query(`alter table stock disable trigger user; ${MIGRATION}`);
+      expect((await pool.query(INSERT)).rowCount).toBe(1);
+    });
+
+    it.each([true, false])(
+      'replaces nothing of a newer schema, and passes if that is compatible: %s',
+      async (compatible) => {
+        const { pool, address } = await create(`${MIGRATION}; create table stock (domain text);
+        update fencing.settings set version = version + 1;
+        create or replace function fencing.compatible_from(version integer) returns integer
+          return ${compatible ? VERSION : VERSION + 1}`);
+        const rowVersions = "select xmin from pg_proc where pronamespace = 'fencing'::regnamespace order by oid";
+        const before = await column(pool, rowVersions);
+        const migrated = pool.query(`${MIGRATION}; select fencing.protect('stock', 'probe', null, 'enforce')`);
+        if (compatible) await migrated.then(() => expectProtected(pool));
+        else await expect(migrated).rejects.toThrow('newer version');
+        expect(await column(pool, rowVersions)).toEqual(before);
+        expect((await doctor(address))[compatible ? 'notes' : 'faults']).toContain('version-ahead fencing');
+      },
+    );
+  });
+});
