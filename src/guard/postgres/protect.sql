@@ -747,18 +747,24 @@ $$;
 
 -- Records every protected table, and replaces the triggers of older versions. Those still protect, so a table keeps them
 -- if it is busy, belongs to another role or has a fault. `fence doctor` then names it.
+--
+-- The writers of each upgraded table wait until the commit. So the replacements end after two seconds, or at the first
+-- busy table, and the next run continues them.
 create or replace function fencing.upgrade_tables() returns void
 language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' set jit = off as $$
 declare
   each record;
-  may_wait boolean := true;
+  tables regclass[];
+  give_up timestamptz;
 begin
-  for each in select * from fencing.protected_roots() r order by r.relation loop
-    perform fencing.register(each.relation), fencing.drop_retired(array(select fencing.tables_of(each.relation)));
-    continue when not (each.is_outdated and may_wait);
+  for each in select * from fencing.protected_roots() r order by r.is_outdated, r.relation loop
+    tables := array(select fencing.tables_of(each.relation));
+    perform fencing.register(each.relation), fencing.drop_retired(tables);
+    continue when not each.is_outdated or clock_timestamp() > give_up;
     -- fencing.protect would also undo what an operator has chosen: a disabled trigger, or a partition's own settings.
     continue when exists (select from fencing.triggers() t
-      where t.relation in (select fencing.tables_of(each.relation)) and (t.enabled in ('D', 'R') or t.args <> each.args));
+      where t.relation = any(tables) and (t.enabled in ('D', 'R') or t.args <> each.args));
+    give_up := coalesce(give_up, clock_timestamp() + interval '2s');
     begin
       execute format('lock table %s in share row exclusive mode', each.relation);
       perform fencing.protect(each.relation,
@@ -767,8 +773,7 @@ begin
         mode => each.args[0], columns => nullif(each.args[4], '{}')::text[], operations => each.args[3]::text[]);
     exception when others then
       raise warning 'fencing keeps the older triggers of %: %', each.relation, sqlerrm;
-      -- The writers of the tables before this one are waiting.
-      may_wait := sqlstate <> '55P03';
+      if sqlstate = '55P03' then give_up := '-infinity'; end if;
     end;
   end loop;
 end
