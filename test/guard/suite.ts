@@ -38,7 +38,7 @@ function documentedSkips(guard: string): Map<string, string> {
  * the file fails unless `test/guard/README.md` gives its reason. A store with a slow client can lower `rounds`.
  */
 export function describeConformance(guard: Subject, options: ConformanceOptions = {}): void {
-  const settings = { limitMs: LIMIT_MS, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };
+  const settings = { limitMs: LIMIT_MS, otherIssuers: true, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };
   describe.each(CALLS)(`conformance of ${guard.name} through %s`, (call) => {
     const subject: GuardSubject = { ...guard, create: () => guard.create(call) };
     const documented = documentedSkips(subject.name);

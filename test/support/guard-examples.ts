@@ -305,6 +305,14 @@ for (let at = 0; at < 2; at++) await fetch('http://127.0.0.1:PORT', { method: 'P
     prints: /^(?:(?:3 left\n)?shipped3|applied\npaid\d+)$/,
     needs: 'postgres',
   },
+  {
+    block: 'Promise<GuardedStore>',
+    given: "import { checkConformance } from 'fencepost/guard/conformance';\n",
+    // The example has none of the store's optional members.
+    show: `const results = await checkConformance({ name: 'example', create }, { rounds: 20, otherIssuers: true });
+      for (const { status, reason } of results) if (!reason?.includes('the store has no')) console.log(reason ?? status);`,
+    prints: /^(passed\n?){17}$/,
+  },
   // This block has no output to check. The tests of the conformance kit run the same code.
-  { block: 'conformanceCases(subject)', given: '', show: '', prints: /^never$/ },
+  { block: 'conformanceCases(subject', given: '', show: '', prints: /^never$/ },
 ];

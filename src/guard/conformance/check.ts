@@ -88,12 +88,13 @@ export class Actor {
   async expectRejected(lease: FencedLease, reason: Rejected['reason']): Promise<void> {
     const before = await this.store.read(lease.domain, ITEM);
     const outcome = await this.write(lease, 'rejected');
-    const what = `a write under token ${lease.token} of cluster ${lease.cluster}, incarnation ${lease.incarnation}`;
+    const source = lease.issuer === undefined ? `cluster ${lease.cluster}` : `issuer ${lease.issuer}`;
+    const what = `a write under token ${lease.token} of ${source}, incarnation ${lease.incarnation}`;
     check(
       outcome.status === 'rejected' && outcome.reason === reason,
       `${what} ended as ${show(outcome)}; expected rejected, with reason ${reason}`,
     );
-    await this.expectValue(before);
+    await this.expectValue(before, ITEM, lease.domain);
   }
 
   async expectValue(value: string | undefined, item = ITEM, domain = DOMAIN): Promise<void> {

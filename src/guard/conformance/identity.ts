@@ -1,4 +1,5 @@
 /** Cases about the identity of a token: its 64 bits, its issuer and its incarnation. */
+import { errorMessage } from '../../base/error-message.js';
 import {
   Actor,
   assertApplied,
@@ -88,13 +89,36 @@ export async function greaterIncarnation(store: GuardedStore): Promise<void> {
   await actor.expectValue('c');
 }
 
-export async function anotherIssuer(store: GuardedStore): Promise<void> {
+export async function anotherIssuer(store: GuardedStore, otherIssuers: boolean | undefined): Promise<void> {
   const actor = new Actor(store);
   const ofOtherCluster = (token: number) => leaseOf(token, { cluster: OTHER_CLUSTER, incarnation: OTHER_INCARNATION });
   await actor.expectApplied(leaseOf(5), 'a');
   for (const token of [9, 5, 1]) await actor.expectRejected(ofOtherCluster(token), 'issuer');
   await actor.expectApplied(leaseOf(5), 'b');
   await actor.expectValue('b');
+  if (otherIssuers === false) return;
+  try {
+    await anotherCoordinator(actor);
+  } catch (error) {
+    const problem = `the guard must store and compare lease.issuer: ${errorMessage(error)}`;
+    if (otherIssuers === true) throw new Error(problem, { cause: error });
+    process.emitWarning(
+      `${problem}. If all its leases come from Fencepost, give the conformance kit otherIssuers: false`,
+    );
+  }
+}
+
+/** These leases have one cluster name and one incarnation, so only `issuer` tells them apart. The fence is at 5. */
+async function anotherCoordinator(actor: Actor): Promise<void> {
+  const { cluster } = leaseOf(5);
+  const issuer = `etcd:${cluster}`;
+  for (const token of [9, 5, 1]) await actor.expectRejected(leaseOf(token, { issuer }), 'issuer');
+  await actor.expectApplied(leaseOf(5, { issuer: `fencepost:${cluster}` }), 'c');
+
+  const domain = OTHER_DOMAIN;
+  await actor.expectApplied(leaseOf(5, { domain, issuer }), 'd');
+  await actor.expectRejected(leaseOf(9, { domain }), 'issuer');
+  await actor.expectApplied(leaseOf(6, { domain, issuer }), 'e');
 }
 
 export async function issuerAllowed(store: GuardedStore): Promise<void> {

@@ -24,6 +24,12 @@ export interface ConformanceOptions {
   readonly seed?: number;
   /** Time limit of one case in milliseconds, from 1 to 2^31 − 1. A case that exceeds it fails. Default: 120 000. */
   readonly limitMs?: number;
+  /**
+   * Whether the guard must honour `lease.issuer`, which marks the tokens of another coordinator, such as etcd. With true,
+   * the case `another issuer` fails a guard that ignores that field. With false, no lease has it. By default, such a
+   * guard passes with a process warning, because it is correct while all its leases come from Fencepost.
+   */
+  readonly otherIssuers?: boolean;
 }
 
 /** One test case, bound to the guard under test. */
@@ -46,7 +52,13 @@ export interface ConformanceResult {
   readonly reason: string | undefined;
 }
 
-type Run = (store: GuardedStore, settings: { readonly rounds: number; readonly seed: number }) => Promise<void>;
+interface Settings {
+  readonly rounds: number;
+  readonly seed: number;
+  readonly otherIssuers: boolean | undefined;
+}
+
+type Run = (store: GuardedStore, settings: Settings) => Promise<void>;
 
 const RUNS: Record<CaseName, Run> = {
   'first write': order.firstWrite,
@@ -72,7 +84,7 @@ const RUNS: Record<CaseName, Run> = {
   'poison token, reset': identity.poisonReset,
   'equal token of another incarnation': identity.equalIncarnation,
   'greater token of another incarnation': identity.greaterIncarnation,
-  'another issuer': identity.anotherIssuer,
+  'another issuer': (store, { otherIssuers }) => identity.anotherIssuer(store, otherIssuers),
   'another issuer, allowed': identity.issuerAllowed,
   'write without a lease': identity.withoutLease,
   'two holders racing': (store, { rounds, seed }) => race(store, rounds, seed),
@@ -83,7 +95,7 @@ const RUNS: Record<CaseName, Run> = {
  * `subject.skips` names an unknown case or has a blank reason, or if an option is out of range.
  */
 export function conformanceCases(subject: GuardSubject, options: ConformanceOptions = {}): readonly ConformanceCase[] {
-  const { rounds = 1_000, seed = 1, limitMs = 120_000 } = options;
+  const { rounds = 1_000, seed = 1, limitMs = 120_000, otherIssuers } = options;
   const skips: Readonly<Record<string, string | undefined>> = subject.skips ?? {};
   const problems = Object.entries(skips).flatMap(([name, reason]) => {
     if (!(name in RUNS)) return [`skips ${name}, which is not a known case`];
@@ -105,7 +117,7 @@ export function conformanceCases(subject: GuardSubject, options: ConformanceOpti
         if (skipped !== undefined) throw new Error(`${title}: skipped, because ${skipped}`);
         const store = await subject.create();
         try {
-          await withTimeout(limitMs, RUNS[name](store, { rounds, seed }));
+          await withTimeout(limitMs, RUNS[name](store, { rounds, seed, otherIssuers }));
         } catch (error) {
           throw new Error(`${title}: ${errorMessage(error)}`, { cause: error });
         } finally {

@@ -55,7 +55,7 @@ export interface SubjectTenure {
  * {@link GuardSubject.skips} lists the case with a reason.
  */
 export interface GuardedStore {
-  /** Starts a tenure by calling the guard's `open`. */
+  /** Starts a tenure by calling the guard's `open`, or its `fenced` with empty work. */
   open(lease: FencedLease): Promise<Outcome<SubjectTenure>>;
   /** Creates or overwrites the item with `value` in one guarded operation. */
   write(lease: FencedLease, item: string, value: string, between: Between): Promise<Outcome<unknown>>;

@@ -31,7 +31,7 @@ export class ComparesDoubles extends Reference {
 
 export class ComparesText extends Reference {
   protected override admit(fence: Fence | undefined, lease: FencedLease): Verdict {
-    if (fence?.issuer !== `fencepost:${lease.cluster}`) return super.admit(fence, lease);
+    if (fence?.issuer !== (lease.issuer ?? `fencepost:${lease.cluster}`)) return super.admit(fence, lease);
     if (String(lease.token) < String(fence.token)) return { status: 'stale', fence: fence.token };
     // Apart from the string comparison, the guard is correct.
     return super.admit(lease.token < fence.token ? { ...fence, token: lease.token } : fence, lease);
@@ -55,6 +55,21 @@ export class FenceGoesDown extends Reference {
 export class IgnoresIssuer extends Reference {
   protected override admit(fence: Fence | undefined, lease: FencedLease): Verdict {
     return super.admit(fence === undefined ? undefined : { ...fence, issuer: `fencepost:${lease.cluster}` }, lease);
+  }
+}
+
+/** Tells Fencepost's clusters apart, but takes the token of another coordinator for one of them. */
+export class IgnoresIssuerField extends Reference {
+  protected override raise(leases: Leases, item: string): Result {
+    const stripped = leases.map(({ domain, token, cluster, incarnation }) => ({ domain, token, cluster, incarnation }));
+    return super.raise(stripped, item);
+  }
+}
+
+/** Compares `lease.issuer`, but stores every issuer as a cluster of Fencepost. */
+export class StoresOnlyCluster extends Reference {
+  protected override setFence(key: string, fence: Fence): void {
+    super.setFence(key, { ...fence, issuer: fence.issuer.replace(/^\w+:/, 'fencepost:') });
   }
 }
 

@@ -11,7 +11,10 @@ const ROUNDS = 100;
 
 describe('the reference guard', () => {
   it('passes every case, none skipped', async () => {
-    const results = await checkConformance(subjectOf('reference', () => new Reference()));
+    const results = await checkConformance(
+      subjectOf('reference', () => new Reference()),
+      { otherIssuers: true },
+    );
     expect(results).toEqual(CASE_NAMES.map((name) => ({ name, status: 'passed', reason: undefined })));
   });
 });
@@ -24,7 +27,11 @@ describe('a case', () => {
 
 describe('a guard that', () => {
   it.concurrent.each(BROKEN.map((broken) => broken))('$what is caught', async ({ what, create, caught }) => {
-    const results = await checkConformance(subjectOf(what, create), { limitMs: LIMIT_MS, rounds: ROUNDS });
+    const results = await checkConformance(subjectOf(what, create), {
+      limitMs: LIMIT_MS,
+      rounds: ROUNDS,
+      otherIssuers: true,
+    });
     const failed = results.filter(({ status }) => status === 'failed');
     expect(failed.map(({ name }) => name)).toEqual(caught);
   });

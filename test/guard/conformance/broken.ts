@@ -190,6 +190,16 @@ export const BROKEN: readonly Broken[] = [
     caught: ['another issuer', 'another issuer, allowed'],
   },
   {
+    what: 'ignores lease.issuer',
+    create: () => new order.IgnoresIssuerField(),
+    caught: ['another issuer'],
+  },
+  {
+    what: 'compares lease.issuer, but does not store it',
+    create: () => new order.StoresOnlyCluster(),
+    caught: ['another issuer'],
+  },
+  {
     what: 'ignores the incarnation',
     create: () => new order.IgnoresIncarnation(),
     caught: ['equal token of another incarnation', 'greater token of another incarnation'],
@@ -207,7 +217,7 @@ export const BROKEN: readonly Broken[] = [
   {
     what: 'has one fence for all domains',
     create: () => new order.OneFenceForAll(),
-    caught: ['two domains', 'several domains in one mutation', '2^53 boundary'],
+    caught: ['two domains', 'several domains in one mutation', '2^53 boundary', 'another issuer'],
   },
   {
     what: 'checks the first of several domains',

@@ -1,5 +1,5 @@
 /** Tests how the kit treats any subject: skips, names, limits and messages. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   CASE_NAMES,
   type CaseName,
@@ -8,6 +8,7 @@ import {
   type ConformanceOptions,
   type GuardedStore,
 } from '../../../src/guard/conformance/index.js';
+import { IgnoresIssuerField } from './broken-order.js';
 import { CheckThenWrite } from './broken-steps.js';
 import { NO_PAUSE, Reference, subjectOf } from './reference.js';
 
@@ -82,6 +83,17 @@ describe('the cases', () => {
       }
     }
     await expect(run(name, () => new Hasty())).rejects.toThrow(/`between`.*skip this case with that reason/);
+  });
+});
+
+describe('a guard that ignores lease.issuer', () => {
+  it.each([
+    ['with a warning by default', {}, [[expect.stringMatching(/lease\.issuer.*etcd:.*otherIssuers: false/)]]],
+    ['in silence without other issuers', { otherIssuers: false }, []],
+  ])('passes %s', async (_, options, warnings) => {
+    using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    await run('another issuer', () => new IgnoresIssuerField(), options);
+    expect(warning.mock.calls).toEqual(warnings);
   });
 });
 
