@@ -18,7 +18,7 @@ const LEFT_OUT = [
   // These tests need application servers, and take long.
   'tests/test_servers.py',
 ];
-const GUARDS = /\.test_(sql|fenced|redis)\./;
+const GUARDS = /\.test_(sql|fenced|redis|entities|open_transactions|outbox|recipes)\./;
 
 test("the last release's Python tests pass", { timeout: LIMIT_MS }, async (context) => {
   const missing = pythonMissing ?? serversMissing;

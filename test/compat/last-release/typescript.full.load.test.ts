@@ -9,17 +9,18 @@ import { runConformance, runVitest } from './vitest.js';
 /** The paths of each suite's candidates. */
 const SUITES = {
   client: /^test\/(client\/|testing\/cluster)/,
-  guards: /^test\/(guard\/|process\/fenced\/typescript)/,
+  guards: /^test\/guard\//,
   commands: /^test\/(cli\/|testing\/control|process\/(commands\/|drill\/ledger))/,
 };
 const LEFT_OUT = [
   // The benchmark is no part of the package.
-  '/bench.',
+  /\/bench\./,
   // These tests take minutes.
-  '/galera.',
-  '/service-races.',
+  /^test\/guard\/.*\.full\./,
+  // These tests would build the release's other clients, and not today's.
+  /\/fenced\/(go|java|python)\./,
   // This test reloads a module, which Vitest can do only with sources.
-  '/two-copies.',
+  /\/two-copies\./,
 ];
 /** The code under test. All of it is private, except for the entry points. */
 const SUBJECT = /^src\/(client|guard|cli)\//;
@@ -34,6 +35,7 @@ const TOOLS = [
   'src/guard/core/sql-errors.ts',
   'src/guard/mysql/admin/grant.ts',
   'src/guard/postgres/admin/store.ts',
+  'src/guard/postgres/borrow.ts',
 ];
 
 /** Returns a test file, its helpers, and the source files that they import. */
@@ -62,7 +64,7 @@ test("the last release's TypeScript tests pass", { timeout: LIMIT_MS }, async (c
   const candidates = filesUnder(join(root, 'test'), '.test.ts')
     .map((path) => relative(root, path))
     .filter((path) => Object.values(SUITES).some((suite) => suite.test(path)))
-    .filter((path) => !LEFT_OUT.some((name) => path.includes(name)) && isPublic(checkout, path));
+    .filter((path) => !LEFT_OUT.some((pattern) => pattern.test(path)) && isPublic(checkout, path));
   for (const paths of Object.values(SUITES)) expect(candidates).toContainEqual(expect.stringMatching(paths));
   const selected = candidates.filter((path) =>
     differsFromToday(
