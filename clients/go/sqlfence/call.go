@@ -56,8 +56,8 @@ func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work
 	}
 	for attempt := 1; ; attempt++ {
 		worked, err := c.attempt(ctx)
-		if err != nil && worked != nil && worked.flush != nil {
-			worked.flush(ctx)
+		if err != nil && worked != nil && worked.flush != nil && worked.flush(ctx) {
+			c.remember(worked)
 		}
 		// A rejection that the work returns belongs to another call, which has reported it.
 		if rejected, ok := err.(*RejectedError); ok && worked == nil {
@@ -101,7 +101,7 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	ctx = context.WithValue(ctx, workOn{c.dialect.pool()}, ctx)
-	c.isNew = c.hasNewToken()
+	c.isNew = c.hasNewToken
 	tx, open, err := c.dialect.begin(ctx, c.request)
 	if err != nil {
 		return nil, err
@@ -112,10 +112,6 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 	}
 	if !open.onlyRaises {
 		worked = open
-		if c.kind == fencedCall {
-			// An earlier transaction has committed the raise, so it stays even if the work fails.
-			c.remember(open)
-		}
 		// Asking the parent makes the context of a lease read the clock.
 		if err := cmp.Or(c.runWork(ctx, cancel, tx, open), parent.Err()); err != nil {
 			return worked, err
@@ -141,6 +137,7 @@ func (c call[Tx]) store(open *transaction) any {
 	return c.dialect.pool()
 }
 
+// remember must follow a commit. Until then, a crash can undo the early raise of this call or of a peer.
 func (c call[Tx]) remember(open *transaction) {
 	for _, lease := range c.leases {
 		switch c.kind {

@@ -42,8 +42,8 @@ type transaction struct {
 	release func()
 	// mayHaveCommitted asks the server after the release. It is nil if the server cannot tell.
 	mayHaveCommitted func(context.Context) bool
-	// flush makes an early raise durable after failed work. It is nil without such a raise.
-	flush func(context.Context)
+	// flush makes an early raise durable after failed work, and reports whether it did. It is nil without such a raise.
+	flush func(context.Context) bool
 }
 
 type row interface{ Scan(into ...any) error }

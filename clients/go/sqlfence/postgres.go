@@ -148,8 +148,8 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 	if r.kind == fencedCall {
 		lock, finish = session.start, session.finish
 	}
-	if r.isNew && session.raiseAndStart != nil {
-		lock, open.flush = session.raiseAndStart, func(ctx context.Context) { p.flush(ctx, r) }
+	if r.isNew() && session.raiseAndStart != nil {
+		lock, open.flush = session.raiseAndStart, func(ctx context.Context) bool { return p.flush(ctx, r) }
 	}
 	id, err := lock(r, open)
 	if err != nil {
@@ -165,19 +165,20 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 }
 
 // flush ignores errors, because the work's own is more useful. An older schema lacks the function, and needs none.
-func (p postgres[Tx]) flush(ctx context.Context, r request) {
+func (p postgres[Tx]) flush(ctx context.Context, r request) bool {
 	ctx, cancel := context.WithTimeout(ctx, defaultLimit)
 	defer cancel()
 	// The commit of Fenced would call fencing.finish.
 	r.kind = runCall
 	session, err := p.beginSession(ctx, r)
 	if err != nil {
-		return
+		return false
 	}
 	defer session.release()
-	if session.exec(flushQuery) == nil {
-		_ = session.commit()
-	}
+	// A crash may have come before this connection, so the flush also checks that the raise still exists.
+	lease := r.leases[0]
+	err = session.query(flushQuery+" where fencing.highest($1) >= $2", lease.Domain, lease.Token).Scan(new(bool))
+	return err == nil && session.commit() == nil
 }
 
 func (p postgres[Tx]) mayHaveCommitted(ctx context.Context, r request, id string) bool {

@@ -40,8 +40,9 @@ type request struct {
 	isolation sql.IsolationLevel
 	// afterRaise says that the previous transaction of this attempt has raised the fence.
 	afterRaise bool
-	// isNew says that Fenced has one exclusive lease, whose token this process has not committed.
-	isNew bool
+	// isNew reports whether Fenced has one exclusive lease, whose token this process has not committed. That can
+	// change during the wait for a connection.
+	isNew func() bool
 }
 
 func (g *GuardOf[Tx]) request(kind callKind, lease Lease) (request, error) {

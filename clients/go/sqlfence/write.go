@@ -90,11 +90,15 @@ const (
 
 var errLeftToFenced = errors.New("sqlfence: the batch has written nothing, and Fenced must run its statements")
 
+// expectsReady reports whether a lease may write, and each token is the highest that this process has committed.
+func (c call[Tx]) expectsReady() bool {
+	unused := func(lease fencepost.LeaseInfo) bool { return committedAnywhere.Reached(nil, lease) != lease.Token }
+	return !c.readOnly() && !slices.ContainsFunc(c.leases, unused)
+}
+
 func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int64, error) {
 	p, _ := c.dialect.(postgres[Tx])
-	unused := func(lease fencepost.LeaseInfo) bool { return committedAnywhere.Reached(nil, lease) != lease.Token }
-	isNew := c.hasNewToken()
-	if p.borrow == nil || c.readOnly() || !isNew && slices.ContainsFunc(c.leases, unused) {
+	if p.borrow == nil || !c.hasNewToken() && !c.expectsReady() {
 		return nil, errLeftToFenced
 	}
 	conn, err := p.borrow(ctx, c.request)
@@ -102,6 +106,11 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 		return nil, err
 	}
 	defer conn.release()
+	// Another call may have committed a token during the wait for the connection.
+	isNew := c.hasNewToken()
+	if !isNew && !c.expectsReady() {
+		return nil, errLeftToFenced
+	}
 	// Asking makes the context of a lease read the clock.
 	if err := ctx.Err(); err != nil {
 		return nil, err

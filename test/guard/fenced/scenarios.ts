@@ -209,7 +209,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   async 'fails once its fence has moved back, until it has a new lease'(stage) {
     const { database, domain } = stage;
     succeeded(await stage.run(2, [stage.read]));
-    await database.one(`update ${database.fences} set token = ${tokenOf(1)} where domain = '${domain}'`);
+    await stage.setFence(1);
     for (const nth of [2, 2, 1]) expect(await stage.run(nth, [stage.increment])).toMatchObject({ error: 'moved_back' });
     expect(succeeded(await stage.run(3, [stage.read]))).toBe(0);
     await database.one(`delete from ${database.fences} where domain = '${domain}'`);

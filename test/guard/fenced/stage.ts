@@ -81,6 +81,12 @@ export class Stage {
     return call.result();
   }
 
+  /** Changes the fence without the adapter's knowledge, as another process or a failover does. */
+  async setFence(nth: number): Promise<void> {
+    const { database, domain } = this;
+    await database.one(`update ${database.fences} set token = ${tokenOf(nth)} where domain = '${domain}'`);
+  }
+
   async queued(count: number): Promise<void> {
     await this.adapter.until('a wait for the fence', async () => (await this.database.waiting(this.domain)) >= count);
   }

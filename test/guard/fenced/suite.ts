@@ -7,6 +7,7 @@ import { ProcessCluster } from '../../process/harness/cluster.js';
 import { type Database, type Dialect, SERVERS } from './database.js';
 import * as features from './features.js';
 import { enqueues, explainsMissingOutbox } from './outbox-scenarios.js';
+import { POSTGRES_SCENARIOS } from './postgres-scenarios.js';
 import { countRoundTrips, type RoundTrips } from './round-trips.js';
 import { CALLER_SCENARIOS, pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
@@ -78,6 +79,10 @@ export function guardSuite(
 
           const trips = server.dialect === 'postgres' ? roundTrips[library] : undefined;
           const [writes, batches] = [trips?.write !== undefined, trips?.write === 1];
+          if (server.dialect === 'postgres')
+            it.concurrent.each(Object.entries(POSTGRES_SCENARIOS))('%s', async (_, scenario) =>
+              scenario(await Stage.start(adapter, database), writes),
+            );
           // Without a batch, `write` is a loop inside `fenced`.
           const options = { tags: batches ? [] : [FULL_TAG] };
           const scenarios = { ...(batches && BATCH_SCENARIOS), ...(writes && WRITE_SCENARIOS) };

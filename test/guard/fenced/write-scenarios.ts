@@ -1,11 +1,7 @@
 /** The promises of `write` on PostgreSQL. A stage has used token 1, so a write under that token is a batch. */
 import { expect } from 'vitest';
 import { expectLimit, ISOLATIONS, type Scenario, succeeded, WAIT } from './scenarios.js';
-import { SHARED, type Stage, tokenOf } from './stage.js';
-
-/** Changes the fence without the adapter's knowledge, as another process or a failover does. */
-const setFence = ({ database, domain }: Stage, nth: number): Promise<unknown> =>
-  database.one(`update fencing.fence set token = ${tokenOf(nth)} where domain = '${domain}'`);
+import { SHARED, type Stage } from './stage.js';
 
 const sleep = (seconds: number): object => ({ text: `select pg_sleep(${seconds})::text` });
 
@@ -57,7 +53,7 @@ export const WRITE_SCENARIOS: Readonly<Record<string, Scenario>> = {
     const { statement, runs } = await failsOnce(stage, 'division_by_zero');
     for (const lease of [stage.lease(1, { incarnation: 'b' }), stage.lease(1, { cluster: 'other' }), 2 ** 52])
       expect(await stage.write(lease, [statement]).result()).toMatchObject({ error: 'rejected' });
-    await setFence(stage, 2);
+    await stage.setFence(2);
     expect(await stage.write(1, [statement]).result()).toMatchObject({ error: 'stale' });
     expect(await runs()).toBe(0);
   },
@@ -86,7 +82,7 @@ export const WRITE_SCENARIOS: Readonly<Record<string, Scenario>> = {
 
   async 'fails once its fence has moved back'(stage) {
     succeeded(await stage.write(2, []).result());
-    await setFence(stage, 1);
+    await stage.setFence(1);
     for (const nth of [2, 2, 1])
       expect(await stage.write(nth, [stage.add(1)]).result()).toMatchObject({ error: 'moved_back' });
     expect(await stage.stored()).toBe(0);

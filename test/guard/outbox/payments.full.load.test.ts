@@ -53,6 +53,6 @@ it(`the receiver gets exactly the committed payments, in order, through all faul
 
   const count = (outcome: string): string => `${batches.filter((each) => each.outcome === outcome).length} ${outcome}`;
   const duplicates = receivers.flatMap(({ lines }) => lines.slice(1)).length;
-  const outcomes = ['committed', 'stale', 'work', 'limit', 'moved_back', 'failed'].map(count).join(', ');
+  const outcomes = ['committed', 'stale', 'work', 'limit', 'failed'].map(count).join(', ');
   await context.annotate(`${received.length} payments, ${duplicates} duplicates; transactions: ${outcomes}`);
 });

@@ -139,11 +139,8 @@ export class Producers {
     const work = call === 'write' ? { statements: [{ text: sql }, ...parts] } : { steps: [{ sql }, ...parts, ...more] };
     const { error, message } = await adapter.send(call, { lease: grant.lease, limitMs: TTL_MS, ...work }).result();
     expect(error, message).not.toBe('rejected');
-    if (error === 'moved_back') {
-      // A crash may lose a raise only together with all work under it: see docs/internals/fenced.md.
-      const earlier = this.batches.filter((each) => each.grant === grant).map(({ outcome }) => outcome);
-      expect(earlier, message).not.toContain('committed');
-    }
+    // A crash loses nothing that was acknowledged.
+    expect(error, message).not.toBe('moved_back');
     batch.outcome = error ?? 'committed';
     return batch.outcome;
   }

@@ -30,6 +30,8 @@ from .support import T, run_now
 Isolation = Literal["read committed", "repeatable read", "serializable"]
 
 START = "select fencing.start(cast(%s as integer), cast(%s as text))"
+# A pooler hides a crash after the rollback, so the flush also checks that the raise still exists.
+_FLUSH = "select fencing.flush() where fencing.highest(cast(%s as text)) >= cast(%s as bigint)"
 _ATTEMPTS = 5
 # In a test's transaction, these close the protected tables again, as a commit would.
 _DROP_CLAIMS = "set_config('fencing.claims', '', true)"
@@ -188,9 +190,14 @@ class Call:
         """Makes an early raise durable after a rollback. An older schema lacks the function, and needs none."""
         if not self._raised_early or not isinstance(error, Exception):
             return
+        [grant] = self._grants
         try:
             await self.driver.begin()
-            await self.driver.finish("select fencing.flush()")
+            flushed = await self.driver.query(_FLUSH, grant.domain, grant.token)
+            await self.driver.commit()
+            # A failed batch has no report, and has shown the caller no data.
+            if flushed and self._report:
+                self._remember()
         except BaseException as failure:
             await self.driver.abandon()
             if not isinstance(failure, Exception):
@@ -229,8 +236,6 @@ class Call:
                 raise FenceMovedBackError(grant.domain, token, int(found))
         if raised := report["status"] == "raised":
             await self._finish()
-        if not self.driver.in_test:
-            committed.remember(self._grants, report["database"])
         return not raised
 
     async def _start(self) -> dict[str, Any]:
@@ -274,6 +279,12 @@ class Call:
         else:
             more = f", {_DROP_CLAIMS}" if driver.in_test else ""
             await driver.finish(f"select fencing.finish(cast(%s as text)){more}", self._report["transaction"])
+        self._remember()
+
+    def _remember(self) -> None:
+        """Call it only after a commit. Until then, a crash can undo the early raise of this call or of a peer."""
+        if not self.driver.in_test:
+            committed.remember(self._grants, self._report["database"])
 
     def _is_late(self) -> bool:
         """Stops the timer first, so that it cannot fire after a result of False."""

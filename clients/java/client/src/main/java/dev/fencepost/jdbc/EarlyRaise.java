@@ -44,14 +44,18 @@ final class EarlyRaise {
     }
   }
 
-  /** Makes the raise durable after a rollback. Autocommit must be off. */
-  static void flush(Connection connection) throws SQLException {
+  /** Makes the raise durable after a rollback, and returns whether it did. Autocommit must be off. */
+  static boolean flush(FencedCall call, Connection connection) throws SQLException {
+    var grant = call.grants.get(0);
     try {
-      Sql.execute(connection, "select fencing.flush()");
+      // A pooler hides a crash after the rollback, so the flush also checks that the raise still exists.
+      var rows = Sql.column(connection, "select fencing.flush() where fencing.highest(?) >= ?", grant.domain(), grant.token());
       connection.commit();
+      return !rows.isEmpty();
     } catch (SQLException olderSchema) {
       // A schema without the function has no early raise either.
       connection.rollback();
+      return false;
     }
   }
 }

@@ -87,7 +87,7 @@ final class FencedBatch {
     try {
       connection.setAutoCommit(false);
       connection.rollback();
-      if (raises) EarlyRaise.flush(connection);
+      if (raises) EarlyRaise.flush(call, connection);
     } catch (SQLException failed) {
       cause.addSuppressed(failed);
       Sql.abort(connection, cause);

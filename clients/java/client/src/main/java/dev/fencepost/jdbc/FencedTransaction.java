@@ -45,10 +45,10 @@ final class FencedTransaction {
   boolean start(Cancel cancel) throws SQLException {
     try {
       long sent = System.nanoTime();
-      boolean ready = lock();
-      if (!ready) commit();
-      for (var grant : call.grants) COMMITTED.remember(report.get("database"), grant);
-      if (!ready) return false;
+      if (!lock()) {
+        commit();
+        return false;
+      }
       // The driver's autosave undoes the mode that fencing.start has set.
       if (postgres && call.readOnly) Sql.setPostgresReadOnly(connection);
       long end = sent + MILLISECONDS.toNanos(Long.parseLong(report.get("waited")) + call.limitMs);
@@ -94,6 +94,7 @@ final class FencedTransaction {
         // One string takes one round trip.
         String check = "select fencing.finish('" + Long.parseLong(report.get("transaction")) + "')";
         Sql.execute(connection, commits ? check + "; commit" : check);
+        if (commits) remember();
       } else if (commits) {
         commit();
       } else {
@@ -115,6 +116,12 @@ final class FencedTransaction {
     if (postgres) connection.commit();
     else Sql.execute(connection, "call fencing_leave(true)");
     open = false;
+    remember();
+  }
+
+  /** Call it only after a commit. Until then, a crash can undo the early raise of this call or of a peer. */
+  void remember() {
+    for (var grant : call.grants) COMMITTED.remember(report.get("database"), grant);
   }
 
   /** Rolls back what is not committed, and restores the session. If that fails, it closes the connection. */
@@ -125,7 +132,8 @@ final class FencedTransaction {
     try {
       if (postgres) connection.rollback();
       else Sql.execute(connection, "call fencing_leave(false)");
-      if (raisesEarly && report != null && report.get("status").equals("ready")) EarlyRaise.flush(connection);
+      boolean mustFlush = raisesEarly && report != null && report.get("status").equals("ready");
+      if (mustFlush && EarlyRaise.flush(call, connection)) remember();
     } catch (SQLException error) {
       Sql.abort(connection, error);
     }

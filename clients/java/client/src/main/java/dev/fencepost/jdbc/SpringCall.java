@@ -187,6 +187,7 @@ class SpringCall {
 
     @Override
     public void afterCommit() {
+      transaction.remember();
       transaction.leave();
     }
 
