@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// borrowedConn is a *pgx.Conn that no other goroutine gets before its release.
+// borrowedConn is a *pgx.Conn that no other goroutine gets before its release. A second release does nothing.
 type borrowedConn struct {
 	conn    any
 	release func()
@@ -96,9 +96,13 @@ func (b borrowedConn) sendBatch(ctx context.Context, statements []Statement) (co
 	return counts, reports, cmp.Or(err, results.Interface().(interface{ Close() error }).Close())
 }
 
+func (b borrowedConn) wire() pgxWire {
+	return invoke(reflect.ValueOf(b.conn).MethodByName("PgConn"))[0].Interface().(pgxWire)
+}
+
 // rollBack ends the transaction of a failed batch, or else closes the connection.
 func (b borrowedConn) rollBack(ctx context.Context, limit time.Duration) {
-	wire := invoke(reflect.ValueOf(b.conn).MethodByName("PgConn"))[0].Interface().(pgxWire)
+	wire := b.wire()
 	if wire.IsClosed() || wire.TxStatus() == idle {
 		return
 	}

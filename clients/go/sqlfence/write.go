@@ -141,14 +141,27 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 		}
 	}
 	if isNew {
-		// The statement's own error is more useful than those of these steps.
-		if len(reports) == 0 {
-			// pgx may send none of a batch in which it cannot prepare a statement, or encode its values.
-			_, _ = execPgx(ctx, conn.conn, raiseOf(c.request))
-		}
-		_, _ = execPgx(ctx, conn.conn, Statement{SQL: flushQuery})
+		p.keepRaise(ctx, c.request, conn, len(reports) > 0)
 	}
 	return nil, err
+}
+
+// keepRaise makes the raise of a failed batch durable. It ignores errors, because that of the batch is more useful.
+func (p postgres[Tx]) keepRaise(ctx context.Context, r request, conn borrowedConn, wasSent bool) {
+	// pgx closes the connection if it cannot encode a value. A pool has another one.
+	if !wasSent && conn.wire().IsClosed() {
+		conn.release()
+		var err error
+		if conn, err = p.borrow(ctx, r); err != nil {
+			return
+		}
+		defer conn.release()
+	}
+	// pgx may send none of a batch in which it cannot prepare a statement, or encode its values.
+	if !wasSent {
+		_, _ = execPgx(ctx, conn.conn, raiseOf(r))
+	}
+	_, _ = execPgx(ctx, conn.conn, Statement{SQL: flushQuery})
 }
 
 func execSQL(ctx context.Context, tx *sql.Tx, statement Statement) (int64, error) {
