@@ -1,15 +1,16 @@
 """What `fenced` and `fence` do to the objects that an ORM has loaded."""
 
 import contextlib
+import functools
 from dataclasses import replace
 
 import django.db
 import psycopg
 import pytest
 import sqlalchemy
-from databases import POSTGRES
+from databases import MARIADB, POSTGRES
 from guard_libraries import engine, model, settled
-from guard_support import ROWS, in_loop, opened
+from guard_support import ROWS, in_loop, insert, opened
 from model_utils import FieldTracker
 from sqlalchemy import orm
 
@@ -23,12 +24,19 @@ class Node(orm.declarative_base()):
     id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
     n = sqlalchemy.Column(sqlalchemy.Integer)
     parent = sqlalchemy.Column(sqlalchemy.ForeignKey("nodes.id"))
+    data = sqlalchemy.Column(sqlalchemy.ARRAY(sqlalchemy.Integer), server_default="{}")
     children = orm.relationship("Node", lazy="raise")
     above = orm.relationship("Node", remote_side=id, viewonly=True, lazy="raise")
     idle_above = orm.relationship(
         "Node", primaryjoin=(orm.remote(id) == orm.foreign(parent)) & (orm.remote(n) == 0), viewonly=True
     )
     computed = orm.query_expression()
+
+
+class Counter(orm.declarative_base()):
+    __tablename__ = "counters"
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+    n = sqlalchemy.Column(sqlalchemy.Integer)
 
 
 # The tracker captures Django's own `refresh_from_db`, because no test has run yet.
@@ -57,13 +65,16 @@ def elsewhere(sql):
 
 
 @contextlib.contextmanager
-def fence(session, lease):
-    fencepost.fence(session, lease)
+def fence(session, lease, **options):
+    fencepost.fence(session, lease, **options)
     yield
     session.commit()
 
 
 both_calls = pytest.mark.parametrize("block", [fencepost.fenced, fence])
+both_calls_once = pytest.mark.parametrize(
+    "block", [functools.partial(call, reload_once=True) for call in (fencepost.fenced, fence)], ids=["fenced", "fence"]
+)
 
 
 def filtered_root(session):
@@ -92,7 +103,86 @@ async def test_older_columns_and_references_are_reloaded(library, call, lease, w
         assert warned("reloaded exactly") == (call == "fence")
 
 
+@pytest.mark.parametrize("library", ["sqlalchemy", "sqlalchemy-async"])
+@pytest.mark.parametrize("url", [POSTGRES, MARIADB], ids=["postgres", "mariadb"])
+@in_loop
+async def test_a_session_sees_its_holders_other_writes(library, url, lease):
+    row = next(ROWS)
+    async with opened(library, url) as db:
+        getattr(db.db, "sync_session", db.db).expire_on_commit = False
+        with engine(url, False).connect() as other:
+            fencepost.write(other, lease, [insert(row, lease)])
+            async with db.fenced(lease):
+                counter = await settled(db.db.get(Counter, row))
+            fencepost.write(other, lease, [f"update counters set n = 50 where id = {row}"])
+        async with db.fenced(lease):
+            assert counter.n == 50
+
+
 @both_calls
+def test_a_later_call_keeps_collections_and_deleted_rows(block, session, lease, warned):
+    with block(session, lease):
+        root, gone = filtered_root(session), session.get(Node, 3)
+    elsewhere("delete from nodes where id = 3; insert into nodes values (4, 0, 1); update nodes set n = 1")
+    with block(session, lease):
+        assert ([(child.id, child.n) for child in root.children], root.computed) == ([(2, 1)], 5)
+        assert (gone.n, session.get(Node, 3)) == (7, None)
+    assert (warned("reloaded exactly"), warned("could not reload")) == (0, 1)
+
+
+@both_calls
+def test_a_later_call_keeps_a_change_in_place(block, session, lease, warned):
+    with block(session, lease):
+        edited, updated, same = session.query(Node).order_by(Node.id)
+        edited.data.append(1)
+    held = same.data
+    elsewhere("update nodes set data = '{2}' where id = 2")
+    with block(session, lease):
+        assert (edited.data, updated.data, same.data is held) == ([1], [2], True)
+        updated.data = [3]
+    elsewhere("update nodes set data = '{4}' where id = 2")
+    with block(session, lease):
+        assert (edited.data, updated.data) == ([1], [4])
+    assert warned("Node.data differs")
+
+
+def test_a_later_fence_keeps_pending_changes(session, lease):
+    with fence(session, lease):
+        edited, deleted = session.get(Node, 2), session.get(Node, 3)
+    edited.n = 9
+    session.delete(deleted)
+    elsewhere("update nodes set parent = null")
+    fencepost.fence(session, lease)
+    assert (edited.n, edited.parent, list(session.dirty), list(session.deleted)) == (9, None, [edited], [deleted])
+
+
+@both_calls
+def test_a_later_call_survives_a_reload_that_fails(block, session, lease, warned):
+    with block(session, lease):
+        node = session.get(Node, 3)
+
+    @sqlalchemy.event.listens_for(session, "after_begin")
+    def hide_tables(session, transaction, connection):
+        connection.exec_driver_sql("set local search_path = no_tenant")
+
+    with block(session, lease):
+        session.execute(sqlalchemy.text("set local search_path = public"))
+        node.n += 1
+        with session.no_autoflush:
+            assert session.get(Node, 3).n == 8
+    assert (session.query(sqlalchemy.text("n from public.nodes where id = 3")).scalar(), warned("not reload")) == (8, 1)
+
+
+@both_calls
+def test_costly_reloads_get_one_warning(block, session, lease, warned):
+    elsewhere("insert into nodes select generate_series(4, 100), 0")
+    _held = session.query(Node).all()
+    for reload_once, warnings in (False, 0), (True, 0), (False, 1), (False, 1):
+        with block(session, lease, reload_once=reload_once):
+            assert warned("reload_once=True") == warnings
+
+
+@both_calls_once
 def test_what_was_loaded_under_the_token_is_not_even_visited(block, session, lease, warned, monkeypatch):
     with block(session, lease):
         root = filtered_root(session)
@@ -117,7 +207,7 @@ def test_an_older_collection_keeps_its_filter(block, expire, session, lease, war
     assert (warned("Node.children was"), warned("Node.computed was"), session.expire_on_commit) == (1, 1, expire)
 
 
-@both_calls
+@both_calls_once
 def test_a_write_is_followed_by_one_reload(block, session, lease):
     with block(session, lease):
         root = session.get(Node, 1)
@@ -128,7 +218,7 @@ def test_a_write_is_followed_by_one_reload(block, session, lease):
         assert root.n == 20
 
 
-@both_calls
+@both_calls_once
 @pytest.mark.parametrize("expire", [False, True])
 def test_later_chunks_of_an_older_query_are_reloaded(block, expire, session, lease):
     session.expire_on_commit = expire
@@ -163,7 +253,7 @@ def test_a_repeated_attempt_expires_nothing(session, lease):
         assert (len(root.children), failures) == (1, [])
 
 
-@both_calls
+@both_calls_once
 def test_an_entity_of_another_session_is_reloaded(block, session, lease):
     with orm.Session(session.bind) as earlier:
         added, cached = earlier.get(Node, 1), earlier.get(Node, 2)
@@ -182,7 +272,7 @@ def test_a_raise_that_was_rolled_back_does_not_count(session, lease):
     session.rollback()
     root = session.get(Node, 1)
     elsewhere("update nodes set n = 1")
-    fencepost.fence(session, lease)
+    fencepost.fence(session, lease, reload_once=True)
     assert root.n == 1
 
 
@@ -193,7 +283,7 @@ def test_fence_survives_a_reload_that_fails(session, lease, warned):
     with fence(session, lease):
         assert (node.n, session.scalar(sqlalchemy.func.fencing.highest(lease.domain))) == (7, lease.token)
     assert warned("loaded before fence")
-    with fencepost.fenced(session, lease):
+    with fencepost.fenced(session, lease, reload_once=True):
         assert node.n == 1
 
 

@@ -335,7 +335,7 @@ def test_mariadb_keeps_the_transaction_and_warns(client, domain, warned):
         session.commit()
         assert Ledger("MariaDB PyMySQL").tokens(domain) == [entry.token]
         fencepost.fence(session, new, limit=5)
-        assert not warned("loaded before fence")
+        assert (warned("loaded before fence"), warned("reloads no entity")) == (0, 1)
         fencepost.fence(session, client.acquire(f"{domain}/other"))
     assert warned("ignores limit")
     assert list(map(warned, ["open for writes", "called in a savepoint", "loaded before fence"])) == [1, 1, 1]

@@ -41,7 +41,13 @@ _MYSQL_ADVANCE = "call fencing_advance(%(domain)s, %(token)s, %(issuer)s, %(inca
 _probed: WeakSet[BaseLease | Successor | Grant] = WeakSet()
 
 
-def fence(connection: Any, lease: BaseLease | Successor | Grant, *, limit: float | timedelta | None = None) -> None:
+def fence(
+    connection: Any,
+    lease: BaseLease | Successor | Grant,
+    *,
+    limit: float | timedelta | None = None,
+    reload_once: bool = False,
+) -> None:
     """Checks and raises the fence of the lease's domain, and locks it until the transaction ends.
 
     Call it first in the transaction. The database decides, so a lost lease passes until a higher token has arrived.
@@ -52,6 +58,7 @@ def fence(connection: Any, lease: BaseLease | Successor | Grant, *, limit: float
         lease: The lease under which the transaction writes.
         limit: How long the transaction may block the next holder, in seconds. Default: the lease's TTL. Before
             PostgreSQL 17, each statement and each idle period gets a third of it. MySQL and MariaDB ignore it.
+        reload_once: Reloads a session's entities once for each token, instead of on every call, as in `fenced`.
 
     Raises:
         StaleTokenError: The database has accepted a higher token.
@@ -67,7 +74,7 @@ def fence(connection: Any, lease: BaseLease | Successor | Grant, *, limit: float
         _warn_if_unlimited(connection)
     with reporting(lease), typed_errors():
         if is_a(connection, "sqlalchemy.orm", "Session"):
-            _fence_session(connection, values, nested)
+            _fence_session(connection, values, nested, reload_once=reload_once)
         elif is_a(connection, "sqlalchemy.engine", "Connection"):
             _fence_sqlalchemy(connection, values, nested)
         else:
@@ -77,7 +84,11 @@ def fence(connection: Any, lease: BaseLease | Successor | Grant, *, limit: float
 
 
 async def fence_async(
-    connection: Any, lease: BaseLease | Successor | Grant, *, limit: float | timedelta | None = None
+    connection: Any,
+    lease: BaseLease | Successor | Grant,
+    *,
+    limit: float | timedelta | None = None,
+    reload_once: bool = False,
 ) -> None:
     """Works like `fence`, for an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an `AsyncSession`."""
     connection = unscoped(connection)
@@ -86,7 +97,7 @@ async def fence_async(
         _warn_if_unlimited(connection)
     with reporting(lease), typed_errors():
         if is_a(connection, "sqlalchemy.ext.asyncio", "AsyncSession"):
-            await connection.run_sync(_fence_session, values, nested)
+            await connection.run_sync(_fence_session, values, nested, reload_once=reload_once)
         elif is_a(connection, "sqlalchemy.ext.asyncio", "AsyncConnection"):
             await connection.run_sync(_fence_sqlalchemy, values, nested)
         elif is_a(connection, "psycopg", "AsyncConnection"):
@@ -168,11 +179,11 @@ def _fence_cursor(connection: Any, vendor: str, values: Mapping[str, object], ne
             require(cursor.fetchone())
 
 
-def _fence_session(session: Any, values: Mapping[str, object], nested: bool) -> None:
+def _fence_session(session: Any, values: Mapping[str, object], nested: bool, *, reload_once: bool) -> None:
     # The session's own `execute` could flush pending writes before the fence.
     _fence_sqlalchemy(session.connection(), values, nested)
     warn_of_other_binds(session)
-    refresh_entities(session, values["domain"], values["token"])
+    refresh_entities(session, values["domain"], values["token"], reload_once=reload_once)
 
 
 def _fence_sqlalchemy(connection: Any, values: Mapping[str, object], nested: bool) -> None:

@@ -29,6 +29,8 @@ class Driver(ABC):
     """The isolation level of the transactions, unless it is the connection's own."""
     only_statements = False
     """Whether the work is that of `write`, which neither uses nor updates an ORM's entities."""
+    reload_once = False
+    """Whether a session skips the entities that it has loaded under the same tokens."""
     must_leave = False
     """Whether `fencing_start` has changed the settings of a MySQL session."""
 

@@ -9,6 +9,9 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from .driver import is_mysql
+from .mutable_values import note_stored
+from .sql_errors import CONTENTION, diagnosis
 from .support import warn_once
 
 _BATCH = 500
@@ -42,7 +45,7 @@ def _needs_query(attribute: Any) -> bool:
     return _QUERY_EXPRESSION in getattr(attribute, "strategy_key", [_QUERY_EXPRESSION])
 
 
-def reload(session: Any, entities: list[Loaded]) -> None:
+def reload(session: Any, entities: list[Loaded], *, warns: bool = True) -> None:
     """Reloads columns, follows changed foreign keys, and warns of the rest. A deleted row's columns stay expired."""
     orm = sys.modules["sqlalchemy.orm"]
     _load(session, orm.undefer, [(each, list(each.values)) for each in entities])
@@ -50,11 +53,39 @@ def reload(session: Any, entities: list[Loaded]) -> None:
     for each in entities:
         if each.values.keys() <= each.state.dict.keys():
             moved.append((each, _moved_references(each)))
-            _warn_of_the_rest(each)
+            note_stored(each.state, each.values)
+            if warns:
+                _warn_of_the_rest(each)
         else:
             # The flag makes `get` ask the database.
             each.state.expired = True
     _load(session, orm.selectinload, moved)
+
+
+def try_reload(session: Any, connection: Any, entities: list[Loaded], *, warns: bool = True) -> bool:
+    """Works like `reload`, but keeps the values that it cannot read. Returns False if a query has failed."""
+    savepoint = connection.begin_nested()
+    try:
+        reload(session, entities, warns=warns)
+    except Exception as error:
+        # On MySQL, a deadlock ends the whole transaction.
+        if connection.invalidated or (is_mysql(connection.dialect.name) and diagnosis(error)[0] in CONTENTION):
+            raise
+        # For example, the caller sets the tenant's schema or role only after the fence.
+        savepoint.rollback()
+        return False
+    finally:
+        for entity, state, values in entities:
+            # The caller may still read the entity of a deleted row. The flag makes `get` ask the database.
+            unread = values.keys() - state.dict.keys()
+            for name in unread:
+                sys.modules["sqlalchemy.orm.attributes"].set_committed_value(entity, name, values[name])
+            if unread:
+                state.expired = True
+                # Without these names, `get` would refresh everything, even unsaved changes and collections.
+                state.expired_attributes.update(unread)
+    savepoint.commit()
+    return True
 
 
 def _load(session: Any, option: Any, attributes: list[tuple[Loaded, list[str]]]) -> None:

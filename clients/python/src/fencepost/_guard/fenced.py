@@ -42,7 +42,12 @@ _running: dict[int, "Call"] = {}
 
 
 def fenced(
-    db: T, lease: Leases, *, limit: float | timedelta | None = None, isolation: Isolation | None = None
+    db: T,
+    lease: Leases,
+    *,
+    limit: float | timedelta | None = None,
+    isolation: Isolation | None = None,
+    reload_once: bool = False,
 ) -> "Fenced[T]":
     """Runs a `with` or `async with` block in a transaction that no stale holder can follow. It commits or raises.
 
@@ -55,6 +60,8 @@ def fenced(
         lease: A lease, a `Grant`, or a sequence of them with different domains.
         limit: How long the block may take, from 0.1 to 86 400 seconds. Default: the shortest TTL, or 15 for a `Grant`.
         isolation: The isolation level. Default: that of `db`.
+        reload_once: Reloads a SQLAlchemy session's entities once for each token, instead of on every call. They then
+            miss what raw SQL or another session writes under the same lease.
 
     Raises:
         StaleTokenError: The database has accepted a higher token.
@@ -69,7 +76,7 @@ def fenced(
         LeaseLostError: The lease belongs to the parent of this process.
     """
     duration = checked_limit(lease, limit, isolation)
-    return Fenced(db, lambda driver: Call(driver, lease, duration, isolation))
+    return Fenced(db, lambda driver: Call(driver, lease, duration, isolation, reload_once=reload_once))
 
 
 def checked_limit(lease: Leases, limit: float | timedelta | None, isolation: Isolation | None) -> float:
@@ -118,12 +125,15 @@ class Fenced(Generic[T]):
 
 
 class Call:
-    def __init__(self, driver: Driver, leases: Leases, limit: float, isolation: Isolation | None) -> None:
+    def __init__(
+        self, driver: Driver, leases: Leases, limit: float, isolation: Isolation | None, *, reload_once: bool = False
+    ) -> None:
         self.driver = driver
         self._leases = leases
         self._grants = grants_of(leases)
         self._limit = limit
         driver.isolation = isolation
+        driver.reload_once = reload_once
         self._report: dict[str, Any] = {}
         self._raised_early = False
         self._deadline = 0.0

@@ -5,7 +5,8 @@ from typing import Any
 from weakref import WeakSet
 
 from .driver import is_mysql
-from .entities import Loaded, loaded_entities, reload
+from .entities import Loaded, loaded_entities, try_reload
+from .repeated_reload import others_than, reload_again
 from .session_tokens import tokens_of
 from .sqlalchemy import connections_of
 from .support import warn_once
@@ -14,6 +15,10 @@ _SNAPSHOT = "select current_setting('transaction_isolation'), current_setting('f
 _OLD_ENTITIES = (
     "The session holds entities that were loaded before fence, and changing one can undo a write of the previous "
     "holder. Use fenced, or call expire_all() after fence."
+)
+_NO_RELOAD = (
+    "On MySQL and MariaDB, fence reloads no entity, so changing one can undo another write under this lease. Use "
+    "fenced, or pass reload_once=True if their rows change only through these entities."
 )
 
 _fenced_transactions: WeakSet[Any] = WeakSet()
@@ -36,19 +41,19 @@ def _check_binds(session: Any, *_: object) -> None:
         )
 
 
-def refresh_entities(session: Any, domain: object, token: object) -> None:
-    """Reloads what the session has loaded before the token."""
+def refresh_entities(session: Any, domain: object, token: object, *, reload_once: bool) -> None:
+    """Reloads the session's entities. With `reload_once`, it skips those that were loaded under the token."""
     connection, seen = session.connection(), tokens_of(session)
     tokens = [(connection.engine, domain, token)]
     first = not seen.knows(tokens)
     older = loaded_entities(session, connection.engine, seen.older(session, everything=first or seen.written))
+    newer = [] if reload_once else _unversioned(others_than(older, session, connection.engine))
     seen.written = False
     # A savepoint's raise can be rolled back although the transaction commits.
     seen.remember([] if session.in_nested_transaction() else tokens, committed=False)
-    # A reloaded version would hide the conflict that the caller expects it to report.
-    entities = [each for each in older if each.state.mapper.version_id_col is None]
+    entities = _unversioned(older)
     seen.incomplete |= len(entities) < len(older)
-    if not entities:
+    if not entities and not newer:
         return
     # On MySQL, a read would fix the snapshot, and a later fence of another domain would miss its holder's last commit.
     if not is_mysql(connection.dialect.name):
@@ -56,25 +61,15 @@ def refresh_entities(session: Any, domain: object, token: object) -> None:
         if old_snapshot == "on" or (first and isolation != "read committed"):
             seen.suspects.update(each.state for each in entities)
         # A transaction with an old snapshot can commit its raise only if it uses no table.
-        if old_snapshot == "on" or _try_reload(session, connection, entities):
+        if old_snapshot == "on":
             return
-    seen.incomplete = True
-    warn_once(_OLD_ENTITIES)
+        reload_again(session, connection, newer)
+        if not entities or try_reload(session, connection, entities):
+            return
+    seen.incomplete |= bool(entities)
+    warn_once(_OLD_ENTITIES if entities else _NO_RELOAD)
 
 
-def _try_reload(session: Any, connection: Any, entities: list[Loaded]) -> bool:
-    try:
-        with connection.begin_nested():
-            reload(session, entities)
-    except Exception:
-        if connection.invalidated:
-            raise
-        # For example, the caller sets the tenant's schema or role only after the fence.
-        return False
-    finally:
-        for entity, state, values in entities:
-            # The caller may still read the entity of a deleted row. The flag makes `get` ask the database.
-            for name in values.keys() - state.dict.keys():
-                sys.modules["sqlalchemy.orm.attributes"].set_committed_value(entity, name, values[name])
-                state.expired = True
-    return True
+def _unversioned(entities: list[Loaded]) -> list[Loaded]:
+    """A reloaded version would hide the conflict that the caller expects it to report."""
+    return [each for each in entities if each.state.mapper.version_id_col is None]

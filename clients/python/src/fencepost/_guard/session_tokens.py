@@ -1,7 +1,7 @@
 """Finds the entities that a SQLAlchemy session has loaded before a token.
 
 While a fence accepts a token, no other holder has written since that token's first commit. Whatever the session has
-queried since then is therefore current, and only its first call with a token needs to look at all its entities.
+queried since then can therefore miss only the writes of its own holder, which repeated_reload.py covers.
 """
 
 import sys

@@ -14,6 +14,7 @@ from .driver import MYSQL_ROLLBACK, Driver, Values, first_column, is_mysql, kill
 from .entities import loaded_entities, reload
 from .grant import Grant
 from .open_transaction import in_transaction, require_only_reads, warn_of_commit
+from .repeated_reload import others_than, reload_again
 from .session_tokens import tokens_of
 from .support import T, is_a, run_now
 
@@ -257,8 +258,11 @@ class SqlAlchemySession(SqlAlchemyConnection):
         self._listen(session, "after_begin", self._reject_other_bind)
         tokens = [(engine, grant.domain, grant.token) for grant in grants]
         written = seen.written and not self.only_statements
-        older = seen.older(session, everything=written or seen.incomplete or not seen.knows(tokens))
-        reload(session, loaded_entities(session, engine, older))
+        everything = written or seen.incomplete or not seen.knows(tokens)
+        older = loaded_entities(session, engine, seen.older(session, everything=everything))
+        if not (self.reload_once or self.only_statements):
+            reload_again(session, self._connection, others_than(older, session, engine))
+        reload(session, older)
         seen.remember(tokens, committed=True)
         seen.incomplete, seen.written = False, self.only_statements
 

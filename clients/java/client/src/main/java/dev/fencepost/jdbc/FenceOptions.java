@@ -12,18 +12,20 @@ import org.jspecify.annotations.Nullable;
 public final class FenceOptions {
   static final Duration MAX_LIMIT = Duration.ofDays(1);
 
-  /** Each option is null at its default. */
+  /** These two are null at their default. */
   final @Nullable Duration limit;
   final @Nullable Integer isolation;
+  final boolean reloadOnce;
 
   /** Uses the defaults. */
   public FenceOptions() {
-    this(null, null);
+    this(null, null, false);
   }
 
-  private FenceOptions(@Nullable Duration limit, @Nullable Integer isolation) {
+  private FenceOptions(@Nullable Duration limit, @Nullable Integer isolation, boolean reloadOnce) {
     this.limit = limit;
     this.isolation = isolation;
+    this.reloadOnce = reloadOnce;
   }
 
   /**
@@ -33,7 +35,7 @@ public final class FenceOptions {
   @NullUnmarked
   public @NonNull FenceOptions withLimit(Duration value) {
     checkLimit(value);
-    return new FenceOptions(value, isolation);
+    return new FenceOptions(value, isolation, reloadOnce);
   }
 
   /** Sets a level such as {@link Connection#TRANSACTION_SERIALIZABLE}. The default is that of the connection. */
@@ -43,7 +45,15 @@ public final class FenceOptions {
       throw new IllegalArgumentException("The isolation level must be Connection.TRANSACTION_READ_COMMITTED, "
           + "TRANSACTION_REPEATABLE_READ or TRANSACTION_SERIALIZABLE, not " + level + ".");
     }
-    return new FenceOptions(limit, level);
+    return new FenceOptions(limit, level, reloadOnce);
+  }
+
+  /**
+   * Makes {@link SpringFence} refresh the entities of an open view once for each token, instead of on every call. They
+   * then miss what plain SQL or another session writes under the same lease.
+   */
+  public FenceOptions withReloadOnce() {
+    return new FenceOptions(limit, isolation, true);
   }
 
   static void checkLimit(Duration limit) {

@@ -84,7 +84,7 @@ final class JpaCall extends SpringCall {
   }
 
   @Override
-  void beforeWork(List<Grant> grants) {
+  void beforeWork(List<Grant> grants, FenceOptions options) {
     var session = session();
     EntityManager entities = session;
     var retrieveMode = entities.getProperties().getOrDefault(RETRIEVE_MODE, CacheRetrieveMode.USE);
@@ -98,9 +98,12 @@ final class JpaCall extends SpringCall {
     session.setCacheMode(CacheMode.IGNORE);
     if (view == null) return;
     var refreshed = SessionTokens.of(view).refreshed;
-    if (refreshed.containsAll(grants)) return;
-    withEntities(() -> translated(new LoadedEntities(view)::refreshAll));
-    refreshed.addAll(grants);
+    if (!refreshed.containsAll(grants)) {
+      withEntities(() -> translated(new LoadedEntities(view)::refreshAll));
+      refreshed.addAll(grants);
+    } else if (!options.reloadOnce) {
+      withEntities(() -> translated(() -> view.doWork(new LoadedEntities(view)::refreshAgain)));
+    }
   }
 
   @Override

@@ -5,6 +5,7 @@ import static org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer.UNFETCH
 import dev.fencepost.Grant;
 import dev.fencepost.internal.Guards;
 import jakarta.persistence.CacheRetrieveMode;
+import jakarta.persistence.CacheStoreMode;
 import jakarta.persistence.LockModeType;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -22,6 +23,7 @@ import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.Session;
+import org.hibernate.SessionBuilder;
 import org.hibernate.UnresolvableObjectException;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.EntityEntry;
@@ -43,6 +45,9 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * record that query.
  */
 final class LoadedEntities {
+  /** With this many entities, the refresh takes far longer than the rest of a short call. */
+  private static final int COSTLY_ENTITIES = 100;
+
   private final SessionImplementor session;
   private final List<Loaded> entities = new ArrayList<>();
   private final Set<Object> ownersOfChangedCollections = Collections.newSetFromMap(new IdentityHashMap<>());
@@ -82,6 +87,54 @@ final class LoadedEntities {
     }
   }
 
+  /** Serves a later {@code fenced} under the same tokens, because their own holder may have written. */
+  void refreshAgain(Connection connection) throws SQLException {
+    copyChanges(entities, connection);
+  }
+
+  /**
+   * Entities that were loaded under the token are usually current, and the program may rely on them. So this refresh
+   * replaces only the values that have changed, detaches nothing, and survives a query that fails.
+   */
+  private void copyChanges(List<Loaded> chosen, Connection connection) throws SQLException {
+    if (chosen.isEmpty()) return;
+    warnIfCostly(chosen);
+    var savepoint = connection.setSavepoint();
+    try (var other = openReader(connection)) {
+      for (var each : chosen) each.copyChangesFrom(other);
+    } catch (RuntimeException | LinkageError error) {
+      // On MySQL, a deadlock ends the whole transaction.
+      if (Sql.hasCode(error, FencedTransaction.DEADLOCK)) throw error;
+      // For example, the caller sets the tenant's schema or role only after the fence.
+      connection.rollback(savepoint);
+      Guards.warnOnce("SpringFence could not refresh the entities of an open view (" + error.getClass().getName()
+          + "), so they may miss a write under this lease. Call EntityManager.refresh after the fence.");
+    }
+    connection.releaseSavepoint(savepoint);
+  }
+
+  /** This session shares the tenant and the connection, but its errors do not mark the transaction for rollback. */
+  private Session openReader(Connection connection) {
+    Session parent = session;
+    SessionBuilder builder = parent.sessionWithOptions();
+    return asReader(builder.connection(connection).openSession());
+  }
+
+  private static Session asReader(Session other) {
+    other.setHibernateFlushMode(FlushMode.MANUAL);
+    other.setProperty(JpaCall.RETRIEVE_MODE, CacheRetrieveMode.BYPASS);
+    // The transaction may have written these rows, and may still roll back.
+    other.setProperty("jakarta.persistence.cache.storeMode", CacheStoreMode.BYPASS);
+    return other;
+  }
+
+  private static void warnIfCostly(List<Loaded> chosen) {
+    if (chosen.size() < COSTLY_ENTITIES) return;
+    Guards.warnOnce("An open view holds " + COSTLY_ENTITIES + " or more entities, and each call of SpringFence refreshes "
+        + "them all. Clear the EntityManager, or call fenced with FenceOptions.withReloadOnce() if their rows change only "
+        + "through these entities.");
+  }
+
   /** Serves {@code advance}, for this thread's sessions on a data source. It keeps their unsaved changes. */
   static void repair(DataSource source, Connection connection, Grant grant) throws SQLException {
     for (var resource : List.copyOf(TransactionSynchronizationManager.getResourceMap().entrySet())) {
@@ -93,8 +146,13 @@ final class LoadedEntities {
           && holder.getEntityManager().getDelegate() instanceof SessionImplementor session
           && session.isTransactionInProgress()) {
         var tokens = SessionTokens.of(session);
-        if (tokens.refreshed.contains(grant) || tokens.repaired.contains(grant)) continue;
-        new LoadedEntities(session).repairAll(connection);
+        if (tokens.refreshed.contains(grant) || tokens.repaired.contains(grant)) {
+          new LoadedEntities(session).repairAgain(connection);
+          continue;
+        }
+        var loaded = new LoadedEntities(session);
+        loaded.repairable().forEach(Loaded::warnOfCollections);
+        loaded.repairAll(connection);
         tokens.repaired.add(grant);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
           @Override
@@ -107,19 +165,36 @@ final class LoadedEntities {
     }
   }
 
+  /** An old version already fails the flush. Programs rely on that for values that they read before the fence. */
+  private List<Loaded> repairable() {
+    return entities.stream().filter(each -> each.stored && !each.persister.isVersioned()).toList();
+  }
+
+  private static boolean mayHaveOldSnapshot(Connection connection) throws SQLException {
+    return !Sql.isPostgres(connection) && connection.getTransactionIsolation() == Connection.TRANSACTION_REPEATABLE_READ;
+  }
+
+  /** Serves a later {@code advance} under the same token. */
+  private void repairAgain(Connection connection) throws SQLException {
+    var chosen = repairable();
+    if (!chosen.isEmpty() && mayHaveOldSnapshot(connection)) {
+      // A plain read could replace a value by an older one.
+      warnIfCostly(chosen);
+      repairAll(connection);
+    } else {
+      copyChanges(chosen, connection);
+    }
+  }
+
   private void repairAll(Connection connection) throws SQLException {
     if (entities.isEmpty()) return;
-    boolean oldSnapshot =
-        !Sql.isPostgres(connection) && connection.getTransactionIsolation() == Connection.TRANSACTION_REPEATABLE_READ;
+    boolean oldSnapshot = mayHaveOldSnapshot(connection);
     BooleanSupplier mayCascade = () -> !hasChanges() && !oldSnapshot
         && entities.stream().noneMatch(each -> each.persister.isVersioned() || each.row() == null);
-    for (var each : entities) {
-      // An old version already fails the flush. Programs rely on that for values that they read before the fence.
-      if (!each.stored || each.persister.isVersioned() || !session.contains(each.entity)) continue;
-      each.warnOfCollections();
-      if (!each.repair(connection, oldSnapshot, mayCascade)) {
+    for (var each : repairable()) {
+      if (session.contains(each.entity) && !each.repair(connection, oldSnapshot, mayCascade)) {
         Guards.warnOnce("A " + each.persister.getEntityName() + " from before SpringFence.advance may keep old "
-            + "values, and so undo the previous holder's write. Use SpringFence.fenced, or load it after the fence.");
+            + "values, and so undo a later write to its row. Use SpringFence.fenced, or load it after the fence.");
       }
     }
   }
@@ -143,7 +218,7 @@ final class LoadedEntities {
       persister = entry.getPersister();
       stored = entry.isExistsInDatabase() && (entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY);
       values = persister.getValues(entity);
-      original = entry.getLoadedState() == null ? values : entry.getLoadedState();
+      original = entry.getLoadedState() == null ? values : entry.getLoadedState().clone();
       edited = stored ? differences(values) : List.of();
     }
 
@@ -202,7 +277,7 @@ final class LoadedEntities {
     void refresh(LockModeType lock) {
       if (ownersOfLoadedCollections.contains(entity) || (persister.hasCascades() && !ownersOfLoadedCollections.isEmpty())) {
         refreshColumns(lock);
-        session.getFactory().getEventEngine().getCallbackRegistry().postLoad(entity);
+        runPostLoad();
       } else if (lock == LockModeType.NONE) {
         session.refresh(entity);
       } else {
@@ -213,31 +288,57 @@ final class LoadedEntities {
     /** Copies the columns from a second session in the same transaction. */
     private void refreshColumns(LockModeType lock) {
       Session parent = session;
-      try (Session other = parent.sessionWithOptions().connection().openSession()) {
-        other.setHibernateFlushMode(FlushMode.MANUAL);
-        other.setProperty(JpaCall.RETRIEVE_MODE, CacheRetrieveMode.BYPASS);
+      try (Session other = asReader(parent.sessionWithOptions().connection().openSession())) {
         Object copy = other.find(persister.getMappedClass(), id, lock);
         if (copy == null) throw new UnresolvableObjectException(id, persister.getEntityName());
-        var fresh = persister.getValues(Hibernate.unproxy(copy));
-        var state = original.clone();
-        for (int at = 0; at < fresh.length; at++) {
-          var type = persister.getPropertyTypes()[at];
-          if (type.isCollectionType() || values[at] == UNFETCHED_PROPERTY) continue;
-          if (fresh[at] == UNFETCHED_PROPERTY) {
-            Guards.warnOnce("The lazy column " + persister.getEntityName() + "." + persister.getPropertyNames()[at]
-                + " was loaded before the fence, and may be old. Load it after the fence.");
-            continue;
-          }
-          Object value = adopted(type, fresh[at], values[at]);
-          persister.setValue(entity, at, value);
-          state[at] = type.deepCopy(value, session.getFactory());
+        copyColumns(copy, List.of());
+      }
+    }
+
+    void copyChangesFrom(Session other) {
+      Object copy = other.find(persister.getMappedClass(), id);
+      if (copy == null) {
+        // Row-level security may only hide the row. If the entity were detached, its later changes would be lost.
+        Guards.warnOnce("An open view holds a " + persister.getEntityName() + " whose row is deleted or hidden, so it "
+            + "was not refreshed. Detach it, or call EntityManager.refresh after the fence.");
+      } else if (copyColumns(copy, edited)) {
+        runPostLoad();
+      }
+    }
+
+    private void runPostLoad() {
+      session.getFactory().getEventEngine().getCallbackRegistry().postLoad(entity);
+    }
+
+    /** Returns whether a value has changed. The properties in {@code kept} keep their unsaved changes. */
+    private boolean copyColumns(Object copy, List<Integer> kept) {
+      var fresh = persister.getValues(Hibernate.unproxy(copy));
+      // A read-only entity has no state for the flush.
+      var state = entry.getLoadedState();
+      boolean changed = false;
+      for (int at = 0; at < fresh.length; at++) {
+        var type = persister.getPropertyTypes()[at];
+        if (type.isCollectionType() || values[at] == UNFETCHED_PROPERTY || kept.contains(at)) continue;
+        // This also skips the placeholder that Hibernate keeps for the owner of a one-way collection.
+        if (fresh[at] == values[at] && !edited.contains(at)) continue;
+        if (fresh[at] == UNFETCHED_PROPERTY) {
+          Guards.warnOnce("The lazy column " + persister.getEntityName() + "." + persister.getPropertyNames()[at]
+              + " was loaded before the fence, and may be old. Load it after the fence.");
+          continue;
         }
-        // A read-only entity has no state for the flush.
-        if (entry.getLoadedState() == null) return;
+        Object value = adopted(type, fresh[at], values[at]);
+        if (state != null) state[at] = type.deepCopy(value, session.getFactory());
+        // The program may still hold the old object, and change it later.
+        if (type.isEqual(value, values[at], session.getFactory())) continue;
+        persister.setValue(entity, at, value);
+        changed = true;
+      }
+      if (changed && state != null && persister.isVersioned()) {
         var held = entry.getLockMode();
-        entry.postUpdate(entity, state, persister.isVersioned() ? persister.getVersion(entity) : null);
+        entry.postUpdate(entity, state, persister.getVersion(entity));
         entry.setLockMode(held);
       }
+      return changed;
     }
 
     /** Returns a value of the second session with the references of this one. An embeddable keeps its collections. */

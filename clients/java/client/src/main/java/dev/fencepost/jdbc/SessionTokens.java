@@ -9,7 +9,7 @@ import java.util.WeakHashMap;
 import org.hibernate.Session;
 import org.hibernate.SessionEventListener;
 
-/** The tokens under which a session's entities are current. No earlier holder can write after a committed raise. */
+/** The tokens under which a session's entities can miss only the writes of their own holder. */
 final class SessionTokens {
   private static final Map<Session, SessionTokens> ALL = Collections.synchronizedMap(new WeakHashMap<>());
 

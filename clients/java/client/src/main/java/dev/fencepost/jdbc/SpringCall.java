@@ -53,7 +53,7 @@ class SpringCall {
     return target instanceof SingleConnectionDataSource ? target.getConnection() : null;
   }
 
-  void beforeWork(List<Grant> grants) {}
+  void beforeWork(List<Grant> grants, FenceOptions options) {}
 
   void flush() {}
 
@@ -79,7 +79,7 @@ class SpringCall {
         FencedTransaction transaction = null;
         try {
           transaction = start(call);
-          T value = transaction == null ? null : runWork(call, transaction, work);
+          T value = transaction == null ? null : runWork(call, options, transaction, work);
           // An attempt without work commits too, because a rollback would detach the entities of an open view.
           manager.commit(status);
           if (transaction != null) return value;
@@ -122,10 +122,10 @@ class SpringCall {
   }
 
   private <T, E extends Exception> T runWork(
-      FencedCall call, FencedTransaction transaction, SpringFence.Work<T, E> work) throws E {
+      FencedCall call, FenceOptions options, FencedTransaction transaction, SpringFence.Work<T, E> work) throws E {
     var restore = new Restore(transaction);
     TransactionSynchronizationManager.registerSynchronization(restore);
-    beforeWork(call.grants);
+    beforeWork(call.grants, options);
     T value = work.run();
     // This callback is the last one, so the checks cover the application's own.
     TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {

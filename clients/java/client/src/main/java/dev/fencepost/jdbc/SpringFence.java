@@ -63,8 +63,9 @@ public final class SpringFence {
    * Runs the work in a new transaction of the manager, with the promises and errors of {@link Fence#fenced(DataSource,
    * List, FenceOptions, Fence.Work)}. Any exception rolls it back, also a checked one. The work runs at most once.
    *
-   * <p>The first call under a token refreshes the entities of an open view. A loaded collection only loses its deleted
-   * members, and causes a warning. The work bypasses the second-level cache.
+   * <p>Each call refreshes the entities of an open view, unless the options have {@link FenceOptions#withReloadOnce}. A
+   * loaded collection is not reloaded, and causes a warning if it is older than the token.
+   * The work bypasses the second-level cache.
    *
    * @throws IllegalStateException inside another transaction, or if an open view has unsaved changes
    * @throws IllegalArgumentException unless the manager is for JDBC, or for JPA on Hibernate

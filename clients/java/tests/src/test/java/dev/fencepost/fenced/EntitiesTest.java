@@ -137,6 +137,14 @@ final class EntitiesTest {
     return SpringFence.fenced(jpa.manager(), FencedLease.of(grant), new FenceOptions().withLimit(LIMIT), work);
   }
 
+  private int fencedOnce(SpringFence.Work<Integer, RuntimeException> work) {
+    return SpringFence.fenced(jpa.manager(), FencedLease.of(grant), new FenceOptions().withReloadOnce().withLimit(LIMIT), work);
+  }
+
+  private static long warned(String text) {
+    return WARNINGS.stream().filter(line -> line.contains(text)).count();
+  }
+
   private Item findItem() {
     return jpa.entities().find(Item.class, item.id);
   }
@@ -186,13 +194,74 @@ final class EntitiesTest {
   }
 
   @Test
-  void laterCallsUnderOneTokenLoadNothing() throws Exception {
+  void aLaterCallSeesItsHoldersOtherWrites() throws Exception {
+    jpa.inView(() -> {
+      fenced(() -> withUnpaidInvoices().n);
+      var held = jpa.entities().find(Customer.class, "c");
+      var address = held.address;
+      var lazyParts = jpa.entities().find(Kit.class, kit.id).parts;
+      other.update("update customer set n = 50, version = 1");
+      fenced(() -> {
+        assertEquals(List.of(100, 1, 2), List.of(held.doubled, held.invoices.size(), lazyParts.size()));
+        assertSame(address, held.address);
+        return held.n -= 10;
+      });
+      other.update("delete from part where id = ?", lazyParts.get(0).id);
+      other.update("update part set n = 7");
+      return fenced(() -> lazyParts.get(1).n++);
+    });
+    assertEquals(40, stored("select n from customer where version = 2"));
+    assertEquals(8, stored("select n from part"));
+  }
+
+  @Test
+  void aLaterAdvanceSeesOtherWritesAndKeepsChanges() throws Exception {
+    jpa.inView(() -> {
+      fenced(() -> findItem().n);
+      other.update("update item set n = 50");
+      inTransaction(() -> {
+        findItem().note = "kept";
+        SpringFence.advance(source, grant, LIMIT);
+        findItem().n -= 10;
+      });
+      return null;
+    });
+    assertEquals(40, stored("select n from item where note = 'kept'"));
+  }
+
+  @Test
+  void aLaterCallSurvivesARefreshThatFails() throws Exception {
+    jpa.inView(() -> {
+      fenced(() -> findItem().n + jpa.entities().find(Part.class, kit.parts.get(0).id).n);
+      other.execute("alter table part drop column n");
+      return fenced(() -> findItem().n++);
+    });
+    assertEquals(1, stored("select n from item"));
+  }
+
+  @Test
+  void costlyRefreshesGetOneWarning() throws Exception {
+    var log = Logger.getLogger("dev.fencepost");
+    log.setFilter(line -> WARNINGS.add(line.getMessage()));
+    try {
+      jpa.inView(() -> {
+        inTransaction(() -> Stream.generate(Versioned::new).limit(100).forEach(jpa.entities()::persist));
+        for (int call = 0; call < 3; call++) fenced(() -> 0);
+        return null;
+      });
+    } finally {
+      log.setFilter(null);
+    }
+    assertEquals(1, warned("withReloadOnce"));
+  }
+
+  @Test
+  void withReloadOnceLaterCallsLoadNothing() throws Exception {
     var statistics = jpa.factory().unwrap(SessionFactory.class).getStatistics();
     jpa.inView(() -> {
       fenced(() -> withUnpaidInvoices().n);
       statistics.setStatisticsEnabled(true);
-      inTransaction(() -> SpringFence.advance(source, grant, LIMIT));
-      assertEquals(1, fenced(() -> jpa.entities().find(Customer.class, "c").invoices.size()));
+      assertEquals(1, fencedOnce(() -> jpa.entities().find(Customer.class, "c").invoices.size()));
       return null;
     });
     assertEquals(0, statistics.getPrepareStatementCount());
@@ -218,7 +287,7 @@ final class EntitiesTest {
     }
     assertEquals(11, stored("select n from customer where city = 'new' and version = 2"));
     assertEquals(2, stored("select count(*) from invoice where charges = 1"));
-    assertEquals(1, WARNINGS.stream().filter(line -> line.contains("Customer was loaded before the fence")).count());
+    assertEquals(1, warned("Customer was loaded before the fence"));
   }
 
   @Test
@@ -228,7 +297,7 @@ final class EntitiesTest {
     assertEquals(10, jpa.inView(() -> {
       fenced(() -> 0);
       var held = findItem();
-      return fenced(() -> held.n);
+      return fencedOnce(() -> held.n);
     }));
   }
 
