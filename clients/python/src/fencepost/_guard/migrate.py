@@ -189,7 +189,7 @@ def _protecting(*tables: _Protection) -> Iterator[None]:
 
 async def _install_postgres(driver: Driver, role: str | None) -> None:
     # A driver that prepares its statements cannot send several at once.
-    await driver.query(f"do $block$ begin execute $file${shipped('postgres.sql')}$file$; end $block$")
+    await driver.query(f"do $block$ begin execute $shipped${shipped('postgres.sql')}$shipped$; end $block$")
     if role is not None:
         await driver.query("select fencing.grant_access(cast(%s as name))", role)
 
