@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { format, resolveConfig } from 'prettier';
 import { publicDescriptors, reflectionIndex, releasedSymbols } from './generate/descriptors.js';
 import { goMessages } from './generate/go.js';
-import { guardFiles } from './generate/guards.js';
+import { guardFiles, mysqlProtectFile } from './generate/guards.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
 import { jsonTypes, publicCodecs } from './generate/public.js';
@@ -20,6 +20,8 @@ const { check } = parseArgs({ options: { check: { type: 'boolean', default: fals
 const api = load('fencepost/v1', 'fencepost');
 const internal = load('fencepost/internal', 'fencepost');
 const descriptors = publicDescriptors();
+// The Go module's copy is made from this file.
+await update('src/guard/mysql/protect.sql', mysqlProtectFile());
 const files = {
   ...(await guardFiles()),
   'clients/go/internal/generated/lease.go': goMessages(api),
@@ -35,10 +37,16 @@ const files = {
   'src/wire/generated/v1.ts': publicCodecs(api, releasedSymbols('0.3.0')),
 };
 
-for (const [name, content] of Object.entries(files)) {
+for (const [name, content] of Object.entries(files)) await update(name, content);
+
+/**
+ * @param {string} name
+ * @param {string | Uint8Array} content
+ */
+async function update(name, content) {
   const path = join(root, name);
   const bytes = typeof content === 'string' ? await sourceFile(path, content) : content;
-  if (existsSync(path) && readFileSync(path).equals(bytes)) continue;
+  if (existsSync(path) && readFileSync(path).equals(bytes)) return;
   if (check) {
     console.error(`${name} does not match its sources; run npm run generate`);
     process.exitCode = 1;

@@ -1,4 +1,5 @@
 /** The guards' SQL and Lua for the Go module. The Python and Java builds copy them. See docs/internals/fenced.md. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runnerImport } from 'vite';
 import { root } from '../prepare.js';
@@ -11,6 +12,14 @@ const NOTICE = '-- Generated from src/guard by `npm run generate`. Do not edit.\
  */
 async function load(path) {
   return (await runnerImport(join(root, 'src/guard', path))).module;
+}
+
+/** Joins the parts of MySQL's `protect.sql`. Users apply that file by name, and its SQL cannot include another. */
+export function mysqlProtectFile() {
+  const folder = join(root, 'src/guard/mysql/protect');
+  const names = readdirSync(folder).sort();
+  const parts = names.map((name) => readFileSync(join(folder, name), 'utf8'));
+  return Buffer.from([NOTICE.replace('src/guard', 'src/guard/mysql/protect'), ...parts].join('\n'));
 }
 
 /** @returns {Promise<Record<string, Buffer>>} the content of each file, by its path */

@@ -159,18 +159,35 @@ func (m Migration) onMySQL(ctx context.Context, db *sql.DB, tables []protection)
 			break
 		}
 	}
-	if err := execAll(ctx, conn, statements); err != nil || tables == nil {
+	if err := execAll(ctx, conn, statements); err != nil {
 		return err
 	}
-	// Strings cannot fail to encode.
-	text, _ := json.Marshal(tables)
-	// A procedure of MySQL cannot create triggers, so this one returns the statements.
-	triggers, err := queryAll(ctx, conn, "call fencing_protect_all_sql(?)", string(text))
+	if tables != nil {
+		// Strings cannot fail to encode.
+		text, _ := json.Marshal(tables)
+		if err := changeTriggers(ctx, conn, "call fencing_protect_all_sql(?)", string(text)); err != nil {
+			return err
+		}
+	}
+	err = changeTriggers(ctx, conn, "call fencing_upgrade_sql()")
+	if err != nil && (mysql{}).isContention(err) {
+		// These tables stay protected, and the caller has not asked to change them. The doctor names them.
+		return nil
+	}
+	return err
+}
+
+// changeTriggers runs the statements that a procedure returns, because a procedure of MySQL cannot create triggers.
+func changeTriggers(ctx context.Context, conn *sql.Conn, call string, arguments ...any) error {
+	triggers, err := queryAll(ctx, conn, call, arguments...)
 	if err != nil {
 		return err
 	}
 	if err := execAll(ctx, conn, triggers); err != nil {
-		return errors.Join(err, execAll(ctx, conn, []string{"unlock tables", "drop view if exists fencing_locked"}))
+		if cleanup := execAll(ctx, conn, []string{"unlock tables", "drop view if exists fencing_locked"}); cleanup != nil {
+			return errors.Join(err, cleanup)
+		}
+		return err
 	}
 	return nil
 }

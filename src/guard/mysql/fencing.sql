@@ -1,7 +1,8 @@
--- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 5.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 6.
 --
 -- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
--- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed.
+-- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed
+-- that does not serve this one.
 -- To make tables reject unfenced writes, also apply protect.sql:
 --   cat fencing.sql protect.sql | mysql app
 -- The procedures run with the privileges of the account that applies the file. Do not use the account of the
@@ -43,6 +44,7 @@ set session lock_wait_timeout = 1, innodb_lock_wait_timeout = 1;
 
 create table if not exists fencing_settings (
   only_row tinyint not null default 1 primary key check (only_row = 1),
+  -- The oldest version of this file that the schema serves. The schema's own is in `schema_version`, added below.
   version integer not null,
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
@@ -88,13 +90,17 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 5) then
+  if exists (select 1 from fencing_settings s where s.version > 6) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
   if not exists (select 1 from information_schema.columns c
     where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
     alter table fencing_settings add id char(36) character set ascii;
+  end if;
+  if not exists (select 1 from information_schema.columns c
+    where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'schema_version') then
+    alter table fencing_settings add schema_version integer not null default 0;
   end if;
   -- The trigger for floors follows the procedures to a new owner.
   /*M!
@@ -106,8 +112,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version = 5 and s.id is not null) then
-    insert into fencing_settings (version, id) values (5, v_id) on duplicate key update version = 5, id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 6 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 6, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 6), id = coalesce(id, v_id);
   end if;
 end //
 call fencing_install() //

@@ -2,6 +2,8 @@
 import { expect } from 'vitest';
 import type { RedisConnection } from '../../servers/redis.js';
 import type { Adapter } from '../../process/conformance/adapter.js';
+import { IN_GATE } from '../../support/gate.js';
+import { until } from '../../support/until.js';
 import { COUNTERS, type Database } from './database.js';
 import { succeeded } from './scenarios.js';
 import { headersOf, SHARED, tokenOf } from './stage.js';
@@ -40,6 +42,35 @@ export async function migration(adapter: Adapter, database: Database, connect: (
   for (const sql of ['update counters set id = 2', 'insert into notes values (2)']) await database.one(sql, 'fresh');
   for (const sql of ['update counters set n = 2', 'delete from notes'])
     await expect(database.one(sql, 'fresh')).rejects.toThrow(/protected/);
+  if (database.dialect === 'mysql')
+    await laterMysqlMigration(adapter, database, { ...fields, protect: {}, protectColumn: {} });
+}
+
+/** A migration that names no table still updates the protected ones, and accepts a newer schema that serves it. */
+async function laterMysqlMigration(adapter: Adapter, database: Database, fields: object): Promise<void> {
+  await database.one('delete from fencing_protection', 'fresh');
+  await database.one('update fencing_settings set schema_version = 99', 'fresh');
+  succeeded(await adapter.send('migrate', fields).result());
+  expect(Number(await database.one('select count(*) from fencing_protection', 'fresh'))).toBe(2);
+  expect(await database.one('select id from fencing_settings', 'fresh')).toBeNull();
+  if (!IN_GATE) await mysqlMigrationBesideReader(adapter, database, fields);
+  await database.one('update fencing_settings set version = 99', 'fresh');
+  expect((await adapter.send('migrate', fields).result()).message).toMatch(/newer version|version 99/);
+}
+
+/** A table that is in use keeps its triggers, and does not fail a migration that has not named it. */
+async function mysqlMigrationBesideReader(adapter: Adapter, database: Database, fields: object): Promise<void> {
+  // The triggers name their table, so a rename outdates them.
+  await database.one('rename table notes to memos', 'fresh');
+  const reading = database.one('select sleep(600) from memos limit 1', 'fresh').catch(() => undefined);
+  const reader = async () =>
+    Number(await database.one("select max(id) from information_schema.processlist where state = 'User sleep'"));
+  await until('the reader', async () => (await reader()) > 0);
+  const result = await adapter.send('migrate', fields).result();
+  await database.one(`kill query ${await reader()}`);
+  await reading;
+  succeeded(result);
+  await expect(database.one('delete from memos', 'fresh')).rejects.toThrow(/writing to notes/);
 }
 
 export async function headers(adapter: Adapter): Promise<void> {

@@ -10,7 +10,7 @@ import { MARIADB_AND_MYSQL, MariadbServer, newPool, type Pool, type PoolConnecti
 import { FULL_TAG, inFullRun } from '../../support/gate.js';
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
-import { series } from './database.js';
+import { series, states } from './database.js';
 
 // The table's name sorts before fencing_fence, which matters for the order of locks.
 const BY_DOMAIN: Protection = { table: 'account', by: 'domain', value: D };
@@ -19,19 +19,6 @@ const INSERT = `insert into account (id, domain) values (2, '${D}')`;
 const UPDATE = 'update account set qty = qty + 1';
 const DELETE = 'delete from account';
 const MAINTENANCE = "set @fencing_maintenance = 'on'";
-
-/** Runs the statements, and returns the SQLSTATE of each, or `ok`. */
-async function states(connection: PoolConnection, ...statements: string[]): Promise<string> {
-  const all = [];
-  for (const sql of statements)
-    all.push(
-      await connection.query(sql).then(
-        () => 'ok',
-        (error: unknown) => (error as { sqlState: string }).sqlState,
-      ),
-    );
-  return all.join(' ');
-}
 
 describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('an operator', () => {
@@ -93,7 +80,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       const protections = [{ ...BY_COLUMN, columns: ['qty'], operations: ['update'] }];
       await store.migrate('app', protections);
       expect(await states(app, 'begin', advance(5), UPDATE, 'select * from fencing_fences')).toBe('ok ok ok ok');
-      expect(await store.migrate('app', protections)).toBe(5);
+      expect(await store.migrate('app', protections)).toBe(6);
     });
 
     it('runs concurrent migrations in turn', async () => {
@@ -148,7 +135,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
           expect(status).toBe('applied');
         }
       };
-      const upgrade = store.migrate(undefined, [BY_DOMAIN]).then(() => prune('old/'));
+      const upgrade = store.migrate().then(() => prune('old/'));
       await Promise.all([work(), upgrade.finally(() => (state.running = false))]);
       expect(await guard().open(lease(5, { domain: 'old/1' }))).toEqual({ status: 'stale', fence: 6n });
       expect([await states(owner, UPDATE, MAINTENANCE, UPDATE), await findings()]).toEqual(['FT002 ok ok', []]);

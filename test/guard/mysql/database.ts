@@ -1,7 +1,7 @@
 /** A MariaDB or MySQL server with the fencing procedures and a small table, for tests that use plain SQL. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type MariadbKind, MariadbServer, type Pool } from '../../servers/mariadb.js';
+import { type MariadbKind, MariadbServer, type Pool, type PoolConnection } from '../../servers/mariadb.js';
 
 /** The package's SQL files, in the order in which they are applied. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;
@@ -34,6 +34,19 @@ export function settingsSql({ product }: MariadbKind): string {
     'wait_timeout',
   ];
   return `select concat_ws(' ', ${[...shared, ...own].map((name) => `@@session.${name}`).join(', ')}) as settings`;
+}
+
+/** Runs the statements, and returns the SQLSTATE of each, or `ok`. */
+export async function states(connection: PoolConnection, ...statements: string[]): Promise<string> {
+  const all = [];
+  for (const sql of statements)
+    all.push(
+      await connection.query(sql).then(
+        () => 'ok',
+        (error: unknown) => (error as { sqlState: string }).sqlState,
+      ),
+    );
+  return all.join(' ');
 }
 
 export class FencedDatabase implements AsyncDisposable {

@@ -11,6 +11,7 @@ set session lock_wait_timeout = 1, innodb_lock_wait_timeout = 1
 //
 create table if not exists fencing_settings (
   only_row tinyint not null default 1 primary key check (only_row = 1),
+  -- The oldest version of this file that the schema serves. The schema's own is in `schema_version`, added below.
   version integer not null,
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
@@ -49,13 +50,17 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 5) then
+  if exists (select 1 from fencing_settings s where s.version > 6) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
   if not exists (select 1 from information_schema.columns c
     where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'id') then
     alter table fencing_settings add id char(36) character set ascii;
+  end if;
+  if not exists (select 1 from information_schema.columns c
+    where c.table_schema = database() and c.table_name = 'fencing_settings' and c.column_name = 'schema_version') then
+    alter table fencing_settings add schema_version integer not null default 0;
   end if;
   -- The trigger for floors follows the procedures to a new owner.
   /*M!
@@ -67,8 +72,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version = 5 and s.id is not null) then
-    insert into fencing_settings (version, id) values (5, v_id) on duplicate key update version = 5, id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 6 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 6, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 6), id = coalesce(id, v_id);
   end if;
 end
 //
@@ -903,13 +909,26 @@ drop procedure if exists fencing_install
 //
 create procedure fencing_install()
 begin
-  declare v_version int;
-  -- The table does not exist if fencing.sql has not been applied.
-  declare continue handler for sqlstate '42S02' set v_version = null;
-  set v_version = (select max(s.version) from fencing_settings s);
-  if not v_version <=> 5 then
-    signal sqlstate '45000' set message_text = 'this file needs version 5 of fencing: apply fencing.sql of the same package first';
+  declare v_served boolean default false;
+  begin
+    -- The table or its column does not exist if fencing.sql has not been applied.
+    declare exit handler for sqlstate '42S02', sqlstate '42S22' begin end;
+    select count(*) into v_served from fencing_settings s where s.version between 5 and 6 and s.schema_version >= 6;
+  end;
+  if not v_served then
+    signal sqlstate '45000' set message_text = 'this file needs version 6 of fencing: apply fencing.sql of the same package first';
   end if;
+  -- This file replaces no procedure with the comment `planner`, because it may be of a newer version. Those of this
+  -- version must still follow the others to a new owner.
+  /*M!
+  for planner in (
+    select r.routine_name as name from information_schema.routines r, fencing_settings s
+    where r.routine_schema = database() and left(r.routine_name, 8) = 'fencing_' and r.routine_comment = 'planner'
+      and hex(r.definer) <> hex(current_user()) and s.schema_version = 6
+  ) do
+    execute immediate concat('drop procedure `', replace(planner.name, '`', '``'), '`');
+  end for;
+  */
 end
 //
 call fencing_install()
@@ -1022,16 +1041,228 @@ check_row: begin
 end /*!999999 " */
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
-fencing_plan_triggers(
+fencing_maintain_event()
+sql security invoker
+begin
+  if substring_index(user(), '@', 1) <> 'event_scheduler' or not exists (
+    select 1 from information_schema.routines r
+    where r.routine_schema = database() and r.routine_name = 'fencing_check' and hex(r.definer) = hex(current_user())
+  ) then
+    signal sqlstate 'FT002' set message_text =
+      'call fencing_maintain_event in an event whose definer is the owner of the fencing procedures';
+  end if;
+  set @fencing_maintained_event = true;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_admit(p_relation varchar(192) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4)
+begin
+  -- The query of fencing_check is repeated here, because a further call would slow every statement.
+  check_row: begin
+    if cast(@fencing_judged as binary) = concat(now(6)) or cast(@fencing_claimed_in as binary) = 'fencing_enter' then
+      if exists (
+        select 1 from fencing_fence f where f.domain = cast(p_old as binary) and f.domain = cast(p_new as binary)
+          and locate(cast(concat(json_quote(p_old), ': ', json_quote(concat(f.token))) as binary), cast(@fencing_claims as binary))
+        lock in share mode
+      ) then
+        leave check_row;
+      end if;
+    end if;
+    if @fencing_maintained_event is null or substring_index(user(), '@', 1) <> 'event_scheduler'
+      or cast(@fencing_claimed_in as binary) = 'fencing_enter' then
+      call fencing_judge_unless_maintained(p_relation, p_old, p_new);
+    end if;
+  end;
+  -- Every claim and fencing_leave revoke the pass, by setting @fencing_judged to null.
+  -- A whole second or a future time shows that the session has set its clock. Outside ASCII, equal bytes could be
+  -- different names in two character sets. SELECT INTO must come last, because it sets row_count() to 1.
+  select if(microsecond(now(6)) > 0 and now(6) < sysdate(6) and length(p_new) = char_length(p_new),
+    cast(concat(now(6), sysdate(2), p_new) as binary), null), coalesce(cast(@fencing_judged as binary), '')
+  into @fencing_pass, @fencing_judged;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_admit_holder(p_relation varchar(192) character set utf8mb4, p_likely text character set utf8mb4)
+begin
+  declare v_claims longtext character set utf8mb4 default @fencing_claims;
+  declare v_domain text character set utf8mb4 default
+    if(locate(cast(concat(json_quote(p_likely), ':') as binary), cast(v_claims as binary)),
+      p_likely, json_unquote(json_extract(json_keys(v_claims), '$[0]')));
+  call fencing_admit(p_relation, v_domain, v_domain);
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_admit_or_interrupt(
+  p_relation varchar(192) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
+)
+begin
+  declare exit handler for sqlstate 'FT001', sqlstate 'FT002' begin
+    get diagnostics condition 1 @fencing_rejection = message_text;
+    kill query connection_id();
+    resignal;
+  end;
+  call fencing_admit(p_relation, p_old, p_new);
+end /*!999999 " */
+//
+create table if not exists fencing_protection (
+  relation varchar(64) character set utf8mb4 collate utf8mb4_bin not null primary key,
+  definition longtext character set utf8mb4
+) engine = InnoDB
+//
+create or replace view fencing_protected as
+  select t.event_object_table as relation, t.event_manipulation as operation, t.action_statement as judged_by
+  from information_schema.triggers t
+  where t.trigger_schema = database() and t.trigger_name like 'fencing\_%' and t.trigger_name not like '%\_after%'
+//
+create or replace sql security invoker view fencing_programs as
+  select r.routine_type = 'PROCEDURE' as is_procedure,
+    lower(convert(r.routine_definition using utf8mb4)) collate utf8mb4_bin as body
+  from information_schema.routines r where r.routine_schema = database() and left(r.routine_name, 8) <> 'fencing_'
+  union all select false, lower(convert(t.action_statement using utf8mb4)) collate utf8mb4_bin
+  from information_schema.triggers t
+  where t.trigger_schema = database() and left(t.trigger_name, 8) <> 'fencing_' and t.trigger_name <> 'fencepost_floors'
+//
+create or replace sql security invoker view fencing_nested_programs as
+  select p.body from fencing_programs p where not p.is_procedure
+    or exists (select 1 from fencing_programs c where not c.is_procedure and (c.body regexp '\\bcall\\b') is not false)
+//
+create or replace sql security invoker view fencing_handled as
+  select t.table_name as relation from information_schema.tables t
+  where t.table_schema = database()
+    and exists (select 1 from fencing_nested_programs p
+      where (p.body regexp '\\bhandler\\s+for\\b(?!\\s+not\\s+found\\s+\\w)') is not false)
+    and exists (select 1 from fencing_nested_programs p
+      where p.body is null or locate(lower(convert(t.table_name using utf8mb4)) collate utf8mb4_bin, p.body) > 0)
+//
+create /*!999999 " */ procedure if not exists
+fencing_read_triggers(
+  p_table varchar(64) character set utf8mb4, out o_count integer, out o_definition longtext character set utf8mb4
+)
+comment 'planner'
+begin
+  declare v_column text character set utf8mb4 default '(?:`[^`]*`)+';
+  declare v_call_pattern text character set utf8mb4 default
+    concat('call fencing_[a-z_]+[(]''[^'']*'', (?:''[^'']*''|(?:old|new)[.]', v_column, ')(?=[,)])');
+  declare v_unchanged_pattern text character set utf8mb4 default
+    replace('old[.]# <=> new[.]# and cast[(]old[.]# as binary[)] <=> cast[(]new[.]# as binary[)]', '#', v_column);
+  declare v_operation, v_body, v_call, v_domain, v_exempt, v_facts longtext character set utf8mb4;
+  declare v_agreed boolean default true;
+  declare c_triggers cursor for
+    select lower(t.event_manipulation), t.action_statement from information_schema.triggers t
+    where t.event_object_schema = database() and t.event_object_table = p_table
+      and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table)) and left(t.trigger_name, 8) = 'fencing_';
+  set o_count = 0, o_definition = '{}';
+  open c_triggers;
+  begin
+    declare exit handler for not found begin end;
+    loop
+      fetch c_triggers into v_operation, v_body;
+      set o_count = o_count + 1;
+      if v_body = 'do 0' then
+        set v_facts = if(v_operation = 'update', json_object('exempt', 'true'), json_object(v_operation, 0));
+      else
+        set v_call = nullif(regexp_substr(v_body, v_call_pattern), '');
+        set v_domain = substring(v_call, locate(''', ', v_call) + 3);
+        set v_exempt = nullif(regexp_substr(v_body, concat(v_unchanged_pattern, '(?: and ', v_unchanged_pattern, ')*')), '');
+        set v_facts = json_merge_patch(
+          if(v_operation = 'update', json_object('exempt', coalesce(v_exempt, 'false')), json_object(v_operation, 1)),
+          json_object('old', regexp_replace(v_domain, '^new', 'old'), 'new', regexp_replace(v_domain, '^old', 'new')));
+        set v_agreed = v_agreed and v_domain is not null;
+      end if;
+      -- Facts that contradict earlier ones would overwrite them.
+      set v_facts = json_merge_patch(o_definition, v_facts);
+      set v_agreed = v_agreed and json_contains(v_facts, o_definition), o_definition = v_facts;
+    end loop;
+  end;
+  close c_triggers;
+  if not v_agreed or json_length(o_definition) < 5 then
+    set o_definition = null;
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ procedure if not exists
+fencing_record(p_table varchar(64) character set utf8mb4)
+comment 'planner'
+begin
+  declare v_count integer;
+  declare v_definition longtext character set utf8mb4;
+  declare v_relation varchar(64) character set utf8mb4 collate utf8mb4_bin default
+    if(@@lower_case_table_names > 0, lower(p_table), p_table);
+  call fencing_read_triggers(p_table, v_count, v_definition);
+  if v_count = 0 then
+    delete from fencing_protection where relation = v_relation;
+  else
+    insert into fencing_protection (relation, definition) values (v_relation, v_definition)
+    on duplicate key update definition = coalesce(v_definition, definition);
+  end if;
+  commit and no chain no release;
+end /*!999999 " */
+//
+create /*!999999 " */ procedure if not exists
+fencing_write_trigger(
+  p_event varchar(13), p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4,
+  p_new text character set utf8mb4, p_exempt mediumtext character set utf8mb4, p_handled boolean,
+  out o_body longtext character set utf8mb4
+)
+comment 'planner'
+begin
+  declare v_by_column boolean default hex(p_old) <> hex(p_new);
+  declare v_is_after boolean default p_event like 'after%';
+  declare v_first text character set utf8mb4 default if(p_event like '%insert', p_new, p_old);
+  declare v_second text character set utf8mb4 default if(p_event = 'after update', p_new, v_first);
+  declare v_moved text character set utf8mb4 default
+    concat('(cast(', p_old, ' as binary) = cast(', p_new, ' as binary)) is not true');
+  declare v_condition longtext character set utf8mb4 default concat('(row_count() = 1 and @fencing_judged is not null',
+    ' and cast(@fencing_pass as binary) = cast(concat(now(6), sysdate(2), ', v_first, ') as binary)) is not true');
+  declare v_action longtext character set utf8mb4 default concat(
+    'call ', if(v_is_after and p_handled, 'fencing_admit_or_interrupt', 'fencing_admit'),
+    '(', quote(p_table), ', ', v_first, ', ', v_second, ')');
+  declare v_may_skip text character set utf8mb4 default 'p.info like ''%ignore%'' or p.info like ''%infile%''';
+
+  if p_event = 'before insert' then
+    if v_by_column then
+      set v_action = concat('call fencing_admit_holder(', quote(p_table), ', ', p_new, ')');
+    end if;
+    -- An upsert may become an update that needs no lease. The process list truncates a long statement.
+    if p_exempt <> 'false' then
+      set v_may_skip = concat(v_may_skip, ' or p.info like ''%duplicate%'' or length(p.info) > 20000');
+    end if;
+    -- A statement that may skip the insert is left to the AFTER trigger. Only a condition in the trigger itself sees
+    -- the statement's text, because CALL and SET replace it.
+    set v_condition = concat(v_condition, ' and (cast(@fencing_deferred as binary) = concat(now(6), sysdate(1))) is not true');
+    set v_action = concat('begin declare exit handler for sqlstate ''FT001'', sqlstate ''FT002''',
+      ' if exists (select 1 from information_schema.processlist p where p.id = connection_id() and (', v_may_skip, '))',
+      ' then set @fencing_deferred = concat(now(6), sysdate(1))\0 else resignal\0 end if\0 ', v_action, '\0 end');
+  elseif p_event = 'after update' then
+    -- If all updates are covered, the BEFORE trigger has checked the old domain.
+    set v_condition = case
+      when p_exempt = 'false' then if(v_by_column, v_moved, null)
+      when v_by_column then concat('(', v_moved, ' or ', v_condition, ')')
+      else v_condition
+    end;
+  elseif p_event = 'after delete' then
+    set v_condition = null;
+  end if;
+  if p_event like '%update' and p_exempt <> 'false' then
+    set v_condition = concat('(', p_exempt, ') is not true and ', v_condition);
+  end if;
+  set o_body = concat('if ', v_condition, ' then ', v_action, '\0 end if');
+end /*!999999 " */
+//
+create /*!999999 " */ procedure if not exists
+fencing_plan_table(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
   p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
 )
+comment 'planner'
 begin
-  declare v_at, v_copy integer default 0;
-  declare v_operation, v_base, v_name varchar(64) character set utf8mb4;
-  declare v_call text character set utf8mb4 default concat('call fencing_check(', quote(p_table), ', ');
-  declare v_wanted, v_found longtext character set utf8mb4;
+  declare v_at, v_copy, v_count integer default 0;
+  declare v_timing, v_operation, v_base, v_name varchar(64) character set utf8mb4;
+  declare v_wanted, v_found, v_definition longtext character set utf8mb4;
   declare v_drops longtext character set utf8mb4 default '[]';
+  declare v_covered, v_handled, v_overtaken, v_recorded, v_current boolean;
+  -- Between two of these comments, a command-line client takes a semicolon for part of a string. The server drops them.
+  declare v_quote text character set utf8mb4 default concat('/', '*!999999 ', char(34 using utf8mb4), ' *', '/');
   -- On MariaDB the owner replaces the triggers of other accounts, because it cannot see whether those still exist.
   declare v_adopts boolean default false /*M! or hex(trim(trailing substring_index(user(), '@', -1) from user()))
     = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) */;
@@ -1040,19 +1271,28 @@ begin
     from information_schema.triggers t
     where t.event_object_schema = database() and t.event_object_table = p_table
       and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table))
-      and left(t.trigger_name, 8) = 'fencing_' and hex(lower(t.event_manipulation)) = hex(v_operation);
+      and hex(lower(t.action_timing)) = hex(v_timing) and hex(lower(t.event_manipulation)) = hex(v_operation)
+    order by t.action_order desc;
+  select count(*) > 0 into v_handled from fencing_handled h where h.relation = p_table;
   set o_plan = '[]';
-  while v_at < 3 do
-    set v_at = v_at + 1, v_operation = elt(v_at, 'insert', 'update', 'delete');
-    set v_wanted = if(elt(v_at, p_insert, p_exempt <> 'true', p_delete),
-      concat(v_call, if(v_at = 1, p_new, p_old), ', ', if(v_at = 3, p_old, p_new), ', ', if(v_at = 2, p_exempt, 'false'), ')'),
-      'do 0');
+  while v_at < 6 do
+    set v_timing = if(v_at < 3, 'before', 'after'), v_operation = elt(v_at % 3 + 1, 'insert', 'update', 'delete'),
+      v_covered = elt(v_at % 3 + 1, p_insert, p_exempt <> 'true', p_delete);
+    set v_at = v_at + 1, v_overtaken = false;
+    if v_covered then
+      call fencing_write_trigger(concat(v_timing, ' ', v_operation), p_table, p_old, p_new, p_exempt, v_handled, v_wanted);
+    else
+      set v_wanted = if(v_timing = 'before', 'do 0', null);
+    end if;
     open c_triggers;
     begin
       declare exit handler for not found begin end;
       loop
         fetch c_triggers into v_name, v_found;
-        if hex(v_found) = hex(v_wanted) then
+        if left(v_name, 8) <> 'fencing_' then
+          -- The application's trigger may undo the change of a covered column, so it must run before the comparison.
+          set v_overtaken = v_timing = 'before' and v_operation = 'update' and p_exempt not in ('true', 'false');
+        elseif hex(v_found) = hex(replace(v_wanted, '\0', ';')) and not v_overtaken then
           set v_wanted = null;
         else
           set v_drops = json_array_append(v_drops, '$', concat('drop trigger `', replace(v_name, '`', '``'), '`'));
@@ -1062,21 +1302,51 @@ begin
     close c_triggers;
     if v_wanted is not null then
       -- MySQL has deprecated md5. The old trigger may have this name, and so may one of a renamed table.
-      set v_base = concat('fencing_', /*M! md5(p_table) */ /*!80029 left(sha2(p_table, 256), 32) */, '_', v_operation);
+      set v_base = concat('fencing_', /*M! md5(p_table) */ /*!80029 left(sha2(p_table, 256), 32) */, '_', v_operation,
+        if(v_timing = 'after', '_after', ''));
       set v_name = v_base, v_copy = 1;
       while exists (select 1 from information_schema.triggers t where t.event_object_schema = database() and t.trigger_name = v_name) do
         set v_copy = v_copy + 1, v_name = concat(v_base, v_copy);
       end while;
-      set o_plan = json_array_append(o_plan, '$', concat('create trigger ', v_name, ' after ', v_operation,
-        ' on `', replace(p_table, '`', '``'), '` for each row ', v_wanted));
+      set o_plan = json_array_append(o_plan, '$', concat('create trigger ', v_name, ' ', v_timing, ' ', v_operation,
+        ' on `', replace(p_table, '`', '``'), '` for each row ', replace(v_wanted, '\0', concat(v_quote, ';', v_quote))));
     end if;
   end while;
   set o_plan = json_merge_preserve(o_plan, v_drops);
+
+  call fencing_read_triggers(p_table, v_count, v_definition);
+  select count(*), max(hex(r.definition) <=> hex(v_definition)) into v_recorded, v_current from fencing_protection r
+  where hex(r.relation) = hex(if(@@lower_case_table_names > 0, lower(p_table), p_table));
+  if json_length(o_plan) > 0 or if(p_old is null, v_recorded, v_current is not true) then
+    set o_plan = json_array_append(o_plan, '$', concat('call fencing_record(', quote(p_table), ')'));
+  end if;
 end /*!999999 " */
+//
+drop procedure if exists fencing_plan_triggers
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_plan_triggers(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
+  p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
+)
+comment 'since version 6'
+begin
+  call fencing_plan_table(p_table, p_old, p_new, p_insert, p_exempt, p_delete, o_plan);
+end /*!999999 " */
+//
+drop procedure if exists fencing_plan_locks
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_plan_locks(p_table varchar(64) character set utf8mb4, inout io_plan longtext character set utf8mb4)
+comment 'since version 6'
 begin
+  declare v_last_path varchar(20) default concat('$[', greatest(json_length(io_plan) - 1, 0), ']');
+  declare v_last longtext character set utf8mb4 default json_unquote(json_extract(io_plan, v_last_path));
+  -- The record needs no lock, and its table may be gone.
+  declare v_records boolean default v_last like 'call %';
+  if v_records then
+    set io_plan = json_remove(io_plan, v_last_path);
+  end if;
   if json_length(io_plan) > 0 then
     set io_plan = json_merge_preserve(
       json_array('set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1',
@@ -1084,6 +1354,9 @@ begin
         'lock tables fencing_fence write, fencing_locked write'),
       io_plan,
       json_array('unlock tables', 'drop view fencing_locked', 'set session lock_wait_timeout = @fencing_ddl_wait'));
+  end if;
+  if v_records then
+    set io_plan = json_array_append(io_plan, '$', v_last);
   end if;
 end /*!999999 " */
 //
@@ -1211,10 +1484,6 @@ begin
   call fencing_trigger_sql(p_table, null, null);
 end /*!999999 " */
 //
-create or replace view fencing_protected as
-  select t.event_object_table as relation, t.event_manipulation as operation, t.action_statement as judged_by
-  from information_schema.triggers t where t.trigger_schema = database() and t.trigger_name like 'fencing\_%'
-//
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_protect_all_sql(p_tables longtext character set utf8mb4)
 begin
@@ -1270,6 +1539,69 @@ begin
     call fencing_plan_locks(v_table, v_plan);
     set v_all = json_merge_preserve(v_all, v_plan);
   end while;
+  call fencing_plan_sql(v_all);
+end /*!999999 " */
+//
+create procedure fencing_install()
+begin
+  declare v_table varchar(64) character set utf8mb4;
+  declare c_tables cursor for
+    select min(p.relation) from fencing_protected p group by hex(p.relation);
+  declare exit handler for not found begin end;
+  open c_tables;
+  loop
+    fetch c_tables into v_table;
+    call fencing_record(v_table);
+  end loop;
+end
+//
+call fencing_install()
+//
+drop procedure fencing_install
+//
+create /*!999999 " */ procedure if not exists
+fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
+comment 'planner'
+begin
+  declare v_count integer;
+  declare v_definition, v_old, v_exempt, v_unchecked, v_column longtext character set utf8mb4;
+  declare exit handler for sqlstate '22023' begin end;
+  set o_plan = '[]';
+  call fencing_read_triggers(p_table, v_count, v_definition);
+  if v_definition is not null then
+    set v_old = json_unquote(json_extract(v_definition, '$.old')), v_exempt = json_unquote(json_extract(v_definition, '$.exempt'));
+    set v_unchecked = concat(v_old, ' ', v_exempt);
+    while locate('`', v_unchecked) > 0 do
+      set v_column = regexp_substr(v_unchecked, '(?:`[^`]*`)+');
+      set v_unchecked = substring(v_unchecked, locate('`', v_unchecked) + char_length(v_column));
+      call fencing_quote_column(p_table, replace(substring(v_column, 2, char_length(v_column) - 2), '``', '`'), v_column);
+    end while;
+    call fencing_plan_table(p_table, v_old, json_unquote(json_extract(v_definition, '$.new')),
+      json_contains(v_definition, '1', '$.insert'), v_exempt, json_contains(v_definition, '1', '$.delete'), o_plan);
+    call fencing_plan_locks(p_table, o_plan);
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ procedure if not exists
+fencing_upgrade_sql()
+comment 'planner'
+begin
+  declare v_table varchar(64) character set utf8mb4;
+  declare v_plan, v_all longtext character set utf8mb4 default '[]';
+  declare c_tables cursor for
+    select min(p.relation) from fencing_protected p group by hex(p.relation) order by 1;
+  if not @@global.log_bin or @@global.log_bin_trust_function_creators or exists (
+    select 1 from information_schema.user_privileges u
+    where u.privilege_type = 'SUPER' and hex(replace(u.grantee, '''', '')) = hex(current_user())
+  ) then begin
+    declare exit handler for not found begin end;
+    open c_tables;
+    loop
+      fetch c_tables into v_table;
+      call fencing_plan_upgrade(v_table, v_plan);
+      set v_all = json_merge_preserve(v_all, v_plan);
+    end loop;
+  end; end if;
   call fencing_plan_sql(v_all);
 end /*!999999 " */
 //

@@ -1,17 +1,12 @@
 /** The `fence doctor` checks for MySQL and MariaDB tables whose protection is incomplete. */
 import { fault, note, NOTHING_PROTECTED } from '../../admin/findings.js';
 import type { Finding } from '../../admin/store.js';
-import { literal } from '../transaction.js';
 import type { MysqlConnection } from './connection.js';
-import { quoted } from './grant.js';
 
-/** Lists the fencing triggers. It duplicates the view `fencing_protected`, which may not be installed. */
+/** Lists the fencing triggers. The view `fencing_protected` omits some, and may not be installed. */
 export const PROTECTED = `select t.event_object_table as relation, t.event_manipulation as operation,
-    t.action_statement as body
+    t.action_timing as timing, t.action_statement as body
   from information_schema.triggers t where t.trigger_schema = database() and left(t.trigger_name, 8) = 'fencing_'`;
-
-const TRIGGERS = `
-  select p.relation, group_concat(p.operation) as judged from (${PROTECTED}) p group by 1 order by 1`;
 
 const ENGINES = `
   select t.table_name as relation, t.engine as engine,
@@ -38,22 +33,9 @@ const UNCHECKED_FLOORS = `
     and not (substring(f.domain, 10) in (select p.prefix from fencing_prefix p) and exists (
       select 1 from information_schema.triggers t where t.trigger_schema = database() and t.trigger_name = 'fencepost_floors'))`;
 
-/** Reports missing triggers, tables that do not use InnoDB, and writes that fire no trigger. */
+/** Reports tables that do not use InnoDB, and writes that fire no trigger. */
 export async function diagnoseTables(connection: MysqlConnection): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
-  const tables = await connection.query(TRIGGERS);
-  for (const { relation, judged } of tables) {
-    const unchecked = ['INSERT', 'UPDATE', 'DELETE'].filter((each) => !String(judged).split(',').includes(each));
-    if (unchecked.length > 0)
-      findings.push(
-        fault(
-          'trigger-missing',
-          relation,
-          `has no trigger that checks ${unchecked.join(' and ')}: protect the table again`,
-        ),
-      );
-    findings.push(...(await diagnoseTriggers(connection, String(relation))));
-  }
   for (const { relation, engine, guarded } of await connection.query(ENGINES)) {
     const noRollback = `uses the ${String(engine)} engine, which cannot roll back`;
     findings.push(
@@ -74,36 +56,10 @@ export async function diagnoseTables(connection: MysqlConnection): Promise<reado
         `the foreign key ${String(name)} changes its rows without firing a trigger: use RESTRICT, and change the rows explicitly`,
       ),
     );
-  if (tables.length === 0) findings.push(NOTHING_PROTECTED);
+  if ((await connection.query(PROTECTED)).length === 0) findings.push(NOTHING_PROTECTED);
   else
     findings.push(
       note('truncate-unprotected', 'TRUNCATE', 'fires no trigger: withhold the DROP privilege to prevent it'),
-    );
-  return findings;
-}
-
-/** Reports the triggers of a table that name a missing column, or that an earlier version has created. */
-async function diagnoseTriggers(connection: MysqlConnection, table: string): Promise<readonly Finding[]> {
-  const triggers = await connection.query(`${PROTECTED} and hex(t.event_object_table) = hex(${literal(table)})`);
-  const bodies = triggers.map(({ body }) => String(body)).join('\n');
-  const columns = await connection.query(`show columns from ${quoted(table)}`);
-  const present = new Set(columns.map(({ Field: name }) => quoted(String(name)).toLowerCase()));
-  const findings = [...new Set(bodies.match(/(?<=\b(?:old|new)\.)(?:`[^`]*`)+/g))]
-    .filter((column) => !present.has(column.toLowerCase()))
-    .map((column) =>
-      fault(
-        'column-missing',
-        table,
-        `has no column ${column}, so its triggers fail: protect the table again with its present columns`,
-      ),
-    );
-  if (bodies.includes('call fencing_judge'))
-    findings.push(
-      note(
-        'trigger-outdated',
-        table,
-        'has triggers of an earlier version, which are slower and ignore maintenance: protect the table again',
-      ),
     );
   return findings;
 }

@@ -105,7 +105,7 @@ export class MysqlConnection {
       try {
         return await this.query(sql);
       } catch (error) {
-        if (attempt === ATTEMPTS || !CONTENTION.includes(errnoOf((error as Error).cause) ?? 0)) throw error;
+        if (attempt === ATTEMPTS || !isContention(error)) throw error;
       }
       await this.query('do sleep(0.5)');
     }
@@ -120,6 +120,11 @@ export class MysqlConnection {
     // All queries have completed, so a failure to close cleanly loses nothing.
     await this.#client.end().catch(() => undefined);
   }
+}
+
+/** Whether a query of this connection failed because of another session's locks. */
+export function isContention(error: unknown): boolean {
+  return CONTENTION.includes(errnoOf((error as Error).cause) ?? 0);
 }
 
 const PRIVILEGE_ADVICE = '; connect as the owner of the fencing procedures, with read access to the mysql database';

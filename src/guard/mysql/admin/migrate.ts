@@ -3,18 +3,32 @@ import { ResourceError } from '../../admin/resource-error.js';
 import { migrationOf, sqlFilesOf } from '../../admin/schema.js';
 import type { Protection } from '../../admin/store.js';
 import { literal } from '../transaction.js';
-import type { MysqlConnection } from './connection.js';
+import { isContention, type MysqlConnection } from './connection.js';
 import { grantCheckSql, grantSql } from './grant.js';
 import { statementsOf } from './script.js';
 
+/** The oldest version that this schema serves. Up to that one, the column `version` held the schema's own version. */
+export const OLDEST_SERVED = 5;
+
+/** Finds procedures that plan the triggers of version 5. On MariaDB, the files of that version bring them back. */
+export const REVERTED_PROCEDURES = `select routine_name as name from information_schema.routines
+  where routine_schema = database() and routine_name in ('fencing_plan_triggers', 'fencing_plan_locks') and routine_comment = ''`;
+
+const UNLOCK = 'unlock tables; drop view if exists fencing_locked';
+
 /** Returns the names of the tables, views and procedures that a file installs. */
 export function objectsOf(sql: string): readonly string[] {
-  return sql.match(/(?<=^create (?:table if not exists |or replace view |.* procedure .*\n))\w+/gm) ?? [];
+  return (
+    sql.match(
+      /(?<=^create (?:table if not exists |or replace (?:sql security invoker )?view |.* procedure .*\n))\w+/gm,
+    ) ?? []
+  );
 }
 
 /**
- * Returns queries that each find a row if this version is fully installed. `migrate` then skips the files, because even
- * `create procedure if not exists` waits for every transaction whose triggers have called that procedure.
+ * Returns queries that each find a row if this version, or a newer one that serves it, is fully installed. `migrate` then
+ * skips the files, because even `create procedure if not exists` waits for every transaction whose triggers have called
+ * that procedure.
  */
 export function installedQueries(): readonly string[] {
   const { version, sql } = migrationOf(sqlFilesOf('mysql'));
@@ -24,7 +38,8 @@ export function installedQueries(): readonly string[] {
   select routine_name as name from information_schema.routines where routine_schema = database()
   union all select table_name from information_schema.tables where table_schema = database()
 ) o where cast(o.name as binary) in (${names.join(', ')}) having count(*) = ${names.length}`,
-    `select version from fencing_settings where version = ${version}`,
+    `select version from fencing_settings where version between ${OLDEST_SERVED} and ${version} and schema_version >= ${version}`,
+    `select count(*) from (${REVERTED_PROCEDURES}) r having count(*) = 0`,
     // On MariaDB the files repair the procedures of a dropped account, which only a call reveals to an ordinary owner.
     // An interrupted repair leaves two definers.
     `/*M! begin not atomic
@@ -39,7 +54,7 @@ end */`,
   ];
 }
 
-/** Installs the schema, grants it and protects the tables. Concurrent calls take turns. */
+/** Installs the schema, grants it, protects the tables and upgrades all other protected ones. Concurrent calls take turns. */
 export async function migrate(
   connection: MysqlConnection,
   grantee: string | undefined,
@@ -67,8 +82,13 @@ export async function migrate(
       [by === 'domain' ? 'domain' : 'domain_column']: value,
     }));
     await connection.runReturned(`call fencing_protect_all_sql(${literal(JSON.stringify(tables))})`);
+    await connection.runReturned('call fencing_upgrade_sql()').catch(async (error: unknown) => {
+      // These tables stay protected, and the caller has not asked to change them. `doctor` names them.
+      if (!isContention(error)) throw error;
+      await run(`${UNLOCK}; set session lock_wait_timeout = @fencing_ddl_wait`);
+    });
   } catch (error) {
-    await run('unlock tables; drop view if exists fencing_locked').catch(() => undefined);
+    await run(UNLOCK).catch(() => undefined);
     throw error;
   } finally {
     // A lost connection has released the lock.

@@ -1,7 +1,7 @@
 /** Implements `fencepost fence` for MySQL and MariaDB. */
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
-import { fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
+import { compatibleVersionNote, fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -17,9 +17,10 @@ import { literal } from '../transaction.js';
 import { diagnoseAccounts } from './check-accounts.js';
 import { diagnoseServer } from './check-server.js';
 import { diagnoseClaims, diagnoseFloors, diagnoseTables } from './check-tables.js';
+import { diagnoseTriggers } from './check-triggers.js';
 import { MysqlConnection, type Row } from './connection.js';
 import { grantSql, quoted } from './grant.js';
-import { migrate, objectsOf } from './migrate.js';
+import { migrate, objectsOf, OLDEST_SERVED, REVERTED_PROCEDURES } from './migrate.js';
 import { type Server, versionProblem } from './server.js';
 
 /** The number of fences read per query. */
@@ -50,6 +51,12 @@ export const mysql: SchemaKind = {
   },
 };
 
+interface InstalledVersion {
+  readonly version: number;
+  /** The oldest version whose `migrate` the schema accepts. */
+  readonly oldestServed: number;
+}
+
 class MysqlStore implements FenceStore {
   readonly name: string;
   readonly #connection: MysqlConnection;
@@ -69,10 +76,10 @@ class MysqlStore implements FenceStore {
     const { version } = mysql.migration();
     const before = await this.#version();
     // Check first, so that no part of a newer schema is overwritten.
-    if (before !== undefined && before > version)
+    if (before !== undefined && before.oldestServed > version)
       throw new ResourceError(
         'REFUSED',
-        `${this.#connection.displayAddress}: ${versionFinding('fencing_settings', before, version).message}`,
+        `${this.#connection.displayAddress}: ${versionFinding('fencing_settings', before.version, version).message}`,
       );
     // A mistyped name fails here, before anything is changed.
     for (const { table, by, value, columns = [] } of protections) {
@@ -80,7 +87,7 @@ class MysqlStore implements FenceStore {
       await this.#connection.query(`select ${list} from ${quoted(table)} limit 0`);
     }
     await migrate(this.#connection, grantee, protections);
-    return before;
+    return before?.version;
   }
 
   async *fences(): AsyncGenerator<StoredFence> {
@@ -139,11 +146,11 @@ class MysqlStore implements FenceStore {
 
   async diagnose(): Promise<Diagnosis> {
     const installed = await this.#version();
-    const { version: shipped } = mysql.migration();
     if (installed === undefined) return { findings: [NOT_MIGRATED], readable: false };
-    const findings: Finding[] = installed === shipped ? [] : [versionFinding('fencing_settings', installed, shipped)];
+    const findings = await this.#diagnoseVersion(installed);
     const missing = await this.#missing();
     findings.push(...missing.map(missingPart));
+    findings.push(...(await diagnoseTriggers(this.#connection)));
     findings.push(...(await diagnoseTables(this.#connection)));
     if (missing.length === 0) findings.push(...(await diagnoseFloors(this.#connection)));
     if (this.#server.product === 'MySQL' && missing.length === 0)
@@ -170,7 +177,8 @@ class MysqlStore implements FenceStore {
 
   async #requireFloors(): Promise<void> {
     await this.#requireSchema();
-    const [name] = await this.#missing();
+    // Floors need only fencing.sql, so they also work on the schema of version 5.
+    const [name] = await this.#missing(sqlFilesOf('mysql').slice(0, 1));
     if (name !== undefined)
       throw new ResourceError(
         'NOT_MIGRATED',
@@ -183,23 +191,36 @@ class MysqlStore implements FenceStore {
     return row === undefined ? undefined : fenceOf(row);
   }
 
-  async #version(): Promise<number | undefined> {
+  async #diagnoseVersion({ version, oldestServed }: InstalledVersion): Promise<Finding[]> {
+    const { version: shipped } = mysql.migration();
+    if (version < shipped || oldestServed > shipped) return [versionFinding('fencing_settings', version, shipped)];
+    const findings = (await this.#connection.query(REVERTED_PROCEDURES)).map(({ name }) =>
+      fault('version-behind', name, 'is from the SQL files of an older release: run fencepost fence migrate'),
+    );
+    if (version > shipped) findings.push(compatibleVersionNote('fencing_settings', version, shipped));
+    return findings;
+  }
+
+  async #version(): Promise<InstalledVersion | undefined> {
     const [there] = await this.#connection.query(
       "select 1 as there from information_schema.tables where table_schema = database() and table_name = 'fencing_settings'",
     );
     if (there === undefined) return undefined;
-    const [row] = await this.#connection.query('select version from fencing_settings');
-    return row === undefined ? undefined : Number(row['version']);
+    const [row] = await this.#connection.query('select * from fencing_settings');
+    if (row === undefined) return undefined;
+    const oldestServed = Number(row['version']);
+    const declared = oldestServed < OLDEST_SERVED ? 0 : Number(row['schema_version'] ?? 0);
+    return { version: Math.max(declared, oldestServed), oldestServed };
   }
 
   /** Lists missing objects. An optional file such as `protect.sql` counts only if partly installed. */
-  async #missing(): Promise<readonly string[]> {
+  async #missing(files = sqlFilesOf('mysql')): Promise<readonly string[]> {
     const rows = await this.#connection.query(
       `select routine_name as name from information_schema.routines where routine_schema = database()
       union all select table_name from information_schema.tables where table_schema = database()`,
     );
     const there = new Set(rows.map(({ name }) => name));
-    return sqlFilesOf('mysql').flatMap((sql, at) => {
+    return files.flatMap((sql, at) => {
       const defined = objectsOf(sql);
       const missing = defined.filter((name) => !there.has(name));
       return at > 0 && missing.length === defined.length ? [] : missing;

@@ -19,6 +19,7 @@ from .sqlalchemy import SqlAlchemyConnection, autocommits, in_block
 from .support import run_now, shipped, warn_once
 
 _MYSQL_ATTEMPTS = 4
+_UNLOCK = ("unlock tables", "drop view if exists fencing_locked")
 
 Tables = Mapping[str, str]
 Names = Mapping[str, Sequence[str]]
@@ -216,8 +217,9 @@ async def _migrate_mysql(driver: Driver, account: str | None, tables: list[_Prot
             with _protecting(*tables):
                 text = json.dumps([each._asdict() for each in tables])
                 await _run_all(driver, await driver.query("call fencing_protect_all_sql(%s)", text))
+        await _upgrade_triggers(driver, restore)
     except BaseException:
-        for statement in ("unlock tables", "drop view if exists fencing_locked", restore, release):
+        for statement in (*_UNLOCK, restore, release):
             with contextlib.suppress(Exception):
                 await driver.query(statement)
         raise
@@ -233,6 +235,16 @@ async def _install_mysql(driver: Driver, account: str | None) -> None:
             await _run_all(driver, _statements("mysql.sql"))
             break
     await _run_all(driver, grants)
+
+
+async def _upgrade_triggers(driver: Driver, restore: str) -> None:
+    try:
+        await _run_all(driver, await driver.query("call fencing_upgrade_sql()"))
+    except FenceSetupError as error:
+        # These tables stay protected, and the caller has not asked to change them. The doctor names them.
+        if diagnosis(error)[0] not in CONTENTION:
+            raise
+        await _run_all(driver, [*_UNLOCK, restore])
 
 
 async def _run_all(driver: Driver, statements: list[str]) -> None:

@@ -130,6 +130,7 @@ public final class Migration {
         runAll(connection, statementsOf(Guards.file("mysql-grant.sql").replace("`ACCOUNT`", account)));
       }
       runAll(connection, Sql.column(connection, "call fencing_protect_all_sql(?)", tablesJson()));
+      upgradeTriggers(connection, restore);
     } catch (SQLException error) {
       try {
         runAll(connection, List.of("unlock tables", "drop view if exists fencing_locked", restore, release));
@@ -139,6 +140,16 @@ public final class Migration {
       throw error;
     }
     Sql.execute(connection, release);
+  }
+
+  private static void upgradeTriggers(Connection connection, String restore) throws SQLException {
+    try {
+      runAll(connection, Sql.column(connection, "call fencing_upgrade_sql()"));
+    } catch (SQLException error) {
+      // These tables stay protected, and the caller has not asked to change them. The doctor names them.
+      if (!Sql.hasCode(error, FencedTransaction.LOCK_TIMEOUT, FencedTransaction.DEADLOCK)) throw error;
+      runAll(connection, List.of("unlock tables", "drop view if exists fencing_locked", restore));
+    }
   }
 
   private static boolean isInstalled(Connection connection) throws SQLException {
