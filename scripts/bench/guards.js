@@ -1,5 +1,6 @@
 /** Measures the cost of a fenced update relative to a plain one, as the median ratio over interleaved rounds. */
 import { benchBulk } from './guards-bulk.js';
+import { benchMysqlBulk } from './guards-mysql-bulk.js';
 import { benchOutbox } from './guards-outbox.js';
 import { openRedis } from './guards-redis.js';
 import { openDistantPostgres, openMariadb, openPostgres, openSqlite } from './guards-sql.js';
@@ -29,6 +30,7 @@ const RESOURCES = new Map([
   ['postgres-outbox', benchOutbox],
   ['redis', () => measure(openRedis)],
   ['mariadb', () => measure(openMariadb)],
+  ['mysql-bulk', benchMysqlBulk],
   ['sqlite', () => measure(openSqlite)],
   ['dynamodb', () => measure(openDynamo)],
   ['s3', () => measure(openS3)],
