@@ -7,14 +7,16 @@ import { type Guard, type Lease, type Level, LEVELS, type Query, type Subject } 
 const WORKERS = 5;
 const CALLS = 30;
 
+const INTRUDERS = ['unfenced', 'maintenance', 'other domain', 'shared', 'other issuer'] as const;
 /** Writers that must never commit. */
-export const FORBIDDEN = ['unfenced', 'maintenance', 'other domain', 'shared', 'other issuer'] as const;
+export const FORBIDDEN = [...INTRUDERS, 'evasion'] as const;
 const HOLDERS = ['fenced', 'fenced', 'two leases', 'read', 'throw', 'disconnect', 'write', 'run', 'advance'] as const;
-const KINDS = [...HOLDERS, ...HOLDERS, ...FORBIDDEN, 'prune', 'overtaken'] as const;
+const KINDS = [...HOLDERS, ...HOLDERS, ...INTRUDERS, 'prune', 'overtaken'] as const;
+const KINDS_WITH_EVASIONS = [...KINDS, 'evasion', 'evasion', 'evasion', 'evasion'] as const;
 
 /** The times are ticks of one counter, which also gives the tokens. */
 export interface Call {
-  readonly kind: (typeof KINDS)[number] | 'crash';
+  readonly kind: (typeof KINDS_WITH_EVASIONS)[number] | 'crash';
   /** The leases whose domains the call writes, and those that it may present. */
   readonly leases: readonly Lease[];
   readonly offered: readonly [Lease, Lease];
@@ -125,7 +127,7 @@ export async function runHistory(subject: Subject, seed: number, { crashes = fal
   async function worker(random: Random): Promise<void> {
     for (let count = 0; count < CALLS; count++) {
       if (calls.length >= crashAfterCalls) await (recovery ??= crash().then(probeFences));
-      const kind = pick(random, KINDS);
+      const kind = pick(random, subject.evasions === undefined ? KINDS : KINDS_WITH_EVASIONS);
       const [first, second] = pick(random, ['ab', 'ba', 'ac']);
       const [lease, other] = [leaseOn(random, `${prefix}${first}`), leaseOn(random, `${prefix}${second}`)];
       const own = createRandom(nextUint32(random));
@@ -146,7 +148,7 @@ export async function runHistory(subject: Subject, seed: number, { crashes = fal
 
 /** Whether the caller has learnt that the fences have its tokens. */
 export function isAcknowledged({ kind, outcome }: Call): boolean {
-  return outcome === 'done' && kind !== 'prune';
+  return outcome === 'done' && kind !== 'prune' && kind !== 'evasion';
 }
 
 async function perform(subject: Subject, random: Random, call: Call, means: Means): Promise<unknown> {
@@ -181,6 +183,10 @@ async function perform(subject: Subject, random: Random, call: Call, means: Mean
       return statements(insert);
     case 'maintenance':
       return statements(subject.maintenance, insert);
+    case 'evasion':
+      return subject.session(async (query) => {
+        for (const sql of pick(random, subject.evasions?.(lease, other, call.began) ?? [])) await query(sql);
+      });
     case 'other domain':
       return guard.fenced([other], write);
     case 'shared':

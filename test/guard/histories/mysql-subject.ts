@@ -1,7 +1,10 @@
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import type { MariadbServer } from '../../servers/mariadb.js';
+import { advance, attemptFunction, evasions } from './mysql-evasions.js';
 import { COLUMNS, INDEX, LIMIT_MS, prune, requireApplied, type Rows, rowsOf, type Subject } from './subjects.js';
+
+const RESET = 'set @fencing_maintenance = null, @fencing_maintained_event = null, timestamp = default';
 
 let databases = 0;
 
@@ -9,9 +12,10 @@ export function onMysql(server: MariadbServer, schema: string): Promise<Subject>
   const name = `history_${++databases}`;
   server.apply(`create database ${name}; create user ${name}; grant select, insert, execute on ${name}.* to ${name}`);
   server.apply(`${schema}\ncreate table ledger (${COLUMNS}); ${INDEX}`, name);
+  server.apply(attemptFunction(), name);
   for (const procedure of ["fencing_protect_by_column_sql('ledger', 'domain')", 'fencing_enable_floors_sql()'])
     server.apply(server.apply(`call ${procedure}`, name), name);
-  const pool = server.pool({ database: name, user: name });
+  const pool = server.pool({ database: name, user: name, multipleStatements: true });
   return Promise.resolve({
     guard(isolation) {
       const guard = mysqlFence(pool, { isolation, limitMs: LIMIT_MS });
@@ -26,14 +30,15 @@ export function onMysql(server: MariadbServer, schema: string): Promise<Subject>
       try {
         return await work(async (sql) => (await connection.query(sql))[0] as Rows);
       } finally {
-        for (const sql of ['rollback', 'set @fencing_maintenance = null']) await connection.query(sql);
+        for (const sql of ['rollback', RESET]) await connection.query(sql);
         connection.release();
       }
     },
     crash: () => server.kill().then(() => server.run()),
     prune: (prefix) => prune(mysql, `mysql://root@127.0.0.1:${server.connection.port}/${name}`, prefix),
     begin: (level) => [`set transaction isolation level ${level}`, 'begin'],
-    advance: ({ domain, token }) => `call fencing_advance('${domain}', ${token}, 'fencepost:prod', 'a')`,
+    advance,
+    evasions,
     maintenance: "set @fencing_maintenance = 'on'",
     disconnect: 'kill connection_id()',
     [Symbol.asyncDispose]: () => pool.end(),

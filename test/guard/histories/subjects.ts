@@ -35,6 +35,8 @@ export interface Subject extends AsyncDisposable {
   prune(prefix: string): Promise<unknown>;
   begin(level: Level): string[];
   advance(lease: Lease): string;
+  /** Lists scripts that try to write in the domain of `lease` without it, by means that only this database has. */
+  evasions?(lease: Lease, other: Lease, began: number): readonly string[][];
   readonly maintenance: string;
   readonly disconnect: string;
 }
