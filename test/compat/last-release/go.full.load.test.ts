@@ -34,7 +34,9 @@ async function selectTests(module: string): Promise<void> {
       await cp(join(module, file), copy);
       rewrite(copy, (text) =>
         text
-          .replace(/^package \w+\n/m, `package released\nimport . "${join(MODULE_PATH, name)}"`)
+          // The examples have a package of their own, whose names may equal those of the other tests.
+          .replace(/^package \w+_test$/m, 'package released_test')
+          .replace(/^package [a-z]+\n/m, `package released\nimport . "${join(MODULE_PATH, name)}"`)
           .replace(new RegExp(`^.*"${MODULE_PATH}/internal/.*`, 'gm'), ''),
       );
     }
