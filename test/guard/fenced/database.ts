@@ -31,6 +31,7 @@ async function startPostgres(kind: PostgresKind): Promise<Database> {
   await started.pool.query(`drop schema fencing cascade; create role app login; create role keeper;
     grant create on database postgres to keeper; set role keeper; ${postgres.MIGRATION}; ${OUTBOX}; reset role;
     ${COUNTERS}; ${PLAIN}; grant all on counters, plain to app; select fencing.grant_access('app');
+    create role tenant role app; grant select, update on counters to tenant;
     select fencing.protect('counters', domain_column => 'domain', mode => 'enforce')`);
   const { host, port } = started.server.connection;
   const one = async (sql: string, database?: string): Promise<unknown> => {

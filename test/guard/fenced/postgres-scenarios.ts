@@ -26,4 +26,12 @@ export const POSTGRES_SCENARIOS: Readonly<Record<string, (stage: Stage, hasWrite
     await stage.setFence(3);
     expect(await stage.run(4, []), 'after failed work').toMatchObject({ error: 'moved_back' });
   },
+
+  async 'commits work that takes a role without access to the fences'(stage, hasWrite) {
+    // Unlike SET LOCAL ROLE, this form is also a statement of `write`.
+    const text = "select set_config('role', 'tenant', true)";
+    succeeded(await stage.run(2, [{ sql: 'set local role tenant' }, stage.increment]));
+    if (hasWrite) for (const nth of [2, 3]) succeeded(await stage.write(nth, [{ text }, stage.add(1)]).result());
+    expect(await stage.stored()).toBe(hasWrite ? 3 : 1);
+  },
 };
