@@ -33,8 +33,10 @@ export async function migrate(
   io: Io,
   json: boolean,
 ): Promise<number> {
-  const version = kind.migration()?.version;
+  const shipped = kind.migration()?.version;
   const before = await store.migrate(grantee, protections);
+  // A newer, compatible schema stays as it is.
+  const version = shipped === undefined ? undefined : Math.max(shipped, before ?? 0);
   print(
     io,
     json,

@@ -90,6 +90,8 @@ describe.each(POSTGRES)('on $name', (kind) => {
       expect(newer).toMatchObject({ code: 3, out: '' });
       expect(newer.err).toContain('this database has a newer version of fencing');
       expect((await pool.query('select version from fencing.settings')).rows).toEqual([{ version: 9 }]);
+      await pool.query('create or replace function fencing.compatible_from(version integer) returns integer return 8');
+      expect(JSON.parse((await fence(`migrate --json --at ${bare}`)).out)).toMatchObject({ before: 9, after: 9 });
     });
 
     it('show lists fences with issuer, incarnation and time, and the counts of observe mode', async () => {
