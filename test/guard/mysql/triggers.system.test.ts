@@ -61,6 +61,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
         'update account join (select 1) one set qty = 1',
         'delete from account',
         `insert ${NEW_ROW}`,
+        `insert into account (id, domain, qty) values (9, 'a', length('signore: ignore the duplicate infile'))`,
         `replace ${OLD_ROW}`,
         `insert ${OLD_ROW} on duplicate key update qty = 1`,
         ...(how === NARROW ? [] : [UPSERT]),
@@ -108,6 +109,8 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       const harmless = [`INSERT IGNORE ${OLD_ROW}`, `insert ${OLD_ROW} ON DUPLICATE KEY UPDATE note = 1`];
       expect(await states(app, ...harmless, `insert ignore ${NEW_ROW}`, UPSERT)).toBe('ok ok FT002 FT002');
       for (const sql of harmless) await app.execute(sql);
+      for (const words of ['low_priority ignore', '/* why */ignore', '-- why\n  ignore', '/*!50000 ignore*/'])
+        await app.query(`insert ${words} ${OLD_ROW}`);
       await app.query(`insert ${OLD_ROW} ${' '.repeat(70_000)} on duplicate key update note = 2`);
     });
 

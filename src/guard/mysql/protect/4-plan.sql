@@ -21,7 +21,9 @@ begin
   declare v_action longtext character set utf8mb4 default concat(
     'call ', if(v_is_after and p_handled, 'fencing_admit_or_interrupt', 'fencing_admit'),
     '(', quote(p_table), ', ', v_first, ', ', v_second, ')');
-  declare v_may_skip text character set utf8mb4 default 'p.info like ''%ignore%'' or p.info like ''%infile%''';
+  -- The keyword IGNORE follows INSERT, a priority, a comment or a line break. Elsewhere the word is the application's data.
+  declare v_may_skip text character set utf8mb4 default concat('p.info like ''%load%infile%'' or p.info like ''%ignore%''',
+    ' and p.info regexp ''(insert|priority|delayed|[*]/|[*]m?![0-9]*|[[:cntrl:]]) *ignore[^a-z]''');
 
   if p_event = 'before insert' then
     if v_by_column then
@@ -29,7 +31,7 @@ begin
     end if;
     -- An upsert may become an update that needs no lease. The process list truncates a long statement.
     if p_exempt <> 'false' then
-      set v_may_skip = concat(v_may_skip, ' or p.info like ''%duplicate%'' or length(p.info) > 20000');
+      set v_may_skip = concat(v_may_skip, ' or p.info like ''%duplicate%key%update%'' or length(p.info) > 20000');
     end if;
     -- A statement that may skip the insert is left to the AFTER trigger. Only a condition in the trigger itself sees
     -- the statement's text, because CALL and SET replace it.
