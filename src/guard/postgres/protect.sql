@@ -720,6 +720,8 @@ begin
       loop
         perform fencing.protect(each.table::regclass, each.domain, each.domain_column, 'enforce', each.columns, each.operations);
       end loop;
+      -- A migration ends with this function, and no wait for a table follows.
+      perform fencing.drop_old_constraints();
       return;
     exception when lock_not_available then
       -- The error has freed the other tables, so their writers go on. The busy table comes first in the next attempt.

@@ -86,6 +86,16 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await doctor(address)).notes).not.toContain('trigger-outdated public.stock');
     });
 
+    it('locks the fences only after it has waited for the last table', async () => {
+      const { pool } = await create(VERSION_7);
+      const migration = await begin(pool, MIGRATION);
+      await pool.query("set local lock_timeout = 1; select fencing.advance('other', 5)");
+      await migration.query("select fencing.protect_all('[]'); commit");
+      const constraints =
+        "select conname from pg_constraint where conrelid = 'fencing.fence'::regclass and contype in ('c', 't')";
+      expect(await column(pool, constraints)).toEqual(['old_snapshot']);
+    });
+
     it('enables no trigger that an operator has disabled', async () => {
       const { pool } = await create(VERSION_7);
       await pool.query(`alter table stock disable trigger user; ${MIGRATION}`);

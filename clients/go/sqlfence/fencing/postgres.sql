@@ -443,28 +443,31 @@ begin
 end
 $$;
 
--- Before version 8, the fences had CHECK constraints, and that trigger on every column. Both only cost time, so an
--- upgrade that finds the fences busy leaves them to the next run.
+-- Every raise by try_advance assigns the incarnation. The short path does not, and so skips this trigger's condition.
+create or replace function fencing.add_snapshot_trigger() returns void language sql as $$
+  select fencing.alter_briefly($sql$
+    create constraint trigger old_snapshot after insert or update of incarnation on fencing.fence deferrable initially deferred
+    for each row when (pg_catalog.current_setting('fencing.old_snapshot', true) = 'on')
+    execute function fencing.check_snapshot()$sql$)
+$$;
+if not exists (select from pg_catalog.pg_trigger t where t.tgname = 'old_snapshot' and t.tgrelid = 'fencing.fence'::regclass) then
+  perform fencing.add_snapshot_trigger();
+end if;
+
+-- Before version 8, the fences had CHECK constraints, and that trigger on every column. Removing them blocks every holder
+-- until the commit, so it is a migration's last step. Both only cost time, so busy fences keep them until the next one.
 create or replace function fencing.drop_old_constraints() returns void
-language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' as $$
+language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '100ms' as $$
 begin
   if exists (select from pg_constraint c where c.conrelid = 'fencing.fence'::regclass and c.conname = 'fence_token_check') then
     alter table fencing.fence drop constraint fence_token_check, drop constraint if exists fence_domain_check;
     drop trigger if exists old_snapshot on fencing.fence;
+    perform fencing.add_snapshot_trigger();
   end if;
-exception when lock_not_available then
+exception when lock_not_available or insufficient_privilege or object_in_use then
   null;
 end
 $$;
-perform fencing.drop_old_constraints();
-
--- Every raise by try_advance assigns the incarnation. The short path does not, and so skips this trigger's condition.
-if not exists (select from pg_catalog.pg_trigger t where t.tgname = 'old_snapshot' and t.tgrelid = 'fencing.fence'::regclass) then
-  perform fencing.alter_briefly($sql$
-    create constraint trigger old_snapshot after insert or update of incarnation on fencing.fence deferrable initially deferred
-    for each row when (pg_catalog.current_setting('fencing.old_snapshot', true) = 'on')
-    execute function fencing.check_snapshot()$sql$);
-end if;
 
 -- Left over from earlier versions.
 drop function if exists fencing.try_start(integer, jsonb);
@@ -974,7 +977,7 @@ begin
   -- Work may end under any role, as with SET LOCAL ROLE for row-level security.
   grant execute on function fencing.finish, fencing.finish_batch to public;
   -- The callers of the other functions may have grants for a fixed list, which lacks these helpers.
-  grant execute on function fencing.publish_deadline, fencing.compatible_from to public;
+  grant execute on function fencing.publish_deadline, fencing.compatible_from, fencing.drop_old_constraints to public;
   if to_regclass('fencing.own_protection') is not null then
     grant execute on function fencing.triggers, fencing.row_check, fencing.trigger_changes, fencing.register,
       fencing.retired, fencing.drop_retired, fencing.protected_roots to public;
@@ -988,7 +991,7 @@ $$;
 perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_access', 'tenure_id', 'check_snapshot',
   'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like',
   'compatible_from', 'publish_deadline', 'connection_lease', 'claim_for_write', 'add_fence', 'database_id',
-  'drop_old_constraints', 'set_public_rights');
+  'add_snapshot_trigger', 'drop_old_constraints', 'set_public_rights');
 -- A role that was granted an older version may use `fenced` too.
 perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
 perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
@@ -2127,6 +2130,8 @@ begin
       loop
         perform fencing.protect(each.table::regclass, each.domain, each.domain_column, 'enforce', each.columns, each.operations);
       end loop;
+      -- A migration ends with this function, and no wait for a table follows.
+      perform fencing.drop_old_constraints();
       return;
     exception when lock_not_available then
       -- The error has freed the other tables, so their writers go on. The busy table comes first in the next attempt.

@@ -35,7 +35,7 @@ export async function diagnoseRecord(connection: PostgresConnection): Promise<re
         note(
           'table-unrecorded',
           table,
-          'is protected, but not recorded under this name, so doctor would miss the loss of its triggers: run fencepost fence migrate',
+          'is protected, but not recorded under this name, so doctor would miss the loss of its triggers. Unless you will drop this table, run fencepost fence migrate',
         ),
       );
     if (isOutdated === true)
