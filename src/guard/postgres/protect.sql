@@ -205,7 +205,7 @@ begin
     status := fencing.claim_for_write(domain) ->> 'status';
     if status = 'applied' then
       -- The next row probably has the same domain.
-      was := set_config('fencing.admitted', concat(pg_current_xact_id(), ' ', domain), true);
+      was := fencing.store_claims(fencing.claims_in('fencing.claims'), domain);
       return true;
     end if;
   end if;
@@ -380,10 +380,9 @@ declare
   was boolean;
 begin
   begin
-    -- The usual row has the domain that the transaction has admitted last.
-    if pg_catalog.textne(pg_catalog.current_setting('fencing.claims', true), '')
-      and pg_catalog.texteq(pg_catalog.current_setting('fencing.admitted', true) collate pg_catalog."C",
-        pg_catalog.concat(pg_catalog.pg_current_xact_id(), ' ', %3$s))
+    -- The usual row has the domain that the transaction has admitted last: see fencing.claims_in.
+    if pg_catalog.starts_with(pg_catalog.current_setting('fencing.claims', true) collate pg_catalog."C",
+        pg_catalog.concat(pg_catalog.pg_current_xact_id(), pg_catalog.chr(10), %3$s, pg_catalog.chr(10)))
       and %1$s then
       return null;
     elsif %1$s then

@@ -21,11 +21,9 @@ export const POSTGRES_MUTANTS: Mutants = {
   'issuers are not compared': [['fencing.full_issuer(old.issuer) <> fencing.full_issuer(try_advance.issuer)', 'false']],
   'a shared lease may write': [["jsonb_build_object('status', 'shared',", "jsonb_build_object('status', 'applied',"]],
   'any claim admits a write': [["fencing.claim_for_write(domain) ->> 'status'", "'applied'"]],
-  'a generated trigger ignores the domain': [
-    ["pg_catalog.concat(pg_catalog.pg_current_xact_id(), ' ', %3$s)", "current_setting('fencing.admitted', true)"],
-  ],
+  'a generated trigger ignores the domain': [[', %3$s, pg_catalog.chr(10))', ')']],
   'a domain stays admitted after its claim has changed': [
-    ["case when claim ->> 'status' = 'applied' then concat(", 'case when true then concat('],
+    ["case when claim ->> 'status' = 'applied' then domain end", 'domain'],
   ],
   'any role may use maintenance': [["pg_has_role(writer, c.relowner, 'usage')", 'true']],
   'floors are ignored': [['if absent then old := fencing.floor_of(try_advance.domain); end if;', '']],

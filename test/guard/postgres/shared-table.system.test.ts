@@ -178,6 +178,17 @@ describe.each(POSTGRES)('$name', (kind) => {
       await refused(run('update parts set qty = 0'), 'FT002');
     });
 
+    it('takes no part of a domain for the whole, and keeps the first claim beside a second', async () => {
+      await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'enforce')`);
+      for (const domain of ['a/b', 'a\nb']) {
+        const start = `select fencing.start(60000, '${JSON.stringify([{ domain, token: 5, issuer: 'prod', incarnation: 'i' }])}')`;
+        const insert = (value: string) => `insert into stock values (3, '${value}')`;
+        await run(start);
+        await refused(run(`${start}; ${insert('a')}`), 'FT002');
+        await run(`${start}; ${insert(domain)}; select fencing.advance('a', 5); ${insert(domain)}; ${insert('a')}`);
+      }
+    });
+
     it.each(['loop', 'a"b', '$body$ %s'])('reads a column with the name %s', async (name) => {
       await run(`create table parts ("${name.replace('"', '""')}" text)`);
       await db.one("select fencing.protect('parts', null, $1::text::name, 'enforce', array[$1::text])", [name]);

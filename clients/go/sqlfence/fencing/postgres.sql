@@ -479,31 +479,47 @@ drop function if exists fencing.note_claim(text, jsonb);
 -- The first claims are in `fencing.claims`. Every access parses a whole setting, so further claims are spread over 256
 -- others. The key '' in the first setting says so.
 --
--- `fencing.admitted` names one domain whose claim is applied, so that a row trigger need parse nothing. Each new claim
--- replaces it. It counts only while `fencing.claims` is set, because a client clears that setting to end its claims.
+-- A setting holds the id, a space and a JSON object. `fencing.claims` can instead have three lines: the id, one domain
+-- whose claim is applied, and that object. A row trigger then only compares the first two lines. If that claim is the only
+-- one, its token can stand for the object.
 create or replace function fencing.claims_in(setting text) returns jsonb language plpgsql as $$
 declare
   stored text := current_setting(setting, true);
+  lines text[] := string_to_array(stored, chr(10));
+  content jsonb;
 begin
-  return case when split_part(stored, ' ', 1) = pg_current_xact_id()::text then substr(stored, strpos(stored, ' ') + 1)::jsonb end;
+  if lines[1] is distinct from pg_current_xact_id()::text then
+    return case when split_part(stored, ' ', 1) = pg_current_xact_id()::text then substr(stored, strpos(stored, ' ') + 1)::jsonb end;
+  end if;
+  content := lines[3];
+  if jsonb_typeof(content) is distinct from 'number' then return content; end if;
+  return jsonb_build_object(lines[2], jsonb_build_object('status', 'applied', 'presented', content, 'highest', content, 'message', null));
+end
+$$;
+
+-- Writes `fencing.claims`. `admitted` is a domain whose claim is applied, or null.
+create or replace function fencing.store_claims(claims jsonb, admitted text) returns text language plpgsql as $$
+begin
+  return set_config('fencing.claims', case when strpos(admitted, chr(10)) = 0
+    then concat_ws(chr(10), pg_current_xact_id(), admitted, claims) else concat(pg_current_xact_id(), ' ', claims) end, true);
 end
 $$;
 
 create or replace function fencing.set_claim(domain text, claim jsonb) returns text language plpgsql as $$
 declare
-  setting text := 'fencing.claims';
-  claims jsonb := coalesce(fencing.claims_in(setting), '{}');
-  was text;
+  claims jsonb := coalesce(fencing.claims_in('fencing.claims'), '{}');
+  added jsonb := jsonb_build_object(domain, claim);
+  setting text;
 begin
-  was := set_config('fencing.admitted',
-    case when claim ->> 'status' = 'applied' then concat(pg_current_xact_id(), ' ', domain) else '' end, true);
   if jsonb_exists(claims, '') and not jsonb_exists(claims, domain) then
     setting := 'fencing.claims_' || (hashtext(domain collate "C") & 255);
-    claims := coalesce(fencing.claims_in(setting), '{}');
+    perform set_config(setting, concat(pg_current_xact_id(), ' ', coalesce(fencing.claims_in(setting), '{}') || added), true);
   elsif pg_column_size(claims) > 1000 then
-    claims := claims || '{"": {}}';
+    claims := claims || added || '{"": {}}';
+  else
+    claims := claims || added;
   end if;
-  return set_config(setting, format('%s %s', pg_current_xact_id(), claims || jsonb_build_object(domain, claim)), true);
+  return fencing.store_claims(claims, case when claim ->> 'status' = 'applied' then domain end);
 end
 $$;
 
@@ -697,7 +713,7 @@ begin
 
   -- The fence must already have this token. The attempt to lock fails while a raise holds or awaits the lock.
   begin
-    if lease ->> 'shared' <> 'false' or current_setting('fencing.claims', true) <> ''
+    if lease ->> 'shared' <> 'false' or current_setting('fencing.claims', true) <> '' or strpos(name, chr(10)) > 0
       or not pg_try_advisory_xact_lock_shared(1718969203, hashtext(name)) then
       return null;
     end if;
@@ -720,8 +736,7 @@ begin
     was := concat(fencing.rely_on(raised_by), fencing.limit_work(ms));
   end if;
   started := set_config('fencing.started', pg_current_xact_id()::text, true);
-  was := set_config('fencing.claims', format('%s {%s: {"status": "applied", "presented": %s, "highest": %3$s, "message": null}}',
-    started, to_json(name), presented), true) || set_config('fencing.admitted', started || ' ' || name, true);
+  was := set_config('fencing.claims', concat_ws(chr(10), started, name, presented), true);
   return format('{"status": "ready", "fences": ["%s"], "message": null, "earlier": null, "waited": %s, "database": "%s", '
     '"transaction": "%s"}', presented, coalesce(waited, 0), fencing.database_id(), started);
 end
@@ -931,7 +946,7 @@ begin
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
-        'start_short', 'start_general', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures')
+        'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -995,7 +1010,7 @@ perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_acc
 -- A role that was granted an older version may use `fenced` too.
 perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
 perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
-  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general');
+  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims');
 perform fencing.set_public_rights();
 
 end
@@ -1615,7 +1630,7 @@ begin
     status := fencing.claim_for_write(domain) ->> 'status';
     if status = 'applied' then
       -- The next row probably has the same domain.
-      was := set_config('fencing.admitted', concat(pg_current_xact_id(), ' ', domain), true);
+      was := fencing.store_claims(fencing.claims_in('fencing.claims'), domain);
       return true;
     end if;
   end if;
@@ -1790,10 +1805,9 @@ declare
   was boolean;
 begin
   begin
-    -- The usual row has the domain that the transaction has admitted last.
-    if pg_catalog.textne(pg_catalog.current_setting('fencing.claims', true), '')
-      and pg_catalog.texteq(pg_catalog.current_setting('fencing.admitted', true) collate pg_catalog."C",
-        pg_catalog.concat(pg_catalog.pg_current_xact_id(), ' ', %3$s))
+    -- The usual row has the domain that the transaction has admitted last: see fencing.claims_in.
+    if pg_catalog.starts_with(pg_catalog.current_setting('fencing.claims', true) collate pg_catalog."C",
+        pg_catalog.concat(pg_catalog.pg_current_xact_id(), pg_catalog.chr(10), %3$s, pg_catalog.chr(10)))
       and %1$s then
       return null;
     elsif %1$s then
