@@ -1219,7 +1219,7 @@ begin
     '(', quote(p_table), ', ', v_first, ', ', v_second, ')');
   -- The keyword IGNORE follows INSERT, a priority, a comment or a line break. Elsewhere the word is the application's data.
   declare v_may_skip text character set utf8mb4 default concat('p.info like ''%load%infile%'' or p.info like ''%ignore%''',
-    ' and p.info regexp ''(insert|priority|delayed|[*]/|[*]m?![0-9]*|[[:cntrl:]]) *ignore[^a-z]''');
+    ' and p.info regexp ''(insert|priority|delayed|[*]/|[*]m*![0-9]*|[^ -~]) *ignore[^a-z]''');
 
   if p_event = 'before insert' then
     if v_by_column then

@@ -1855,7 +1855,7 @@ create or replace function fencing.triggers() returns table (
 ) language sql stable as $$
   select t.tgrelid, t.tgname, t.tgfoid, (
       select format('[0:%s]=%s', count(*) - 1, array_agg(convert_from(decode(a[1], 'hex'), getdatabaseencoding())))::text[]
-      from regexp_matches(encode(t.tgargs, 'hex'), '((?:..)*?)00', 'g') a having count(*) > 0
+      from regexp_matches(encode(t.tgargs, 'hex'), '(([^0].|0[^0])*)00', 'g') a having count(*) > 0
     ), t.tgtype, t.tgenabled, t.tgqual is not null, t.tgparentid <> 0
   from pg_trigger t join pg_proc p on p.oid = t.tgfoid
   where p.pronamespace = 'fencing'::regnamespace and (p.proname = 'check_statement' or starts_with(p.proname, 'check_row'))
