@@ -9,6 +9,8 @@ const only = (name, from, may, comment) => ({
 });
 
 const PURE = '^src/(base|raft|lease|replica|bootstrap)/';
+const SERVICES = 'backup|credentials|history|monitoring';
+const BELOW_SERVICES = 'config|log|server|storage|transport|wire|bootstrap|replica|raft|lease|base';
 const BROWSER = '^src/(dashboard/|base/(group|domain|list-query)[.]ts)';
 
 /** @type {import('dependency-cruiser').IConfiguration} */
@@ -68,12 +70,21 @@ module.exports = {
       from: { path: '^src/server/(?!grpc/)' },
       to: { path: 'node_modules/@grpc/' },
     },
+    only('log', '^src/log/', '^src/(log|replica|raft|base)/', 'Every service of a node may write to the log.'),
+    only('config', '^src/config/', '^src/(config|log|replica|lease|base)/', 'Reading the settings starts nothing.'),
     only(
-      'node',
-      '^src/node/',
-      '^src/(node|server|storage|transport|wire|bootstrap|replica|raft|lease|base)/',
-      'A node assembles the other modules.',
+      'services',
+      '^src/(backup|credentials|history)/',
+      `^src/(($1|${BELOW_SERVICES})/|monitoring/metrics/scraped[.]ts)`,
+      'These services do not import each other. Each declares its own metrics.',
     ),
+    only(
+      'monitoring',
+      '^src/monitoring/',
+      `^src/(monitoring|credentials|history|${BELOW_SERVICES})/`,
+      'Monitoring observes the other services.',
+    ),
+    only('node', '^src/node/', `^src/(node|${SERVICES}|${BELOW_SERVICES})/`, 'A node assembles the other modules.'),
     only(
       'client',
       '^src/client/',
@@ -92,7 +103,8 @@ module.exports = {
     },
     {
       name: 'dashboard-imports-only-served-files',
-      comment: 'A browser can load only the files that node/dashboard/pages.ts serves. Types may come from anywhere.',
+      comment:
+        'A browser can load only the files that monitoring/dashboard/pages.ts serves. Types may come from anywhere.',
       severity: 'error',
       from: { path: BROWSER },
       to: { pathNot: BROWSER, dependencyTypesNot: ['type-only'] },
@@ -131,7 +143,7 @@ module.exports = {
     only(
       'testing',
       '^src/testing/(?!memory-)',
-      '^src/(testing|node|client|watchdog|base)/',
+      '^src/(testing|node|config|log|client|watchdog|base)/',
       'The test server is an embedded node and a client.',
     ),
     only(
@@ -146,7 +158,7 @@ module.exports = {
     only(
       'cli',
       '^src/cli/(?!drill/relay/)',
-      '^src/(cli|node|client|guard|testing|watchdog|base)/',
+      `^src/(cli|node|${SERVICES}|config|log|client|guard|testing|watchdog|base)/`,
       'The command line uses the node, the client, the guards and the test cluster.',
     ),
     only(
@@ -201,7 +213,7 @@ module.exports = {
       severity: 'error',
       from: { path: '^test/.*/[^./]+\\.test\\.ts$' },
       to: {
-        path: '^(child_process|net|tls|http|https|http2)$|node_modules/(typescript|vite|rolldown)/|^test/process/',
+        path: '^(child_process|net|tls|http|https|http2)$|node_modules/(typescript|vite|rolldown)/|^test/support/processes/',
         dependencyTypesNot: ['type-only'],
       },
     },

@@ -17,7 +17,7 @@ export default defineConfig(
     'src/*/generated/',
     '.fencepost/',
     '.cache/',
-    'cluster/examples/*/build/',
+    'examples/*/build/',
     'clients/java/**/target/',
   ]),
   js.configs.recommended,

@@ -1,4 +1,4 @@
-/** `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`: installs, builds, runs `test/chaos` on real processes. */
+/** `npm run chaos -- --minutes N [--seed S] [--nodes 3|5]`: installs, builds, runs `test/suites/chaos` on real processes. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, checkNode, install, root } from './prepare.js';
@@ -13,7 +13,7 @@ build();
 const { build: bundle } = await import('vite');
 // The bundle must be three directories below the root, because the code locates the proto files by a relative path.
 const out = join(root, `node_modules/.cache/fencepost-chaos-${process.pid}`);
-const chaos = join(root, 'test/chaos');
+const chaos = join(root, 'test/suites/chaos');
 await bundle({
   root,
   configFile: false,

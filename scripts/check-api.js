@@ -3,4 +3,4 @@ import { build } from './prepare.js';
 import { runTypeScript } from './sim/typescript.js';
 
 build();
-await runTypeScript('test/compat/api/unreleased.ts');
+await runTypeScript('test/suites/compat/api/unreleased.ts');

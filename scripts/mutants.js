@@ -4,4 +4,4 @@
  */
 import { runTypeScript } from './sim/typescript.js';
 
-await runTypeScript('test/sim/mutants/main.ts');
+await runTypeScript('test/suites/sim/mutants/main.ts');

@@ -26,7 +26,7 @@ const DASHBOARD_FILES = 'src/dashboard/static';
 export const COMMONJS_RECORD = 'dist/cjs/package.json';
 
 /** The package of servers and drivers that only tests need, with a lock file of its own. */
-const SERVERS = 'test/servers';
+const SERVERS = 'test/support/third-party';
 
 /**
  * When a file was last written, in milliseconds since 1970; 0 when it does not exist.
@@ -97,7 +97,7 @@ export function install() {
 }
 
 /**
- * Installs the packages of `test/servers`, which do need their install scripts. Returns whether that succeeded.
+ * Installs the packages of `test/support/third-party`, which do need their install scripts. Returns whether that succeeded.
  * Otherwise the tests that need them are skipped with a message.
  * @returns {boolean}
  */

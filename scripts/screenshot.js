@@ -6,4 +6,4 @@ checkNode();
 install();
 if (!installServers()) process.exit(1);
 build();
-await runTypeScript('test/process/dashboard/screenshot.ts');
+await runTypeScript('test/dashboard/browser/screenshot.ts');

@@ -14,12 +14,12 @@ const NO_SKIPS = { FENCEPOST_FORBID_SKIPS: '1' };
  * @type {ReadonlyMap<string, (seed: string) => number>}
  */
 const PARTS = new Map([
-  ['containers', () => vitest(['test/container/attack'], { ...NO_SKIPS, FENCEPOST_LEADER_KILLS: '50' })],
-  ['languages', () => vitest(['test/process/languages'], { ...NO_SKIPS, FENCEPOST_HOLD_SECONDS: '60' })],
-  ['drill', () => vitest(['test/process/drill/mistakes'], { ...NO_SKIPS, FENCEPOST_DRILL_TABLE: 'full' })],
+  ['containers', () => vitest(['test/suites/deploy/docker/attack'], { ...NO_SKIPS, FENCEPOST_LEADER_KILLS: '50' })],
+  ['languages', () => vitest(['test/suites/examples'], { ...NO_SKIPS, FENCEPOST_HOLD_SECONDS: '60' })],
+  ['drill', () => vitest(['test/cli/drill/mistakes'], { ...NO_SKIPS, FENCEPOST_DRILL_TABLE: 'full' })],
   ['endurance', () => vitest(['test/guard/outbox/endurance'], { ...NO_SKIPS, FENCEPOST_ENDURANCE_MINUTES: '60' })],
-  ['bench', () => vitest(['test/process/commands/bench'], { ...NO_SKIPS, FENCEPOST_BENCH_SYSTEMS: 'all' })],
-  ['model', () => vitest(['test/model'], { ...NO_SKIPS, FENCEPOST_MODEL: 'full' })],
+  ['bench', () => vitest(['test/suites/bench/bench'], { ...NO_SKIPS, FENCEPOST_BENCH_SYSTEMS: 'all' })],
+  ['model', () => vitest(['test/suites/model'], { ...NO_SKIPS, FENCEPOST_MODEL: 'full' })],
   ['sim', (/** @type {string} */ seed) => script('sim', '--seeds', '10000', '--from', seed, '--all')],
   ['chaos', (/** @type {string} */ seed) => script('chaos', '--minutes', '30', '--seed', seed)],
 ]);

@@ -10,7 +10,7 @@ import { prepareServers, vitest } from './vitest.js';
 const NEEDS_SERVERS = /\.(system|process|load|container)\.test\.ts$/;
 
 /**
- * Whether a file that the filters select may need the packages of `test/servers`.
+ * Whether a file that the filters select may need the packages of `test/support/third-party`.
  * @param {readonly string[]} filters parts of paths, with an optional `:LINE`
  * @returns {boolean}
  */

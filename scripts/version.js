@@ -27,7 +27,7 @@ const COPIES = {
   'cluster/Dockerfile': /image\.version="/,
   'cluster/chart/Chart.yaml': /^(?:version|appVersion): /,
   'cluster/chart/values.yaml': /fencepost:/,
-  'cluster/examples/java/pom.xml': MAVEN,
+  'examples/java/pom.xml': MAVEN,
   'cluster/kubernetes/stateful-set.yaml': /fencepost:/,
   'cluster/kubernetes/updater.yaml': /fencepost:/,
   'docs/client.md': /fencepost-/,
@@ -36,7 +36,7 @@ const COPIES = {
   'docs/operations/kubernetes.md': /fencepost:/,
   'docs/start/java.md': MAVEN,
   'src/opentelemetry/index.ts': /VERSION = '/,
-  'test/process/conformance/telemetry/go.mod': /\/fencepost v/,
+  'test/suites/clients/conformance/telemetry/go.mod': /\/fencepost v/,
 };
 
 /** @param {string} problem */

@@ -3,9 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { installServers, root } from './prepare.js';
 
-/** Installs the packages of `test/servers`. A failure leaves the tests that need only Node usable. */
+/** Installs the packages of `test/support/third-party`. A failure leaves the tests that need only Node usable. */
 export function prepareServers() {
-  if (!installServers()) console.error('npm ci failed in test/servers: tests that need its packages will be skipped.');
+  if (!installServers())
+    console.error('npm ci failed in test/support/third-party: tests that need its packages will be skipped.');
 }
 
 /**

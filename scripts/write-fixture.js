@@ -1,7 +1,7 @@
 /**
  * `npm run compat:record-data -- --format N --commit COMMIT`: writes a compatibility fixture.
- * See `test/compat/README.md`.
+ * See `test/suites/compat/README.md`.
  */
 import { runTypeScript } from './sim/typescript.js';
 
-await runTypeScript('test/compat/writer/main.ts');
+await runTypeScript('test/suites/compat/writer/main.ts');

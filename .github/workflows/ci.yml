@@ -72,6 +72,6 @@ jobs:
       # The runner's image has kind, kubectl and Helm.
       - name: Start kind
         run: |
-          kind create cluster --name fencepost --config test/deploy/pods/kind.yaml --kubeconfig "$KUBE_TEST_CONFIG" --wait 5m
+          kind create cluster --name fencepost --config test/suites/deploy/pods/kind.yaml --kubeconfig "$KUBE_TEST_CONFIG" --wait 5m
           kind load docker-image --name fencepost "$KUBE_TEST_IMAGE"
       - run: npm run test:kubernetes

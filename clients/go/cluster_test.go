@@ -23,7 +23,7 @@ import (
 	pb "fencepost.invalid/fencepost/internal/generated"
 )
 
-// realNodes describes the nodes that test/process/go/client.process.test.ts starts.
+// realNodes describes the nodes that test/suites/clients/go/client.process.test.ts starts.
 type realNodes struct {
 	// Plain, TLS and Mutual are the API addresses of three clusters. The second requires a bearer token,
 	// and the third a client certificate.
@@ -39,7 +39,7 @@ type realNodes struct {
 func cluster(t *testing.T) (nodes realNodes) {
 	description := os.Getenv("FENCEPOST_TEST_NODES")
 	if description == "" {
-		t.Skip("needs real nodes: npm test -- test/process/go")
+		t.Skip("needs real nodes: npm test -- test/suites/clients/go")
 	}
 	must(t, json.Unmarshal([]byte(description), &nodes))
 	t.Parallel()

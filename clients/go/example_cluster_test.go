@@ -10,7 +10,7 @@ import (
 func TestExamplesRunOnARealNode(t *testing.T) {
 	var nodes struct{ Plain string }
 	if json.Unmarshal([]byte(os.Getenv("FENCEPOST_TEST_NODES")), &nodes) != nil {
-		t.Skip("needs real nodes: npm test -- test/process/go")
+		t.Skip("needs real nodes: npm test -- test/suites/clients/go")
 	}
 	t.Setenv("FENCEPOST_API_ENDPOINTS", nodes.Plain)
 	Example()

@@ -12,9 +12,9 @@ export async function findBuild(name) {
   // npm runs a script in the package's root, and passes the caller's directory in INIT_CWD.
   const directory = resolve(process.env['INIT_CWD'] ?? '.', name);
   if (existsSync(join(directory, 'dist/cli/main.js'))) return directory;
-  const history = await importTestModule('compat/history.ts');
+  const history = await importTestModule('suites/compat/history.ts');
   /** @type {{ RELEASES: { version: string, commit: string }[] }} */
-  const { RELEASES } = await importTestModule('compat/releases.ts');
+  const { RELEASES } = await importTestModule('suites/compat/releases.ts');
   const commit = await history.findCommit(RELEASES.find(({ version }) => version === name)?.commit ?? name);
   if (commit === undefined) throw new Error(`--against ${name} is not a release, a commit or a directory with a build`);
   console.log(`Building ${name}, unless it is cached …`);

@@ -20,7 +20,7 @@ const VARIANTS = {
 /** @returns {Promise<object[]>} */
 export async function benchMysqlBulk() {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/mariadb.ts');
+  const { module } = await runnerImport('./test/support/third-party/mariadb.ts');
   const table = [];
   for (const kind of [module.MYSQL, ...module.MARIADB]) {
     if (kind.program === undefined) {

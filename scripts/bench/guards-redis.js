@@ -9,7 +9,7 @@ import { fencedScript, redisFence } from '../../dist/guard/redis/index.js';
  */
 export async function openRedis(lease) {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/redis.ts');
+  const { module } = await runnerImport('./test/support/third-party/redis.ts');
   if (module.REDIS_MISSING !== undefined) throw new Error(`Redis: ${module.REDIS_MISSING}`);
   const add = fencedScript("return redis.call('INCR', KEYS[1])");
   const server = await module.RedisServer.start();

@@ -18,7 +18,7 @@ const BASES = { 'cost against plain': 'plain update', 'against begin … commit'
 /** @returns {Promise<{ kind: any, server: any }>} */
 export async function startPostgres() {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/postgres.ts');
+  const { module } = await runnerImport('./test/support/third-party/postgres.ts');
   const kind = found(module.POSTGRES, 'bin');
   return { kind, server: await module.PostgresServer.start(kind, ['autovacuum=off']) };
 }
@@ -78,7 +78,7 @@ export async function openPostgres(lease, isDistant = false) {
  */
 export async function openMariadb(lease) {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/mariadb.ts');
+  const { module } = await runnerImport('./test/support/third-party/mariadb.ts');
   const kind = found(module.MARIADB, 'program');
   const server = await module.MariadbServer.start(kind, []);
   const pool = server.pool({ connectionLimit: WRITERS });
@@ -102,7 +102,7 @@ export async function openMariadb(lease) {
  */
 export async function openSqlite(lease) {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/sqlite.ts');
+  const { module } = await runnerImport('./test/support/third-party/sqlite.ts');
   const driver = found(module.SQLITE, 'open');
   const folder = await mkdtemp(join(tmpdir(), 'fencepost-bench-'));
   const db = driver.open(join(folder, 'data.db'));

@@ -16,7 +16,7 @@ import { s3Fence } from '../../dist/guard/s3/index.js';
  */
 export async function openDynamo(lease) {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/dynamodb.ts');
+  const { module } = await runnerImport('./test/support/third-party/dynamodb.ts');
   const server = await module.DynamoServer.start();
   const db = module.openDynamo(server.url);
   await module.createTable(db, 'fences', 'domain');
@@ -53,7 +53,7 @@ export async function openDynamo(lease) {
  */
 export async function openS3(lease) {
   /** @type {{ module: any }} */
-  const { module } = await runnerImport('./test/servers/s3.ts');
+  const { module } = await runnerImport('./test/support/third-party/s3.ts');
   const store = await module.MINIO.start();
   const { config, bucket, prefix } = store.place();
   const s3 = module.openS3(config);

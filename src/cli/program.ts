@@ -2,7 +2,7 @@
 import { Command, CommanderError } from 'commander';
 import { FencepostError } from '../client/errors.js';
 import { ResourceError } from '../guard/admin/resource-error.js';
-import { UsageError } from '../node/config/usage-error.js';
+import { UsageError } from '../config/usage-error.js';
 import { ownVersion } from '../node/version.js';
 import { type CommandSpec, type OptionSpec, withDurationFlags } from './arguments/command.js';
 import { type Completable, completionSpec } from './arguments/completion.js';

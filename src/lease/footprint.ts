@@ -1,6 +1,6 @@
 /**
  * Upper estimates of the heap that the state's records take on a node, in bytes. They include every index that refers
- * to a record: the state's maps, the storage checksum and the leader's timers. `test/process/limits/memory.full.load.test.ts` compares
+ * to a record: the state's maps, the storage checksum and the leader's timers. `test/suites/end-to-end/limits/memory.full.load.test.ts` compares
  * them with a real heap.
  */
 import type { Metadata } from '../base/api.js';

@@ -1,10 +1,10 @@
 /** Warns of settings with which a member that loses its disk could start a second cluster. */
 import type { NodeWarning } from '../base/api.js';
 import { errorMessage } from '../base/error-message.js';
-import { keepPolling, type PolledFiles, read } from './config/polled-files.js';
-import type { NodeConfig } from './config/types.js';
-import { UsageError } from './config/usage-error.js';
-import type { Log } from './log/log.js';
+import { keepPolling, type PolledFiles, read } from '../config/polled-files.js';
+import type { NodeConfig } from '../config/types.js';
+import { UsageError } from '../config/usage-error.js';
+import type { Log } from '../log/log.js';
 
 const FIX =
   'run "fencepost init --dir FOLDER --started" and follow its steps, or without init set requireHold and remove holdMs';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { ConnectionPool, type DropReason, type PoolLimits } from '../base/connection-pool.js';
-import type { Log } from './log/log.js';
+import type { Log } from '../log/log.js';
 
 /** The ports of a node, as metrics and log lines name them. */
 export const PORT_NAMES = ['client', 'peer', 'http'] as const;

@@ -1,7 +1,7 @@
 /** Watches the data directory of a running node. */
 import { errorMessage } from '../base/error-message.js';
 import type { Event } from '../replica/types.js';
-import type { Log } from './log/log.js';
+import type { Log } from '../log/log.js';
 import type { NodePorts } from './ports.js';
 
 const POLL_MS = 1_000;

@@ -23,8 +23,8 @@ import { expireNow } from '../replica/expiry/clock.js';
 import type { Store } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Genesis } from '../replica/types.js';
-import { NO_HTTP, type NodeConfig } from './config/types.js';
-import type { Log } from './log/log.js';
+import { NO_HTTP, type NodeConfig } from '../config/types.js';
+import type { Log } from '../log/log.js';
 import { type Ending, Node } from './node.js';
 import { type NodePorts, systemPorts } from './ports.js';
 

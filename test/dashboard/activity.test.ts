@@ -1,10 +1,10 @@
 /** The samples that a node records for the dashboard's charts. */
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { ActivityRecorder, ChangeCounts, percentiles } from '../../src/node/dashboard/activity.js';
-import type { Log } from '../../src/node/log/log.js';
-import { createCallMeter } from '../../src/node/metrics/calls.js';
-import { SECONDS } from '../../src/node/metrics/histogram.js';
+import { ActivityRecorder, ChangeCounts, percentiles } from '../../src/monitoring/dashboard/activity.js';
+import type { Log } from '../../src/log/log.js';
+import { createCallMeter } from '../../src/monitoring/metrics/calls.js';
+import { SECONDS } from '../../src/monitoring/metrics/histogram.js';
 
 /** Returns the cumulative buckets of durations in milliseconds. */
 function buckets(...ms: number[]): number[] {

@@ -1,7 +1,7 @@
 /** Kills a child process in the middle of a guarded operation. */
 import { pathToFileURL } from 'node:url';
 import { join } from 'node:path';
-import { Child } from '../process/harness/child.js';
+import { Child } from '../support/processes/child.js';
 
 /** Returns the file URL of a module in `dist`, for the child to import. */
 export function builtModule(path: string): string {

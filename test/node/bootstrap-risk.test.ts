@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import { BootstrapRisk } from '../../src/node/bootstrap-risk.js';
-import { configOf } from './config/kit.js';
+import { configOf } from '../config/kit.js';
 
 const DEPLOYED = { ...configOf('n1' as NodeId, 'data', 'a:1', 'a:2'), peerCertFile: 'peer.pem', formDelayMs: 3_000 };
 

@@ -6,15 +6,15 @@ import { afterEach, expect, it } from 'vitest';
 import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { writeCertificates } from '../../src/cli/cert/folder.js';
-import type { NodeConfig } from '../../src/node/config/types.js';
-import { createLog } from '../../src/node/log/log.js';
+import type { NodeConfig } from '../../src/config/types.js';
+import { createLog } from '../../src/log/log.js';
 import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
 import type { Replica } from '../../src/replica/replica.js';
 import type { Event } from '../../src/replica/types.js';
 import { freeAddress } from '../../src/testing/processes/ports.js';
 import { until } from '../support/until.js';
-import { configOf } from './config/kit.js';
+import { configOf } from '../config/kit.js';
 
 const cleanUp: (() => Promise<unknown>)[] = [];
 

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
-import type { NodeConfig } from '../../src/node/config/types.js';
-import { createLog } from '../../src/node/log/log.js';
+import type { NodeConfig } from '../../src/config/types.js';
+import { createLog } from '../../src/log/log.js';
 import { type Ending, Node } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
 import { freeAddress } from '../../src/testing/processes/ports.js';
-import { configOf } from './config/kit.js';
+import { configOf } from '../config/kit.js';
 
 const directories: string[] = [];
 

@@ -8,10 +8,10 @@ import { createRandom, nextInt, type Random } from '../../src/base/random.js';
 import { listMembers, sameMember } from '../../src/raft/member.js';
 import type { Member } from '../../src/raft/types.js';
 import { isInstalling, lastIndex, membershipOf, stableIndex } from '../../src/raft/view.js';
-import type { SimNode } from '../scenario/harness/node.js';
-import { RaftWorld, SETTINGS } from '../scenario/harness/raft-world.js';
-import { member, payloadOf } from '../scenario/harness/text.js';
-import { chance, pick } from '../sim/random.js';
+import type { SimNode } from '../suites/scenario/harness/node.js';
+import { RaftWorld, SETTINGS } from '../suites/scenario/harness/raft-world.js';
+import { member, payloadOf } from '../suites/scenario/harness/text.js';
+import { chance, pick } from '../suites/sim/random.js';
 import { configurationOf } from './kit.js';
 
 const NAMES = ['A', 'B', 'C', 'D', 'E', 'F', 'G'];

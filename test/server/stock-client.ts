@@ -1,6 +1,6 @@
 /** `buf curl`: a stock client that knows the service by reflection alone. */
 import { resolve } from 'node:path';
-import { Child, type Result } from '../process/harness/child.js';
+import { Child, type Result } from '../support/processes/child.js';
 
 export const ROOT = resolve(import.meta.dirname, '../..');
 const BUF = resolve(ROOT, 'node_modules/.bin/buf');

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import type { TestProject } from 'vitest/node';
-import { sweep } from '../container/sweep.js';
+import { sweep } from '../suites/deploy/docker/sweep.js';
 
 declare module 'vitest' {
   interface ProvidedContext {

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { execute } from '../process/harness/child.js';
-import { ROOT } from '../process/harness/package.js';
+import { execute } from './processes/child.js';
+import { ROOT } from './processes/package.js';
 
 /** Lists the files that git does not ignore. Further words select paths. */
 export const LIST_SOURCES = ['git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'];

@@ -1,12 +1,12 @@
 /** Fills the caches that test files share, so that no compiler runs beside a cluster with real timeouts. */
 import { availableParallelism } from 'node:os';
-import { buildCommit } from '../compat/history.js';
-import { COMPARED_RELEASES } from '../compat/releases.js';
-import { releaseFolder, serverArchive } from '../package/release-tools.js';
-import { DRIVER_TESTS, MODULE, run, TELEMETRY } from '../process/go/toolchain.js';
-import { javaCommand } from '../process/java/toolchain.js';
-import { wheelFolder } from '../process/python/environment.js';
-import { inParallel } from '../sim/runner/pool.js';
+import { buildCommit } from '../suites/compat/history.js';
+import { COMPARED_RELEASES } from '../suites/compat/releases.js';
+import { releaseFolder, serverArchive } from '../suites/package/release-tools.js';
+import { DRIVER_TESTS, MODULE, run, TELEMETRY } from '../suites/clients/go/toolchain.js';
+import { javaCommand } from '../suites/clients/java/toolchain.js';
+import { wheelFolder } from '../suites/clients/python/environment.js';
+import { inParallel } from '../suites/sim/runner/pool.js';
 
 /** Compiles the packages and their tests into Go's own cache, and runs no test. */
 async function compileGo(): Promise<void> {

@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import ts from 'typescript';
-import { execute } from '../process/harness/child.js';
-import { ROOT } from '../process/harness/package.js';
+import { execute } from './processes/child.js';
+import { ROOT } from './processes/package.js';
 
 const BLOCK = /^```(\S*)\n(.*?)^```$/gms;
 

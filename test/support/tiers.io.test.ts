@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
-import { execute } from '../process/harness/child.js';
+import { execute } from './processes/child.js';
 
 async function filesOf(run: 'gate' | 'full') {
   const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
@@ -27,7 +27,7 @@ function testFilesIn(folder: string): string[] {
 
 // The full run filters no tags and fails on a skipped test, so it runs every test of these files.
 it('the full run has every test file in exactly one tier, except the test of real pods', () => {
-  const pods = 'test/deploy/pods/chart.kubernetes.test.ts';
+  const pods = 'test/suites/deploy/pods/chart.kubernetes.test.ts';
   expect([...listed.map(({ path }) => path), pods].sort()).toEqual(testFilesIn('test').sort());
   expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain('npm run test:kubernetes');
 });
@@ -48,10 +48,10 @@ it('the gate leaves out exactly the files that are named "full"', () => {
 
 it.each([
   ['the smoke tier', /\.smoke\./],
-  ['both promises', /^test\/compat\/(api\/|data|fences|upgrade)/],
+  ['both promises', /^test\/suites\/compat\/(api\/|data|fences|upgrade)/],
   ['every conformance suite', /conformance\./],
   ['a paused worker', /workers\/sql\/postgres/],
-  ['a container test', /container\/attack/],
+  ['a container test', /docker\/attack/],
   ['the chaos run', /chaos\/chaos/],
 ])('the gate has %s', (_, pattern) => {
   const required = listed.filter(({ path }) => pattern.test(path));
@@ -60,10 +60,10 @@ it.each([
 });
 
 // CI has every server, so a run there cannot show that a quick test depends on one.
-it('no quick test can be skipped or imports from test/servers', () => {
+it('no quick test can be skipped or imports from test/support/third-party', () => {
   const quick = listed.filter(isQuick);
   const offenders = quick.filter(({ path }) =>
-    /\.(skip|skipIf|runIf)\(|from '[./]+servers\//.test(readFileSync(path, 'utf8')),
+    /\.(skip|skipIf|runIf)\(|from '[./]+support\/third-party\//.test(readFileSync(path, 'utf8')),
   );
   expect(offenders, 'name these files NAME.system.test.ts').toEqual([]);
 });

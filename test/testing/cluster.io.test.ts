@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect } from 'fencepost';
 import { startTestCluster, type TestCluster } from 'fencepost/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { commandOf, ENVIRONMENT } from '../process/harness/package.js';
+import { commandOf, ENVIRONMENT } from '../support/processes/package.js';
 import { until } from '../support/until.js';
 
 /** Waits until the node `id` reports on its JSON API that it knows a leader, or that it knows none. */

@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { isFree } from '../../src/cli/dev/local-cluster.js';
-import { Child } from '../process/harness/child.js';
-import { fencepost, ROOT } from '../process/harness/package.js';
+import { Child } from '../support/processes/child.js';
+import { fencepost, ROOT } from '../support/processes/package.js';
 import { temporaryFolder } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 

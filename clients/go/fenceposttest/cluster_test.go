@@ -22,7 +22,7 @@ func failsWith(t *testing.T, err error, part string) {
 
 func TestEveryFault(t *testing.T) {
 	if os.Getenv(commandVariable) == "" {
-		t.Skip("needs the command: npm test -- test/process/go")
+		t.Skip("needs the command: npm test -- test/suites/clients/go")
 	}
 	var endpoints []string
 	t.Cleanup(func() {

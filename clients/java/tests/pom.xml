@@ -8,7 +8,7 @@
     <version>0.6.0</version>
   </parent>
   <artifactId>fencepost-tests</artifactId>
-  <description>The tests of all modules, and the conformance adapter. test/process/java runs them.</description>
+  <description>The tests of all modules, and the conformance adapter. test/suites/clients/java runs them.</description>
 
   <properties>
     <module.name>fencepost.tests</module.name>

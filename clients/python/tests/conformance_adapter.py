@@ -1,4 +1,4 @@
-"""The adapter of test/process/conformance/README.md. It uses the synchronous API, or asyncio with that argument."""
+"""The adapter of test/suites/clients/conformance/README.md. It uses the synchronous API, or asyncio with that argument."""
 
 import _socket
 import asyncio

@@ -1,4 +1,4 @@
-"""The servers that test/process/python/package.process.test.ts has started, and ways to wait for a condition."""
+"""The servers that test/suites/clients/python/package.process.test.ts has started, and ways to wait for a condition."""
 
 import json
 import os

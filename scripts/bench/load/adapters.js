@@ -14,13 +14,17 @@ import { orSkip } from '../systems/index.js';
 export async function buildPrograms(systems, built) {
   const keep = (/** @type {any} */ result) => (built.push(result), result);
   const builders = {
-    fencepost: async () => [process.execPath, join(root, 'test/process/conformance/typescript-adapter.mjs'), root],
-    go: async () => [keep(await (await importTestModule('process/go/toolchain.ts')).buildAdapter()).path],
+    fencepost: async () => [
+      process.execPath,
+      join(root, 'test/suites/clients/conformance/typescript-adapter.mjs'),
+      root,
+    ],
+    go: async () => [keep(await (await importTestModule('suites/clients/go/toolchain.ts')).buildAdapter()).path],
     python: async () => [
-      keep(await (await importTestModule('process/python/environment.ts')).installedWheel()).python,
+      keep(await (await importTestModule('suites/clients/python/environment.ts')).installedWheel()).python,
       join(root, 'clients/python/tests/conformance_adapter.py'),
     ],
-    java: async () => (await importTestModule('process/java/toolchain.ts')).javaAdapter(),
+    java: async () => (await importTestModule('suites/clients/java/toolchain.ts')).javaAdapter(),
   };
   const programs = [];
   for (const [name, build] of Object.entries(builders)) {

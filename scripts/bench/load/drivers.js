@@ -77,7 +77,7 @@ function hasCode(folder, code) {
  */
 export async function pythonDriver(build, program = 'child.py') {
   const source = clientFolder(build, 'clients/python/src');
-  const { output, pythonMissing, pythonWith } = await importTestModule('process/python/environment.ts');
+  const { output, pythonMissing, pythonWith } = await importTestModule('suites/clients/python/environment.ts');
   if (pythonMissing !== undefined) throw new Error(`the client ${pythonMissing}`);
   const python = await pythonWith();
   return {
@@ -93,7 +93,7 @@ export async function pythonDriver(build, program = 'child.py') {
  */
 export async function javaDriver(build) {
   clientFolder(build, 'clients/java');
-  const { javaCommand, javaMissing } = await importTestModule('process/java/toolchain.ts');
+  const { javaCommand, javaMissing } = await importTestModule('suites/clients/java/toolchain.ts');
   if (javaMissing !== undefined) throw new Error(javaMissing);
   // The program is in the first folder of this build's class path. It must hide the other build's older program.
   const classPath = `${(await javaCommand()).at(-1).split(':')[0]}:${(await javaCommand(build)).at(-1)}`;

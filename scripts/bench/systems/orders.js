@@ -17,7 +17,7 @@ const TABLES = `create table orders (id text primary key, total int not null, to
  * @param {import('../setting.js').Setting} setting
  */
 export async function startOrders({ route, tls }) {
-  const { POSTGRES, PostgresServer } = await importTestModule('servers/postgres.ts');
+  const { POSTGRES, PostgresServer } = await importTestModule('support/third-party/postgres.ts');
   const kind = POSTGRES.findLast((/** @type {any} */ each) => each.bin !== undefined) ?? POSTGRES[0];
   const server = await PostgresServer.start(kind, ['max_connections=300']);
   const admin = server.pool();

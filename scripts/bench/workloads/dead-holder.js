@@ -8,7 +8,7 @@ const TERMS = { ttlMs: 300_000, crashGraceMs: 1_000, waitMs: 600_000 };
 
 /** @param {import('../session.js').Session} session */
 export async function deadHolder(session) {
-  const { Adapter, granted } = await importTestModule('process/conformance/adapter.ts');
+  const { Adapter, granted } = await importTestModule('suites/clients/conformance/adapter.ts');
   const cluster = await startTestCluster();
   /** @type {AsyncDisposable[]} */
   const owned = [cluster];

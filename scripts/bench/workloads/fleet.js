@@ -201,7 +201,7 @@ async function startHolders(system, setting, { clients, ttlMs }, crashGraceMs = 
 
 /** @param {Cluster} cluster */
 async function behindNginx({ servers }) {
-  const { Nginx, siteFor } = await importTestModule('servers/nginx.ts');
+  const { Nginx, siteFor } = await importTestModule('support/third-party/nginx.ts');
   const proxy = await Nginx.start(
     servers.map(({ endpoint, apiEndpoint }) => siteFor(apiEndpoint ?? endpoint, !!apiEndpoint)),
   );

@@ -45,7 +45,7 @@ export async function outage(session) {
  * @param {Fault} fault
  */
 async function inFencepost(programs, fault) {
-  const { Adapter, granted } = await importTestModule('process/conformance/adapter.ts');
+  const { Adapter, granted } = await importTestModule('suites/clients/conformance/adapter.ts');
   const cluster = await startTestCluster();
   /** @type {AsyncDisposable[]} */
   const adapters = [];

@@ -1,8 +1,8 @@
 /** The arguments that `snapshot`, `recover` and `move` share. */
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { MAX_TTL_MS } from '../../base/limits.js';
-import { followLinks } from '../../node/backup/files.js';
-import type { RestoreOptions } from '../../node/backup/restore.js';
+import { followLinks } from '../../backup/files.js';
+import type { RestoreOptions } from '../../backup/restore.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { recoverMember } from '../../node/backup/survivor.js';
+import { recoverMember } from '../../backup/survivor.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { JSON_OPTION } from '../connection/options.js';
 import { backupPath, isWithin, readRestoreOptions, required, RESTORE_OPTIONS } from './options.js';

@@ -1,8 +1,8 @@
 import { performance } from 'node:perf_hooks';
 import { type SaveSnapshotResponse, downloadBackup } from '../../client/backup.js';
 import { FencepostError } from '../../client/errors.js';
-import { type VerifiedBackup, writeBackup } from '../../node/backup/files.js';
-import { inspectBackup, restoreBackup } from '../../node/backup/restore.js';
+import { type VerifiedBackup, writeBackup } from '../../backup/files.js';
+import { inspectBackup, restoreBackup } from '../../backup/restore.js';
 import { onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';

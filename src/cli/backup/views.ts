@@ -1,6 +1,6 @@
 /** The output of the commands that save, inspect and restore backups. */
-import { fileFailure, type VerifiedBackup } from '../../node/backup/files.js';
-import type { InspectedBackup } from '../../node/backup/restore.js';
+import { fileFailure, type VerifiedBackup } from '../../backup/files.js';
+import type { InspectedBackup } from '../../backup/restore.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
 import { printable, printableJson } from '../output/printable.js';

@@ -1,7 +1,7 @@
 /** Changes the clients in the nodes' access files, and keeps the operator's entries and comments. */
 import { isDeepStrictEqual } from 'node:util';
 import { isMap, isSeq, parseDocument, YAMLSeq } from 'yaml';
-import { listsTokenName, type ParsedPolicy, parsePolicy } from '../../node/access/parse.js';
+import { listsTokenName, type ParsedPolicy, parsePolicy } from '../../credentials/access/parse.js';
 import type { Changes } from '../cert/changes.js';
 import type { ClientChanges } from './clients.js';
 import { type Client, isOperator } from './deployment.js';

@@ -1,6 +1,6 @@
 /** Validates the flags of `init` that create, rotate and revoke credentials. */
 import { prefixProblem } from '../../base/domain.js';
-import { newBearerToken } from '../../node/access/new-token.js';
+import { newBearerToken } from '../../credentials/access/new-token.js';
 import type { Input } from '../arguments/input.js';
 import { MAX_KEPT } from '../backup/series.js';
 import { CA_DIRECTORY, isHost } from '../cert/names.js';

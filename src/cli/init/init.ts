@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
-import { UsageError } from '../../node/config/usage-error.js';
+import { UsageError } from '../../config/usage-error.js';
 import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import { Changes } from '../cert/changes.js';
 import { readDirectory } from '../cert/names.js';

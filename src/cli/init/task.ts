@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_TTL_MS, RECOVERY_MARGIN_US } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
-import { assumedRevision, floorProblem, inspectBackup, type InspectedBackup } from '../../node/backup/restore.js';
+import { assumedRevision, floorProblem, inspectBackup, type InspectedBackup } from '../../backup/restore.js';
 import type { Input } from '../arguments/input.js';
 import type { Changes } from '../cert/changes.js';
 import { CA_DIRECTORY } from '../cert/names.js';

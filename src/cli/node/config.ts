@@ -1,8 +1,8 @@
-import { FIELD_NAMES } from '../../node/config/fields.js';
-import type { ExplainedConfig } from '../../node/config/load.js';
-import { checkNamedFiles } from '../../node/config/named-files.js';
-import type { NodeConfig } from '../../node/config/types.js';
-import { formatMembers, formatQuotas } from '../../node/config/values.js';
+import { FIELD_NAMES } from '../../config/fields.js';
+import type { ExplainedConfig } from '../../config/load.js';
+import { checkNamedFiles } from '../../credentials/named-files.js';
+import type { NodeConfig } from '../../config/types.js';
+import { formatMembers, formatQuotas } from '../../config/values.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { EXIT, type Io } from '../io.js';

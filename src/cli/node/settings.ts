@@ -1,8 +1,8 @@
 /** The flags for a node's settings, which `start` and `config check` share. */
-import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from '../../node/config/fields.js';
-import { explainConfig, type ExplainedConfig } from '../../node/config/load.js';
-import { UsageError } from '../../node/config/usage-error.js';
-import type { Kind } from '../../node/config/values.js';
+import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from '../../config/fields.js';
+import { explainConfig, type ExplainedConfig } from '../../config/load.js';
+import { UsageError } from '../../config/usage-error.js';
+import type { Kind } from '../../config/values.js';
 import type { OptionSpec } from '../arguments/command.js';
 import { durationFlagOf } from '../arguments/durations.js';
 import type { Input } from '../arguments/input.js';

@@ -6,7 +6,7 @@ import type { Address } from '../../base/address.js';
 import { errorMessage } from '../../base/error-message.js';
 import { withTimeout } from '../../guard/core/timeout.js';
 import type { QueueStatus } from '../../guard/postgres/admin/outbox.js';
-import { UsageError } from '../../node/config/usage-error.js';
+import { UsageError } from '../../config/usage-error.js';
 
 /** A scrape waits this long for the database, which is half of Prometheus's default limit. The next one gets a late result. */
 const WAIT_MS = 5_000;

@@ -1,7 +1,7 @@
 /** The signals that a node handles. */
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
-import type { Log } from '../log/log.js';
+import type { Log } from '../../log/log.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 

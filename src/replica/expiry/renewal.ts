@@ -21,7 +21,7 @@ import { type LeaseTimer, renewTimer, timerOf } from './clock.js';
  * Whether the lease has an applied checkpoint from any leader, or a Checkpoint in flight from this one. A lease counts
  * as checkpointed as soon as the Checkpoint is proposed. If a renewal were acknowledged between proposal and apply, the
  * next leader would resume from the shorter checkpointed TTL and expire the lease early. See
- * `test/scenario/lease/F5-A-checkpoint-in-flight.txt`.
+ * `test/suites/scenario/lease/F5-A-checkpoint-in-flight.txt`.
  */
 export function isCheckpointed(context: Context, timer: LeaseTimer): boolean {
   if (timer.checkpointIndex > context.applied) return true;

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../../src/client/index.js';
 import { startTestServer } from '../../../src/testing/index.js';
 import { freeAddress } from '../../../src/testing/processes/ports.js';
-import { fencepost } from '../../process/harness/package.js';
+import { fencepost } from '../../support/processes/package.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import { run } from '../kit.js';

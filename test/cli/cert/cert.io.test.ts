@@ -1,4 +1,4 @@
-/** Tests `fencepost cert` and the TLS flags. `test/process/node/tls.full.process.test.ts` runs nodes with such certificates. */
+/** Tests `fencepost cert` and the TLS flags. `test/suites/end-to-end/node/tls.full.process.test.ts` runs nodes with such certificates. */
 import { X509Certificate } from 'node:crypto';
 import { appendFileSync, chmodSync, chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';

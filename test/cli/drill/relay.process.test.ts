@@ -13,7 +13,7 @@ import { connect } from '../../../src/client/index.js';
 import { freeAddress, freePort } from '../../../src/testing/processes/ports.js';
 import { decode, encode } from '../../../src/wire/codec/message.js';
 import { LeaseService } from '../../../src/wire/generated/v1.js';
-import { ProcessCluster } from '../../process/harness/cluster.js';
+import { ProcessCluster } from '../../support/processes/cluster.js';
 import { until } from '../../support/until.js';
 
 const cluster = await ProcessCluster.started({ nodes: 1 });

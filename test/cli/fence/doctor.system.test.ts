@@ -9,7 +9,7 @@ import { connect } from '../../../src/client/index.js';
 import type { StoredFence } from '../../../src/guard/admin/store.js';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { startTestServer } from '../../../src/testing/index.js';
-import { SQLITE, type SqliteConnection } from '../../servers/sqlite.js';
+import { SQLITE, type SqliteConnection } from '../../support/third-party/sqlite.js';
 import { HEADER, type Replies, run } from '../kit.js';
 import { doctor, fence, FOLDER } from './support.js';
 

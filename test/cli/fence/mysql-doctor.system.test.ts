@@ -1,7 +1,7 @@
 /** Tests that `fencepost fence doctor` on MariaDB and MySQL reports each problem only while it exists. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase, MIGRATIONS } from '../../guard/mysql/database.js';
-import { MARIADB_AND_MYSQL, type MariadbKind, MariadbServer } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, type MariadbKind, MariadbServer } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { doctor, fence } from './support.js';
 

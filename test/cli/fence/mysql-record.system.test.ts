@@ -1,10 +1,10 @@
 /** Tests that a MariaDB or MySQL database keeps track of its protected tables through DDL, dumps and mixed releases. */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
-import { buildRelease, releasedFiles, requireRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
+import { buildRelease, releasedFiles, requireRelease } from '../../suites/compat/history.js';
+import { RELEASES } from '../../suites/compat/releases.js';
 import { MIGRATION } from '../../guard/mysql/database.js';
-import { MARIADB_AND_MYSQL, MariadbServer } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, MariadbServer } from '../../support/third-party/mariadb.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { doctor, fence, FOLDER } from './support.js';
 

@@ -7,16 +7,16 @@ import { issue } from '../../../src/cli/cert/authority.js';
 import { serverOf, versionProblem } from '../../../src/guard/mysql/admin/server.js';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import { releasedFiles, requireRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
+import { releasedFiles, requireRelease } from '../../suites/compat/history.js';
+import { RELEASES } from '../../suites/compat/releases.js';
 import { D, lease } from '../../guard/lease.js';
 import { MIGRATION } from '../../guard/mysql/database.js';
-import { MARIADB, MARIADB_AND_MYSQL, MariadbServer, MYSQL } from '../../servers/mariadb.js';
+import { MARIADB, MARIADB_AND_MYSQL, MariadbServer, MYSQL } from '../../support/third-party/mariadb.js';
 import { filesIn, SERVER, TEST_CA, UNTRUSTED_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { doctor, fence, FOLDER } from './support.js';
 
 /** A database with version 1 of the procedures, and the protected table `stock`. */
-const RELEASED = 'test/compat/fixtures/format-1/fences/mariadb/dump.sql';
+const RELEASED = 'test/suites/compat/fixtures/format-1/fences/mariadb/dump.sql';
 
 describe('without a server', () => {
   it.each([

@@ -4,7 +4,7 @@ import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { D, lease } from '../../guard/lease.js';
 import { FencedDatabase, MIGRATIONS, series } from '../../guard/mysql/database.js';
-import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { doctor, fence } from './support.js';
 
 const { version: VERSION } = mysql.migration();

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
-import { newPool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { newPool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { addressOf, doctor, fence, FOLDER } from './support.js';
 

@@ -1,7 +1,7 @@
 /** Tests `fence prune` and `fence allow-issuer` on PostgreSQL. The seeded histories run prunes beside holders. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase, refused } from '../../guard/postgres/database.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { addressOf, doctor, fence } from './support.js';
 
 describe.each(POSTGRES)('$name', (kind) => {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { run } from '../kit.js';
 import { addressOf, doctor, fence } from './support.js';
 

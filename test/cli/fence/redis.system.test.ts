@@ -14,7 +14,7 @@ import {
   REDIS_MISSING,
   type RedisConnection,
   RedisServer,
-} from '../../servers/redis.js';
+} from '../../support/third-party/redis.js';
 import { until } from '../../support/until.js';
 import { HEADER } from '../kit.js';
 import { doctor as doctorIn, fence as fenceIn, FOLDER } from './support.js';

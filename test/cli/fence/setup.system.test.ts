@@ -2,8 +2,8 @@
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
-import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
+import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { run } from '../kit.js';
 
 const LEASE = { domain: 'orders/eu', token: 5n, cluster: 'prod', incarnation: 'a' };

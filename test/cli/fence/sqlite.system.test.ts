@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
-import { SQLITE } from '../../servers/sqlite.js';
+import { SQLITE } from '../../support/third-party/sqlite.js';
 import { doctor, fence } from './support.js';
 
 /** The command also prefers the first driver that works. */

@@ -1,11 +1,11 @@
-/** Runs `fencepost fence` with the database drivers installed in `test/servers`. */
+/** Runs `fencepost fence` with the database drivers installed in `test/support/third-party`. */
 import { resolve } from 'node:path';
 import type { Finding } from '../../../src/guard/admin/store.js';
-import type { PostgresServer } from '../../servers/postgres.js';
+import type { PostgresServer } from '../../support/third-party/postgres.js';
 import { type Replies, run, type Run } from '../kit.js';
 
 /** The project folder from which the command loads its drivers. */
-export const FOLDER = resolve('test/servers');
+export const FOLDER = resolve('test/support/third-party');
 
 /** Runs `fencepost fence …`. */
 export function fence(line: string, replies?: Replies, folder = FOLDER): Promise<Run> {

@@ -1,10 +1,10 @@
-/** Tests the files of `fencepost init`. `test/deploy/three-hosts.system.test.ts` runs a cluster from them. */
+/** Tests the files of `fencepost init`. `test/suites/deploy/three-hosts.system.test.ts` runs a cluster from them. */
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { checkNamedFiles } from '../../../src/node/config/named-files.js';
-import { execute } from '../../process/harness/child.js';
+import { checkNamedFiles } from '../../../src/credentials/named-files.js';
+import { execute } from '../../support/processes/child.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { NOTHING, run } from '../kit.js';
 import { configAt, deployed, FIRST, NODES } from './kit.js';

@@ -1,8 +1,8 @@
-/** Tests what the tasks of `init` write and reject. `test/deploy/year` follows their steps. */
+/** Tests what the tasks of `init` write and reject. `test/suites/deploy/year` follows their steps. */
 import { createHash, X509Certificate } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { checkNamedFiles } from '../../../src/node/config/named-files.js';
+import { checkNamedFiles } from '../../../src/credentials/named-files.js';
 import { configAt, deployed, NODES } from './kit.js';
 
 const DAY_US = 86_400_000_000;

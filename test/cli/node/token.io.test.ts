@@ -2,8 +2,8 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { newBearerToken } from '../../../src/node/access/new-token.js';
-import { parsePolicy } from '../../../src/node/access/parse.js';
+import { newBearerToken } from '../../../src/credentials/access/new-token.js';
+import { parsePolicy } from '../../../src/credentials/access/parse.js';
 import { hashOfToken } from '../../../src/server/access/policy.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { run } from '../kit.js';

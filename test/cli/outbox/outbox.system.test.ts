@@ -8,8 +8,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { startTestServer, type TestServer } from '../../../src/testing/index.js';
 import { freePort } from '../../../src/testing/processes/ports.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
-import { fencepost } from '../../process/harness/package.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { fencepost } from '../../support/processes/package.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { addressOf, doctor, fence, FOLDER } from '../fence/support.js';
 import { run } from '../kit.js';
 

@@ -6,7 +6,7 @@ import { doctor } from '../../../src/cli/fence/doctor.js';
 import { show } from '../../../src/cli/fence/stored.js';
 import type { Io } from '../../../src/cli/io.js';
 import type { FenceStore } from '../../../src/guard/admin/store.js';
-import { fencepost } from '../../process/harness/package.js';
+import { fencepost } from '../../support/processes/package.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { LEASE, NOTHING, type Replies, run, TOKEN } from '../kit.js';

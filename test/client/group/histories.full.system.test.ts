@@ -1,8 +1,8 @@
 /** Many seeds of each history, also with the real client of each release that has groups. */
 import { describe, it } from 'vitest';
 import type * as clientModule from '../../../src/client/client.js';
-import { buildRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
+import { buildRelease } from '../../suites/compat/history.js';
+import { RELEASES } from '../../suites/compat/releases.js';
 import * as histories from './histories.js';
 
 const SEEDS = Array.from({ length: 20 }, (_, at) => 100 + at);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.js';
 import { startTestServer } from '../../../src/testing/index.js';
-import { execute } from '../../process/harness/child.js';
-import { ROOT } from '../../process/harness/package.js';
+import { execute } from '../../support/processes/child.js';
+import { ROOT } from '../../support/processes/package.js';
 
 it('a lifeline keeps no process alive, and the test server replaces a dead holder', async () => {
   await using server = await startTestServer();

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
-import { DYNAMODB, type DynamoDB, openBareDynamo, openDynamo } from '../../servers/dynamodb.js';
+import { DYNAMODB, type DynamoDB, openBareDynamo, openDynamo } from '../../support/third-party/dynamodb.js';
 
 const LEASE = { domain: 'a', token: 5n, cluster: 'test', incarnation: 'a' };
 

@@ -2,7 +2,13 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
 import type { DynamoFence, FencedLease, FencedWrites } from '../../../src/guard/dynamodb/index.js';
-import { DYNAMODB, type DynamoDB, DynamoServer, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
+import {
+  DYNAMODB,
+  type DynamoDB,
+  DynamoServer,
+  openDynamo,
+  type TransactWriteItem,
+} from '../../support/third-party/dynamodb.js';
 import { type Call, OBSERVED, through } from '../calls.js';
 import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance, type Subject } from '../suite.js';
@@ -55,7 +61,7 @@ async function create(server: DynamoServer, call: Call): Promise<GuardedStore> {
         import { resolve } from 'node:path';
         import { dynamoFence } from '${builtModule('guard/dynamodb/index.js')}';
         const [endpoint, table, lease, write] = process.argv.slice(1);
-        const { DynamoDB } = createRequire(resolve('test/servers/package.json'))('@aws-sdk/client-dynamodb');
+        const { DynamoDB } = createRequire(resolve('test/support/third-party/package.json'))('@aws-sdk/client-dynamodb');
         const client = new DynamoDB({ endpoint, region: 'local', credentials: { accessKeyId: 'a', secretAccessKey: 'a' } });
         const { token, ...rest } = JSON.parse(lease);
         await dynamoFence(client, { table }).${call}({ ...rest, token: BigInt(token) }, (data) => {

@@ -11,7 +11,7 @@ import {
   type FencedWrites,
   type GuardEvent,
 } from '../../../src/guard/dynamodb/index.js';
-import { DYNAMODB, type DynamoDB, DynamoServer, type TransactWriteItem } from '../../servers/dynamodb.js';
+import { DYNAMODB, type DynamoDB, DynamoServer, type TransactWriteItem } from '../../support/third-party/dynamodb.js';
 import { viaJson } from '../json.js';
 import { FencedTables } from './tables.js';
 import { checkFenced } from '../fenced-store.js';

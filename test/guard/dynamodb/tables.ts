@@ -2,7 +2,7 @@
 import type { ObserverOptions } from '../../../src/guard/core/observer.js';
 import { randomUUID } from 'node:crypto';
 import { dynamoFence, type DynamoFence } from '../../../src/guard/dynamodb/index.js';
-import { createTable, type DynamoDB, openDynamo, type TransactWriteItem } from '../../servers/dynamodb.js';
+import { createTable, type DynamoDB, openDynamo, type TransactWriteItem } from '../../support/third-party/dynamodb.js';
 
 /** A uniquely named fence table and data table on one server. */
 export class FencedTables {

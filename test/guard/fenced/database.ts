@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { grantSql } from '../../../src/guard/mysql/admin/grant.js';
 import * as mysql from '../mysql/database.js';
 import * as postgres from '../postgres/database.js';
-import { MARIADB_AND_MYSQL, type MariadbKind } from '../../servers/mariadb.js';
-import { POSTGRES, type PostgresKind } from '../../servers/postgres.js';
+import { MARIADB_AND_MYSQL, type MariadbKind } from '../../support/third-party/mariadb.js';
+import { POSTGRES, type PostgresKind } from '../../support/third-party/postgres.js';
 
 export type Dialect = 'postgres' | 'mysql';
 

@@ -1,7 +1,7 @@
 /** What each language needs beside `fenced` to guard without Node: the migration, headers and Redis. */
 import { expect } from 'vitest';
-import type { RedisConnection } from '../../servers/redis.js';
-import type { Adapter } from '../../process/conformance/adapter.js';
+import type { RedisConnection } from '../../support/third-party/redis.js';
+import type { Adapter } from '../../suites/clients/conformance/adapter.js';
 import { IN_GATE } from '../../support/gate.js';
 import { until } from '../../support/until.js';
 import { COUNTERS, type Database } from './database.js';

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { RedisCluster } from '../../servers/redis-cluster.js';
-import { IOREDIS, REDIS } from '../../servers/redis.js';
+import { RedisCluster } from '../../support/third-party/redis-cluster.js';
+import { IOREDIS, REDIS } from '../../support/third-party/redis.js';
 import { FULL_TAG, inFullRun } from '../../support/gate.js';
-import { Adapter } from '../../process/conformance/adapter.js';
-import { buildGuardAdapter, goMissing } from '../../process/go/toolchain.js';
-import { ProcessCluster } from '../../process/harness/cluster.js';
+import { Adapter } from '../../suites/clients/conformance/adapter.js';
+import { buildGuardAdapter, goMissing } from '../../suites/clients/go/toolchain.js';
+import { ProcessCluster } from '../../support/processes/cluster.js';
 import * as features from './features.js';
 import { succeeded } from './scenarios.js';
 import { headersOf } from './stage.js';

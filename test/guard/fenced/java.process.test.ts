@@ -1,5 +1,5 @@
 import { inFullRun } from '../../support/gate.js';
-import { javaGuardAdapter, javaMissing } from '../../process/java/toolchain.js';
+import { javaGuardAdapter, javaMissing } from '../../suites/clients/java/toolchain.js';
 import { guardSuite } from './suite.js';
 
 guardSuite({

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { inFullRun } from '../../support/gate.js';
-import { installedWheel, PACKAGE, pythonMissing } from '../../process/python/environment.js';
+import { installedWheel, PACKAGE, pythonMissing } from '../../suites/clients/python/environment.js';
 import { guardSuite } from './suite.js';
 
 const ORMS = ['sqlalchemy', 'django'];

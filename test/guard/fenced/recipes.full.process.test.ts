@@ -4,14 +4,14 @@ import { copyFile, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { blocksIn, UserProject } from '../../support/snippets.js';
-import { DRIVER_TESTS, goMissing, goTest, MODULE, run } from '../../process/go/toolchain.js';
-import { execute } from '../../process/harness/child.js';
-import { ENVIRONMENT, ROOT } from '../../process/harness/package.js';
-import { BOOT, javaFlags, JUNIT } from '../../process/java/libraries.js';
-import { javaMissing } from '../../process/java/toolchain.js';
+import { DRIVER_TESTS, goMissing, goTest, MODULE, run } from '../../suites/clients/go/toolchain.js';
+import { execute } from '../../support/processes/child.js';
+import { ENVIRONMENT, ROOT } from '../../support/processes/package.js';
+import { BOOT, javaFlags, JUNIT } from '../../suites/clients/java/libraries.js';
+import { javaMissing } from '../../suites/clients/java/toolchain.js';
 import { type Database, SERVERS } from './database.js';
 
-const NPM = join(ROOT, 'test/servers/node_modules');
+const NPM = join(ROOT, 'test/support/third-party/node_modules');
 const BLOCKS = blocksIn(readFileSync(join(ROOT, 'docs/guides/migrations.md'), 'utf8'), 'sql', 'ts', 'go', 'java');
 /** The first line of each block names its file. */
 const block = (name: string): string =>

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect } from 'vitest';
-import type { Adapter } from '../../process/conformance/adapter.js';
+import type { Adapter } from '../../suites/clients/conformance/adapter.js';
 import type { Database } from './database.js';
 import { succeeded } from './scenarios.js';
 import { Stage } from './stage.js';

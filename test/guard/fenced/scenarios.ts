@@ -1,6 +1,6 @@
 /** The promises of `fenced` on a SQL database. */
 import { expect } from 'vitest';
-import type { Message } from '../../process/conformance/adapter.js';
+import type { Message } from '../../suites/clients/conformance/adapter.js';
 import { headersOf, SHARED, type Stage, tokenOf } from './stage.js';
 
 export type Scenario = (stage: Stage) => Promise<void>;

@@ -1,5 +1,5 @@
 /** One scenario's own domain and rows, and the calls of an adapter on them. */
-import type { Adapter, Message, Pending } from '../../process/conformance/adapter.js';
+import type { Adapter, Message, Pending } from '../../suites/clients/conformance/adapter.js';
 import type { Database } from './database.js';
 
 /** A double cannot tell the tokens above this one apart. */

@@ -1,9 +1,9 @@
 /** Runs the libraries of one language through the suite. `test/guard/fenced/README.md` specifies the adapter. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { IOREDIS, REDIS, RedisServer } from '../../servers/redis.js';
+import { IOREDIS, REDIS, RedisServer } from '../../support/third-party/redis.js';
 import { FULL_TAG } from '../../support/gate.js';
-import { Adapter } from '../../process/conformance/adapter.js';
-import { ProcessCluster } from '../../process/harness/cluster.js';
+import { Adapter } from '../../suites/clients/conformance/adapter.js';
+import { ProcessCluster } from '../../support/processes/cluster.js';
 import { type Database, type Dialect, SERVERS } from './database.js';
 import * as features from './features.js';
 import { enqueues, explainsMissingOutbox } from './outbox-scenarios.js';

@@ -14,7 +14,7 @@ import { FenceError, FenceMovedBackError, postgresFence, postgresTransactions } 
 import { fencedScript, redisFence } from 'fencepost/guard/redis';
 
 const { GUARD_LIBRARY, GUARD_URL: url } = process.env;
-const [folder = join(import.meta.dirname, '../../servers')] = process.argv.slice(2);
+const [folder = join(import.meta.dirname, '../../support/third-party')] = process.argv.slice(2);
 const load = createRequire(join(folder, 'package.json'));
 const isMysql = url.startsWith('mysql');
 const max = 32;

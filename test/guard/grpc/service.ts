@@ -1,6 +1,6 @@
 /**
  * A gRPC test service without a proto file. Messages are JSON, and the only method takes a URL, like the HTTP services.
- * This file is not in test/servers, because that folder has a different copy of grpc-js than the guard.
+ * This file is not in test/support/third-party, because that folder has a different copy of grpc-js than the guard.
  */
 import {
   type ChannelOptions,

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
-import { MARIADB_AND_MYSQL, MariadbServer } from '../../servers/mariadb.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { MARIADB_AND_MYSQL, MariadbServer } from '../../support/third-party/mariadb.js';
+import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { FULL_TAG, IN_GATE } from '../../support/gate.js';
 import { violationsOf } from './checker.js';
 import { runHistory } from './history.js';

@@ -1,7 +1,7 @@
 /** Runs concurrent holders, pauses, failures, prunes and crashes. A seed fixes the choices, but not the timing. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRandom, nextInt, nextUint32, type Random } from '../../../src/base/random.js';
-import { pick } from '../../chaos/fault.js';
+import { pick } from '../../suites/chaos/fault.js';
 import { type Guard, type Lease, type Level, LEVELS, type Query, type Subject } from './subjects.js';
 
 const WORKERS = 5;

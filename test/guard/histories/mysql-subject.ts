@@ -1,6 +1,6 @@
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import type { MariadbServer } from '../../servers/mariadb.js';
+import type { MariadbServer } from '../../support/third-party/mariadb.js';
 import { advance, attemptFunction, evasions } from './mysql-evasions.js';
 import { COLUMNS, INDEX, LIMIT_MS, prune, requireApplied, type Rows, rowsOf, type Subject } from './subjects.js';
 

@@ -1,6 +1,6 @@
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
-import { newPool, type PostgresServer } from '../../servers/postgres.js';
+import { newPool, type PostgresServer } from '../../support/third-party/postgres.js';
 import { COLUMNS, INDEX, LIMIT_MS, prune, requireApplied, rowsOf, type Subject } from './subjects.js';
 
 let databases = 0;

@@ -6,7 +6,7 @@ import {
   type TransactionAdapter,
   type TransactionFence,
 } from '../../../src/guard/mysql/index.js';
-import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { CALLS, through } from '../calls.js';
 import { D, lease } from '../lease.js';

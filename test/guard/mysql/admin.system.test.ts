@@ -4,9 +4,15 @@ import type { FenceStore, Protection } from '../../../src/guard/admin/store.js';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { FOLDER } from '../../cli/fence/support.js';
-import { releasedFiles, requireRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
-import { MARIADB_AND_MYSQL, MariadbServer, newPool, type Pool, type PoolConnection } from '../../servers/mariadb.js';
+import { releasedFiles, requireRelease } from '../../suites/compat/history.js';
+import { RELEASES } from '../../suites/compat/releases.js';
+import {
+  MARIADB_AND_MYSQL,
+  MariadbServer,
+  newPool,
+  type Pool,
+  type PoolConnection,
+} from '../../support/third-party/mariadb.js';
 import { FULL_TAG, inFullRun } from '../../support/gate.js';
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';

@@ -1,7 +1,7 @@
 /** Tests the MySQL and MariaDB guard under concurrency: which conflicts it retries, and when it gives up. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedTransaction, mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
-import { MARIADB_AND_MYSQL, type Pool } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, type Pool } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
 import { FencedDatabase, series } from './database.js';

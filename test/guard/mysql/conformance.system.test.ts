@@ -11,7 +11,7 @@ import {
   type MysqlPool,
   type MysqlWork,
 } from '../../../src/guard/mysql/index.js';
-import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { type Call, OBSERVED, through } from '../calls.js';
 import { describeConformance, type Subject } from '../suite.js';
 import { FencedDatabase } from './database.js';

@@ -1,7 +1,7 @@
 /** A MariaDB or MySQL server with the fencing procedures and a small table, for tests that use plain SQL. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type MariadbKind, MariadbServer, type Pool, type PoolConnection } from '../../servers/mariadb.js';
+import { type MariadbKind, MariadbServer, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 
 /** The package's SQL files, in the order in which they are applied. */
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { freePorts } from '../../../src/testing/processes/ports.js';
-import { MARIADB } from '../../servers/mariadb.js';
+import { MARIADB } from '../../support/third-party/mariadb.js';
 import { D, lease } from '../lease.js';
 import { FencedDatabase } from './database.js';
 

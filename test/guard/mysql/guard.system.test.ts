@@ -7,7 +7,7 @@ import {
   mysqlRows,
   SetupError,
 } from '../../../src/guard/mysql/index.js';
-import { MARIADB_AND_MYSQL, newPool, type Pool, type PoolOptions } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, newPool, type Pool, type PoolOptions } from '../../support/third-party/mariadb.js';
 import { CALLS, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { APPLIED, mysqlDialect, PATIENT, put, set } from '../sql/dialect.js';

@@ -5,14 +5,14 @@ import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import { execute } from '../../process/harness/child.js';
-import { IpcChild } from '../../process/harness/ipc-child.js';
-import { MARIADB_AND_MYSQL } from '../../servers/mariadb.js';
+import { execute } from '../../support/processes/child.js';
+import { IpcChild } from '../../support/processes/ipc-child.js';
+import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { UserProject } from '../../support/snippets.js';
 import { lease } from '../lease.js';
 import { FencedDatabase } from './database.js';
 
-const NPM = resolve('test/servers/node_modules');
+const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];
 const PAGE = await readFile('docs/guards/mysql-orms.md', 'utf8');
 

@@ -1,7 +1,7 @@
 /** Tests the MySQL and MariaDB guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, type GuardEvent, mysqlRows, type MysqlRows } from '../../../src/guard/mysql/index.js';
-import { MARIADB_AND_MYSQL, type Pool, type PoolOptions } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, type Pool, type PoolOptions } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { lease as leaseOf } from '../lease.js';

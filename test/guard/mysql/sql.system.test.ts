@@ -1,7 +1,7 @@
 /** Tests the procedures and protected tables through plain SQL, as a client in any language uses them. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { D, lease } from '../lease.js';
 import { FencedDatabase, MIGRATION, MIGRATIONS, series } from './database.js';
 

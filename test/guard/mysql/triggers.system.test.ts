@@ -1,6 +1,6 @@
 /** Tests when the triggers of a protected table check a row: under error handlers, for late domains, and in bulk. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { MARIADB_AND_MYSQL, MariadbServer, newPool, type PoolConnection } from '../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL, MariadbServer, newPool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { MIGRATION, series, states } from './database.js';
 

@@ -1,13 +1,13 @@
-/** Waits, watches, elections and lost leases, through the adapters of `test/process/conformance`. */
+/** Waits, watches, elections and lost leases, through the adapters of `test/suites/clients/conformance`. */
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Random } from '../../../src/base/random.js';
-import { Adapter, type Message, type Pending } from '../../process/conformance/adapter.js';
-import { buildAdapter } from '../../process/go/toolchain.js';
-import { ROOT } from '../../process/harness/package.js';
-import { javaAdapter } from '../../process/java/toolchain.js';
-import { PACKAGE, pythonWith } from '../../process/python/environment.js';
-import { chance, hexId, pick } from '../../sim/random.js';
+import { Adapter, type Message, type Pending } from '../../suites/clients/conformance/adapter.js';
+import { buildAdapter } from '../../suites/clients/go/toolchain.js';
+import { ROOT } from '../../support/processes/package.js';
+import { javaAdapter } from '../../suites/clients/java/toolchain.js';
+import { PACKAGE, pythonWith } from '../../suites/clients/python/environment.js';
+import { chance, hexId, pick } from '../../suites/sim/random.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { type Route, TTL_MS } from './route.js';
 
@@ -28,7 +28,11 @@ export async function startClients(
   };
   const python = [await pythonWith(), '-B', join(PACKAGE, 'tests/conformance_adapter.py')];
   return {
-    TypeScript: await start([process.execPath, join(ROOT, 'test/process/conformance/typescript-adapter.mjs'), ROOT]),
+    TypeScript: await start([
+      process.execPath,
+      join(ROOT, 'test/suites/clients/conformance/typescript-adapter.mjs'),
+      ROOT,
+    ]),
     Python: await start(python),
     asyncio: await start([...python, 'asyncio']),
     Go: await start([endWithTest(await buildAdapter(go)).path], endpoints.apiAddress),

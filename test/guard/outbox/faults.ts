@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Child } from '../../process/harness/child.js';
+import type { Child } from '../../support/processes/child.js';
 import { until } from '../../support/until.js';
 import type { Route } from './route.js';
 

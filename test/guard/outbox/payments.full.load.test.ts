@@ -1,11 +1,11 @@
 /** `PAYMENTS_SEED` chooses the payments, their producers and the order of the faults. It cannot fix the timing. */
 import { expect, it } from 'vitest';
 import { nextInt } from '../../../src/base/random.js';
-import { stream } from '../../sim/random.js';
+import { stream } from '../../suites/sim/random.js';
 import { until } from '../../support/until.js';
-import { goMissing } from '../../process/go/toolchain.js';
-import { javaMissing } from '../../process/java/toolchain.js';
-import { pythonMissing } from '../../process/python/environment.js';
+import { goMissing } from '../../suites/clients/go/toolchain.js';
+import { javaMissing } from '../../suites/clients/java/toolchain.js';
+import { pythonMissing } from '../../suites/clients/python/environment.js';
 import { faultsOf } from './faults.js';
 import { BATCH_SIZE, DOMAINS, Producers } from './producers.js';
 import { startRoute } from './route.js';

@@ -2,12 +2,12 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Random } from '../../../src/base/random.js';
-import { chance, hexId, pick } from '../../sim/random.js';
+import { chance, hexId, pick } from '../../suites/sim/random.js';
 import { endWithTest } from '../../support/cleanup.js';
-import { Adapter, type Message } from '../../process/conformance/adapter.js';
-import { buildGuardAdapter } from '../../process/go/toolchain.js';
-import { javaGuardAdapter } from '../../process/java/toolchain.js';
-import { PACKAGE, pythonWith } from '../../process/python/environment.js';
+import { Adapter, type Message } from '../../suites/clients/conformance/adapter.js';
+import { buildGuardAdapter } from '../../suites/clients/go/toolchain.js';
+import { javaGuardAdapter } from '../../suites/clients/java/toolchain.js';
+import { PACKAGE, pythonWith } from '../../suites/clients/python/environment.js';
 import { ofDomain, type Route, TTL_MS } from './route.js';
 
 export const DOMAINS = Array.from({ length: 50 }, (_, at) => `accounts/${at}`);

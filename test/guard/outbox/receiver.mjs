@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 
 const [port, file] = process.argv.slice(2);
-const { Webhook } = createRequire(join(import.meta.dirname, '../../servers/package.json'))('standardwebhooks');
+const { Webhook } = createRequire(join(import.meta.dirname, '../../support/third-party/package.json'))(
+  'standardwebhooks',
+);
 const webhook = new Webhook(process.env.FENCEPOST_WEBHOOK_SECRET);
 const taken = new Set(readFileSync(file, 'utf8').match(/^\S+/gm));
 let dying = false;

@@ -4,14 +4,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
 import { freePort } from '../../../src/testing/processes/ports.js';
-import { CURRENT } from '../../compat/build.js';
-import { confined, startDaemon } from '../../servers/daemon.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { CURRENT } from '../../suites/compat/build.js';
+import { confined, startDaemon } from '../../support/third-party/daemon.js';
+import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import type { Child } from '../../process/harness/child.js';
-import { ProcessCluster } from '../../process/harness/cluster.js';
-import { ENVIRONMENT, fencepost, ROOT } from '../../process/harness/package.js';
+import type { Child } from '../../support/processes/child.js';
+import { ProcessCluster } from '../../support/processes/cluster.js';
+import { ENVIRONMENT, fencepost, ROOT } from '../../support/processes/package.js';
 
 export const TTL_MS = 3_000;
 

@@ -1,6 +1,6 @@
 /** Measures running processes on Linux. */
 import { readdir, readFile } from 'node:fs/promises';
-import { Child, execute } from '../../process/harness/child.js';
+import { Child, execute } from '../../support/processes/child.js';
 import { until } from '../../support/until.js';
 import type { Usage } from './growth.js';
 

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.js';
 import type * as outbox from '../../../src/guard/postgres/outbox.js';
-import { buildRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
-import { ROOT } from '../../process/harness/package.js';
+import { buildRelease } from '../../suites/compat/history.js';
+import { RELEASES } from '../../suites/compat/releases.js';
+import { ROOT } from '../../support/processes/package.js';
 import { ofDomain, type Route, startRoute } from './route.js';
 
 const DOMAINS = ['a', 'b', 'c'];
 
 async function post({ receiverUrl, secret }: Route, { id, payload }: outbox.OutboxMessage): Promise<void> {
-  const { Webhook } = createRequire(join(ROOT, 'test/servers/package.json'))('standardwebhooks') as {
+  const { Webhook } = createRequire(join(ROOT, 'test/support/third-party/package.json'))('standardwebhooks') as {
     Webhook: new (secret: string) => { sign(id: string, at: Date, body: string): string };
   };
   const [body, now] = [JSON.stringify(payload), new Date()];

@@ -8,7 +8,7 @@ import {
   type TransactionAdapter,
   type TransactionFence,
 } from '../../../src/guard/postgres/index.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { CALLS, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { describeAdapterGuard } from '../sql/adapter-suite.js';

@@ -10,7 +10,7 @@ import {
   type PostgresPool,
   postgresRows,
 } from '../../../src/guard/postgres/index.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';

@@ -9,8 +9,8 @@ import {
   postgresTransactions,
   type TransactionFence,
 } from '../../../src/guard/postgres/index.js';
-import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { type Call, OBSERVED, through } from '../calls.js';
 import { describeConformance, type Subject } from '../suite.js';
 import { FencedDatabase } from './database.js';

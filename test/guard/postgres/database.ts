@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { type Pool, type PostgresKind, PostgresServer } from '../../servers/postgres.js';
+import { type Pool, type PostgresKind, PostgresServer } from '../../support/third-party/postgres.js';
 import { D } from '../lease.js';
 
 /** The package's SQL files, in the order in which they are applied. */

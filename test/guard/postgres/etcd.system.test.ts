@@ -2,9 +2,9 @@
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { IpcChild } from '../../process/harness/ipc-child.js';
-import { ETCD, EtcdServer } from '../../servers/etcd.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { IpcChild } from '../../support/processes/ipc-child.js';
+import { ETCD, EtcdServer } from '../../support/third-party/etcd.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { snippetsIn, UserProject } from '../../support/snippets.js';
 import { FencedDatabase } from './database.js';
 

@@ -7,7 +7,7 @@ import {
   type PostgresPool,
   type PostgresFence,
 } from '../../../src/guard/postgres/index.js';
-import { type Pool, POSTGRES } from '../../servers/postgres.js';
+import { type Pool, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { CALLS, through } from '../calls.js';
 import { D, lease } from '../lease.js';

@@ -6,16 +6,16 @@ import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { fence as command } from '../../cli/fence/support.js';
-import { releasedFiles, withGuardRenamed } from '../../compat/history.js';
-import { isBefore, RELEASES } from '../../compat/releases.js';
-import { execute } from '../../process/harness/child.js';
-import { IpcChild } from '../../process/harness/ipc-child.js';
-import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
-import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { releasedFiles, withGuardRenamed } from '../../suites/compat/history.js';
+import { isBefore, RELEASES } from '../../suites/compat/releases.js';
+import { execute } from '../../support/processes/child.js';
+import { IpcChild } from '../../support/processes/ipc-child.js';
+import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
+import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { until } from '../../support/until.js';
 
-const NPM = resolve('test/servers/node_modules');
+const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['pg', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres', 'postgres3', '@prisma'];
 const PAGE = await readFile('docs/guards/orms.md', 'utf8');
 

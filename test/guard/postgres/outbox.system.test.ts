@@ -19,7 +19,7 @@ import {
   type OutboxMessage,
 } from '../../../src/guard/postgres/outbox.js';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { D } from '../lease.js';
@@ -446,7 +446,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       it('runs on the schema of 0.4.0 and through its migration, but rejects the new options there', async () => {
         await db.pool.query('create database old');
         const pool = db.server.pool({ database: 'old' });
-        await pool.query(readFileSync('test/compat/fixtures/format-8/fences/postgres/dump.sql', 'utf8'));
+        await pool.query(readFileSync('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql', 'utf8'));
         await pool.query("delete from fencing.fence where domain = 'outbox/mail'");
         const receiver = new Receiver();
         const strict = mailWith({ deliver: receiver.deliver, keepOrder: true }, pool);

@@ -1,6 +1,6 @@
 /** Tests protected tables, which reject any client's write unless its transaction has advanced the fence. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';
 

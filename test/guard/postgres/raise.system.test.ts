@@ -1,6 +1,6 @@
 /** Tests a raise of `fencing.advance` that must wait for an earlier holder. Every client shares this path. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { type PoolClient, POSTGRES } from '../../servers/postgres.js';
+import { type PoolClient, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase } from './database.js';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { addressOf, doctor } from '../../cli/fence/support.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { FencedDatabase, refused } from './database.js';
 
 describe.each(POSTGRES)('$name', (kind) => {

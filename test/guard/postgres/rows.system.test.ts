@@ -1,7 +1,7 @@
 /** Tests the PostgreSQL guard that keeps the fence in the row. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type FencedLease, postgresRows, type PostgresRows } from '../../../src/guard/postgres/index.js';
-import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 

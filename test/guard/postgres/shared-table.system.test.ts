@@ -1,7 +1,7 @@
 /** Tests what an existing application needs of a protected table: partial protection, maintenance and deploys. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';

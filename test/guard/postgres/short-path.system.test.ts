@@ -1,6 +1,6 @@
 /** Tests the raise that waits for no disk. The server's log writer is paused, so only a commit can flush the log. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Pool, POSTGRES } from '../../servers/postgres.js';
+import { type Pool, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { FencedDatabase } from './database.js';
 

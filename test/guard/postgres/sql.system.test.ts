@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
-import { type PoolClient, POSTGRES } from '../../servers/postgres.js';
+import { type PoolClient, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
@@ -51,7 +51,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     it('keeps the grants of version 5, and upgrades a table beside its reader and holder', async () => {
       await db.pool.query('create database five');
       const connect = (user = 'postgres') => db.server.pool({ database: 'five', user, max: 1 });
-      await connect().query(readFileSync('test/compat/fixtures/format-8/fences/postgres/dump.sql', 'utf8'));
+      await connect().query(readFileSync('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql', 'utf8'));
       await connect()
         .query(`create role shop login; alter table stock owner to shop; select fencing.grant_access('shop');
         grant execute on function fencing.protect, fencing.tables_of, fencing.check_statement, fencing.check_row to shop`);
@@ -71,7 +71,9 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query(`create role ${name} login`);
       await db.pool.query(`create database ${name} owner ${name}`);
       const connect = (user: string) => db.server.pool({ database: name, user });
-      await connect(name).query(readFileSync(`test/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'));
+      await connect(name).query(
+        readFileSync(`test/suites/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'),
+      );
       await connect('postgres').query(postgres.migration().sql);
       const owner = connect(name);
       await owner.query('alter table stock add doc json');
@@ -88,7 +90,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query(`create database ${name}`);
       const connect = (user: string) => db.server.pool({ database: name, user });
       const [owner, operator] = [connect('postgres'), connect(name)];
-      await owner.query(readFileSync(`test/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'));
+      await owner.query(readFileSync(`test/suites/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'));
       const id = '4d2b4f0e-8a35-4c5e-9d0b-0c1a7f3b2e61';
       await owner.query(`
         grant usage on schema fencing to ${name};

@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { execute } from '../../process/harness/child.js';
-import { ENVIRONMENT, executableIn, ROOT } from '../../process/harness/package.js';
-import { POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { execute } from '../../support/processes/child.js';
+import { ENVIRONMENT, executableIn, ROOT } from '../../support/processes/package.js';
+import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 
-const TYPEORM = join(ROOT, 'test/servers/node_modules/typeorm');
+const TYPEORM = join(ROOT, 'test/support/third-party/node_modules/typeorm');
 const RECIPE = /^## TypeORM\n.*?^## /ms.exec(readFileSync('docs/guides/migrations.md', 'utf8'))?.[0] ?? '';
 const GUARD = blocksIn(readFileSync('docs/guards/orms.md', 'utf8'), 'ts').find((code) => code.includes('DataSource'));
 

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { addressOf, doctor } from '../../cli/fence/support.js';
-import { type Pool, POSTGRES, PostgresServer } from '../../servers/postgres.js';
+import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { refused } from './database.js';
 
 const { sql: MIGRATION, version: VERSION } = postgres.migration();
-const VERSION_7 = readFileSync('test/compat/fixtures/format-10/fences/postgres/dump.sql', 'utf8');
+const VERSION_7 = readFileSync('test/suites/compat/fixtures/format-10/fences/postgres/dump.sql', 'utf8');
 const INSERT = "insert into stock values ('new')";
 const TRIGGERS = "select tgname from pg_trigger where tgrelid = 'stock'::regclass order by 1";
 

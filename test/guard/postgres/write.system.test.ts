@@ -1,8 +1,8 @@
 /** The rules of `write` that are specific to `pg`. The guard conformance suite has the others. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { postgresFence, type PostgresPool } from '../../../src/guard/postgres/index.js';
-import { PGBOUNCER, PgBouncer } from '../../servers/pgbouncer.js';
-import { POSTGRES } from '../../servers/postgres.js';
+import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
 import { lease } from '../lease.js';
 import { FencedDatabase, MIGRATION } from './database.js';
 

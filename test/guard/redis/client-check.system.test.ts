@@ -1,7 +1,7 @@
 /** Tests which clients the guard rejects when it is created. */
 import { describe, expect, it } from 'vitest';
 import { type RedisClient, redisClusterFence, redisFence } from '../../../src/guard/redis/index.js';
-import { loadNodeRedis, newIoredis, REDIS_MISSING, RedisServer } from '../../servers/redis.js';
+import { loadNodeRedis, newIoredis, REDIS_MISSING, RedisServer } from '../../support/third-party/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 

@@ -12,7 +12,7 @@ import {
 } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
 import { fence as fenceCommand } from '../../cli/fence/support.js';
-import { RedisCluster, type SlotMove } from '../../servers/redis-cluster.js';
+import { RedisCluster, type SlotMove } from '../../support/third-party/redis-cluster.js';
 import {
   IOREDIS,
   IOREDIS_5,
@@ -23,7 +23,7 @@ import {
   type RedisConnection,
   type RedisDriver,
   VALKEY,
-} from '../../servers/redis.js';
+} from '../../support/third-party/redis.js';
 import { inFullRun } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';

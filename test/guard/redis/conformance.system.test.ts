@@ -11,7 +11,7 @@ import {
   type RedisCommand,
   redisFence,
 } from '../../../src/guard/redis/index.js';
-import { RedisCluster } from '../../servers/redis-cluster.js';
+import { RedisCluster } from '../../support/third-party/redis-cluster.js';
 import {
   IOREDIS,
   IOVALKEY,
@@ -22,7 +22,7 @@ import {
   type RedisKind,
   RedisServer,
   VALKEY,
-} from '../../servers/redis.js';
+} from '../../support/third-party/redis.js';
 import { inFullRun } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';

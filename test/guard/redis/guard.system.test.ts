@@ -10,7 +10,7 @@ import {
   redisFence,
   type RedisFence,
 } from '../../../src/guard/redis/index.js';
-import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
+import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../support/third-party/redis.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';

@@ -1,7 +1,7 @@
 /** Tests how unsafe server settings lose fences, and that `fenceFaults` reports those settings. */
 import { describe, expect, it } from 'vitest';
 import { fenceFaults, redisFence, type RedisServer as Asked } from '../../../src/guard/redis/index.js';
-import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../servers/redis.js';
+import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../support/third-party/redis.js';
 import { until } from '../../support/until.js';
 import { lease } from '../lease.js';
 

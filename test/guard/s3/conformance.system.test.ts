@@ -1,8 +1,8 @@
-/** Runs the conformance kit through the real client, on each store of `test/servers/s3.ts`. */
+/** Runs the conformance kit through the real client, on each store of `test/support/third-party/s3.ts`. */
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
 import { type FencedLease, type S3Client, s3Fence, type S3Outcome, type S3Work } from '../../../src/guard/s3/index.js';
-import { openS3, type S3, S3_STORES, type S3Location } from '../../servers/s3.js';
+import { openS3, type S3, S3_STORES, type S3Location } from '../../support/third-party/s3.js';
 import { type Call, OBSERVED, through } from '../calls.js';
 import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance, type Subject } from '../suite.js';
@@ -65,7 +65,7 @@ function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3
         import { s3Fence } from '${builtModule('guard/s3/index.js')}';
         const [place, lease, item, value] = process.argv.slice(1);
         const { config, ...where } = JSON.parse(place);
-        const { S3 } = createRequire(resolve('test/servers/package.json'))('@aws-sdk/client-s3');
+        const { S3 } = createRequire(resolve('test/support/third-party/package.json'))('@aws-sdk/client-s3');
         const { token, ...rest } = JSON.parse(lease);
         await s3Fence(new S3(config), where).${call}({ ...rest, token: BigInt(token) }, async (data) => {
           await data.put(item, value);

@@ -1,11 +1,11 @@
 /** Injects lost responses, conflicts and denied requests through the S3 fake. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type S3Client, s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
-import { S3Fake, type S3Fault, type S3Request } from '../../servers/s3-fake.js';
-import { fakeConfig, openS3, type S3 } from '../../servers/s3.js';
+import { S3Fake, type S3Fault, type S3Request } from '../../support/third-party/s3-fake.js';
+import { fakeConfig, openS3, type S3 } from '../../support/third-party/s3.js';
 import { leaseOf, MANIFEST, textOf } from './support.js';
 
-describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/servers)', () => {
+describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/support/third-party)', () => {
   let fake: S3Fake;
   let s3: S3;
   let fence: S3Fence;

@@ -8,7 +8,7 @@ import {
   s3Fence,
   type S3Fence,
 } from '../../../src/guard/s3/index.js';
-import { keysOf, MINIO, openBareS3, openS3, type S3, type S3Store } from '../../servers/s3.js';
+import { keysOf, MINIO, openBareS3, openS3, type S3, type S3Store } from '../../support/third-party/s3.js';
 import { viaJson } from '../json.js';
 import { INCARNATION, leaseOf, MANIFEST, textOf } from './support.js';
 import { checkFenced } from '../fenced-store.js';

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 import type { FurtherMethods } from '../../../src/guard/s3/client.js';
 import { type S3Client, s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
-import { MINIO, openS3, type S3, type S3Location, type S3Store } from '../../servers/s3.js';
+import { MINIO, openS3, type S3, type S3Location, type S3Store } from '../../support/third-party/s3.js';
 
 export class MinioFixture {
   s3!: S3;

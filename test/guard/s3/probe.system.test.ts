@@ -1,11 +1,11 @@
 /** Tests the guard's probe on stores with faulty conditional writes, which the fake imitates. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
-import { S3Fake } from '../../servers/s3-fake.js';
-import { fakeConfig, openS3, type S3 } from '../../servers/s3.js';
+import { S3Fake } from '../../support/third-party/s3-fake.js';
+import { fakeConfig, openS3, type S3 } from '../../support/third-party/s3.js';
 import { leaseOf, textOf } from './support.js';
 
-describe.skipIf(openS3 === undefined)('the probe of s3Fence (npm ci --prefix test/servers)', () => {
+describe.skipIf(openS3 === undefined)('the probe of s3Fence (npm ci --prefix test/support/third-party)', () => {
   let fake: S3Fake;
   let s3: S3;
   let fence: S3Fence;

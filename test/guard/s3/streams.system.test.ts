@@ -6,7 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, vi } from 'vitest';
 import { type FencedObjects, type S3Client, s3Fence } from '../../../src/guard/s3/index.js';
 import { PART_BYTES } from '../../../src/guard/s3/multipart.js';
-import { MINIO } from '../../servers/s3.js';
+import { MINIO } from '../../support/third-party/s3.js';
 import { MinioFixture } from './minio.js';
 import { leaseOf, textOf } from './support.js';
 

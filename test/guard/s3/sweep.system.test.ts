@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { s3Fence } from '../../../src/guard/s3/index.js';
 import { PART_BYTES } from '../../../src/guard/s3/multipart.js';
-import { MINIO } from '../../servers/s3.js';
+import { MINIO } from '../../support/third-party/s3.js';
 import { inFullRun } from '../../support/gate.js';
 import { MinioFixture } from './minio.js';
 import { leaseOf, textOf } from './support.js';

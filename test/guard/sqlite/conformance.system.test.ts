@@ -10,7 +10,7 @@ import type { Between, GuardedStore } from '../../../src/guard/conformance/index
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
-import { SQLITE, type SqliteConnection, type SqliteDriver } from '../../servers/sqlite.js';
+import { SQLITE, type SqliteConnection, type SqliteDriver } from '../../support/third-party/sqlite.js';
 import { type Call, through } from '../calls.js';
 import { builtModule, killMidOperation } from '../killed.js';
 import { describeConformance, type Subject } from '../suite.js';
@@ -239,7 +239,7 @@ function subjectOf(driver: string, open: (file: string) => SqliteConnection): Su
 
 /** Returns a specifier that `require` resolves from any directory. */
 function pathOf({ name }: SqliteDriver): string {
-  return name === 'node:sqlite' ? name : createRequire(resolve('test/servers/package.json')).resolve(name);
+  return name === 'node:sqlite' ? name : createRequire(resolve('test/support/third-party/package.json')).resolve(name);
 }
 
 describe.each(SQLITE)('$name', (driver) => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type SqliteDatabase, sqliteFence } from '../../../src/guard/sqlite/index.js';
-import { SQLITE, type SqliteConnection, type SqliteOptions } from '../../servers/sqlite.js';
+import { SQLITE, type SqliteConnection, type SqliteOptions } from '../../support/third-party/sqlite.js';
 
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a' };
 const EXTRA = 3;

@@ -10,7 +10,7 @@ import {
   sqliteFence,
   type SqliteFence,
 } from '../../../src/guard/sqlite/index.js';
-import { SQLITE, type SqliteConnection } from '../../servers/sqlite.js';
+import { SQLITE, type SqliteConnection } from '../../support/third-party/sqlite.js';
 import { viaJson } from '../json.js';
 import { lease } from '../lease.js';
 import { checkFenced } from '../fenced-store.js';

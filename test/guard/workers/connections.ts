@@ -6,7 +6,7 @@ import type * as grpc from '../../../src/guard/grpc/index.js';
 import type * as http from '../../../src/guard/http/index.js';
 import type * as redis from '../../../src/guard/redis/index.js';
 import { GrpcCaller } from '../grpc/service.js';
-import { ALL_REDIS_DRIVERS } from '../../servers/redis.js';
+import { ALL_REDIS_DRIVERS } from '../../support/third-party/redis.js';
 import { type Call, through } from '../calls.js';
 import { toDynamo } from './dynamodb.js';
 import type { Connection, Status, ResourceAddress } from './resource.js';

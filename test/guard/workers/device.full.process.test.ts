@@ -6,7 +6,7 @@ import { createFenceFile, durableMemoryFence, fenceFile } from '../../../src/gua
 import { builtModule } from '../killed.js';
 import { D, lease, PROD } from '../lease.js';
 import { temporaryFolder } from '../../support/cleanup.js';
-import { Child } from '../../process/harness/child.js';
+import { Child } from '../../support/processes/child.js';
 
 /** Acts under token 6. It prints each completed step, and sends itself a signal after the step with the given index. */
 const CONTROLLER = `

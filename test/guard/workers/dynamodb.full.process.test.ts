@@ -1,6 +1,6 @@
 /** Runs the stale-holder scenario on DynamoDB. The workers connect directly, with the real AWS client. */
 import { describe, it } from 'vitest';
-import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../../servers/dynamodb.js';
+import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../../support/third-party/dynamodb.js';
 import { FENCES, TEXTS, toDynamo } from './dynamodb.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';

@@ -1,6 +1,6 @@
 /** A worker's access to one string in DynamoDB, with or without the guard. */
 import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
-import { openDynamo } from '../../servers/dynamodb.js';
+import { openDynamo } from '../../support/third-party/dynamodb.js';
 import { type Call, through } from '../calls.js';
 import type { Connection } from './resource.js';
 

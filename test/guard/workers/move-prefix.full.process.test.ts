@@ -7,8 +7,8 @@ import { connect, FencepostError } from '../../../src/client/index.js';
 import { type FencedLease, memoryFence } from '../../../src/guard/memory.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
-import { ProcessCluster } from '../../process/harness/cluster.js';
-import { fencepost } from '../../process/harness/package.js';
+import { ProcessCluster } from '../../support/processes/cluster.js';
+import { fencepost } from '../../support/processes/package.js';
 
 const MOVED = ['orders/1', 'orders/2', 'orders/3'];
 const STAYS = 'users/1';

@@ -1,6 +1,6 @@
 /** Runs the stale-holder scenario on single-process stores. The store's process runs the guard and serves HTTP. */
 import { describe, it } from 'vitest';
-import { SQLITE } from '../../servers/sqlite.js';
+import { SQLITE } from '../../support/third-party/sqlite.js';
 import { describeStaleHolder, startStore } from './frame.js';
 
 describeStaleHolder('LevelDB', startStore('LevelDB'));

@@ -1,6 +1,6 @@
 /** Runs the stale-holder scenario on Redis. Each worker has its own connection, and the server compares the tokens. */
 import { describe, expect, it } from 'vitest';
-import { RedisCluster } from '../../servers/redis-cluster.js';
+import { RedisCluster } from '../../support/third-party/redis-cluster.js';
 import {
   IOREDIS,
   IOVALKEY,
@@ -10,7 +10,7 @@ import {
   type RedisKind,
   RedisServer,
   VALKEY,
-} from '../../servers/redis.js';
+} from '../../support/third-party/redis.js';
 import { inFullRun } from '../../support/gate.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';

@@ -1,6 +1,6 @@
 /** The interfaces that each kind of resource implements for `frame.ts`, in the test and in the worker. */
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
-import type { S3Location } from '../../servers/s3.js';
+import type { S3Location } from '../../support/third-party/s3.js';
 
 /** How a guarded operation ended. */
 export type Status = Outcome<unknown>['status'];

@@ -1,7 +1,7 @@
 /** Runs the stale-holder scenario on S3. The workers connect directly, with the real AWS client. */
 import { describe, it } from 'vitest';
 import { s3Fence } from '../../../src/guard/s3/index.js';
-import { openS3, S3_STORES, type S3Kind } from '../../servers/s3.js';
+import { openS3, S3_STORES, type S3Kind } from '../../support/third-party/s3.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
 import { withoutS3Guard } from './s3.js';

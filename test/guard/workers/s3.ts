@@ -1,6 +1,6 @@
 /** A worker's access to one string in S3, with or without the guard. */
 import { s3Fence } from '../../../src/guard/s3/index.js';
-import { openS3, type S3, type S3Location } from '../../servers/s3.js';
+import { openS3, type S3, type S3Location } from '../../support/third-party/s3.js';
 import { type Call, through } from '../calls.js';
 import type { Connection } from './resource.js';
 
@@ -40,6 +40,6 @@ export function withoutS3Guard(place: S3Location): Connection {
 }
 
 function clientOf({ config }: S3Location): S3 {
-  if (openS3 === undefined) throw new Error('the S3 client is missing: npm ci --prefix test/servers');
+  if (openS3 === undefined) throw new Error('the S3 client is missing: npm ci --prefix test/support/third-party');
   return openS3(config);
 }

@@ -7,7 +7,7 @@
  *     POST /read
  */
 import type { Outcome } from '../../../src/guard/core/types.js';
-import { readChildConfig } from '../../chaos/child-config.js';
+import { readChildConfig } from '../../suites/chaos/child-config.js';
 import { startGrpc } from '../grpc/service.js';
 import { HTTP } from '../http/frameworks.js';
 import type { Call } from '../calls.js';

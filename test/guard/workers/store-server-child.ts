@@ -8,7 +8,7 @@
  */
 import { createServer } from 'node:http';
 import type { FencedLease } from '../../../src/guard/core/types.js';
-import { readChildConfig } from '../../chaos/child-config.js';
+import { readChildConfig } from '../../suites/chaos/child-config.js';
 import type { Call } from '../calls.js';
 import { type StoreKind, STORES } from './stores.js';
 

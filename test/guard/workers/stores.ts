@@ -5,7 +5,7 @@ import type { FencedLease } from '../../../src/guard/core/types.js';
 import type * as leveldb from '../../../src/guard/leveldb.js';
 import type * as memory from '../../../src/guard/memory.js';
 import type * as sqlite from '../../../src/guard/sqlite/index.js';
-import { SQLITE } from '../../servers/sqlite.js';
+import { SQLITE } from '../../support/third-party/sqlite.js';
 import { type Call, through } from '../calls.js';
 import type { Status } from './resource.js';
 

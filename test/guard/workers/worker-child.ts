@@ -3,7 +3,7 @@
  * name appended. It writes even if it has lost the lease, because stopping that write is the guard's job.
  */
 import type * as library from '../../../src/client/index.js';
-import { readChildConfig } from '../../chaos/child-config.js';
+import { readChildConfig } from '../../suites/chaos/child-config.js';
 import type { Call } from '../calls.js';
 import { connectTo } from './connections.js';
 import type { Status, ResourceAddress } from './resource.js';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
-import { notReadyReasons } from '../../../src/node/monitor/readiness.js';
+import { notReadyReasons } from '../../../src/monitoring/readiness.js';
 import { backoff } from '../../../src/raft/backoff.js';
 import { alarmRolledBack, REVISION_ALARM_MS } from '../../../src/replica/health/alarms.js';
 import { statusResponse } from '../../../src/replica/reads/responses.js';

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';
 import type { BootId } from '../../../src/base/ids.js';
 import { MIN_MEMORY_QUOTA_BYTES } from '../../../src/base/limits.js';
-import { memoryQuota } from '../../../src/node/config/replica-options.js';
+import { memoryQuota } from '../../../src/config/replica-options.js';
 import { footprintOf } from '../../../src/replica/watch/changes.js';
 import { MANY_PAIRS } from '../../support/largest.js';
 import type { MemoryCluster } from '../../support/memory-cluster.js';

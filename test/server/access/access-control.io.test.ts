@@ -1,11 +1,11 @@
-/** The access checks of the client port, as a stock client sees them. `test/node/access` tests whole nodes. */
+/** The access checks of the client port, as a stock client sees them. `test/credentials/access` tests whole nodes. */
 import { type Client, credentials, Client as GrpcClient, status } from '@grpc/grpc-js';
 import { afterEach, expect, it } from 'vitest';
 import { withBearer } from '../../../src/client/rpc/bearer.js';
 import type { Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { PLAIN } from '../../../src/client/rpc/tls.js';
-import { newBearerToken } from '../../../src/node/access/new-token.js';
+import { newBearerToken } from '../../../src/credentials/access/new-token.js';
 import { AccessControl } from '../../../src/server/access/access-control.js';
 import type { Policy } from '../../../src/server/access/policy.js';
 import { METHODS } from '../../../src/wire/public/messages.js';

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { RequestId } from '../../../src/base/ids.js';
 import type { LifelineCall } from '../../../src/base/lifeline.js';
 import { WATCH_LIMITS } from '../../../src/base/limits.js';
-import { newBearerToken } from '../../../src/node/access/new-token.js';
+import { newBearerToken } from '../../../src/credentials/access/new-token.js';
 import { AccessControl } from '../../../src/server/access/access-control.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import { poolOf } from '../../support/pools.js';

@@ -2,8 +2,8 @@
 import { Registry } from 'prom-client';
 import { afterEach, expect, it } from 'vitest';
 import { failure } from '../../../src/base/errors.js';
-import { createLog } from '../../../src/node/log/log.js';
-import { createCallMeter } from '../../../src/node/metrics/calls.js';
+import { createLog } from '../../../src/log/log.js';
+import { createCallMeter } from '../../../src/monitoring/metrics/calls.js';
 import { CallTable } from '../../../src/server/admission/call-table.js';
 import { createClientServer } from '../../../src/server/client-server.js';
 import { WATCH_METHOD } from '../../../src/wire/public/watch.js';

@@ -3,7 +3,7 @@ import { open, readdir, readFile, readlink, stat, symlink, writeFile } from 'nod
 import { dirname, join, relative } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { crc32c } from '../../../src/base/digest.js';
-import { inspectBackup } from '../../../src/node/backup/restore.js';
+import { inspectBackup } from '../../../src/backup/restore.js';
 import { BackupRefused, readBackup, writeBackup } from '../../../src/storage/backup/file.js';
 import { nodeFiles } from '../../../src/storage/files.js';
 import { BACKUP_MAGIC, FRAME_LENGTH_BYTES } from '../../../src/storage/format/backup.js';

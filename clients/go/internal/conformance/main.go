@@ -1,4 +1,4 @@
-// Command conformance is the Go client's adapter for the suite in test/process/conformance/README.md.
+// Command conformance is the Go client's adapter for the suite in test/suites/clients/conformance/README.md.
 package main
 
 import (

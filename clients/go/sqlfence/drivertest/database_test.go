@@ -1,4 +1,4 @@
-// Package drivertest tests sqlfence against the servers that test/process/go/client.process.test.ts starts. It covers
+// Package drivertest tests sqlfence against the servers that test/suites/clients/go/client.process.test.ts starts. It covers
 // Run, Open, and the Go-specific cases that the guard conformance suite lacks.
 package drivertest
 
@@ -41,7 +41,7 @@ type database struct {
 func onEachServer(t *testing.T, test func(d *database)) {
 	description := os.Getenv("FENCEPOST_TEST_DATABASES")
 	if description == "" {
-		t.Skip("needs real databases: npm test -- test/process/go")
+		t.Skip("needs real databases: npm test -- test/suites/clients/go")
 	}
 	var servers []server
 	if err := json.Unmarshal([]byte(description), &servers); err != nil {

@@ -1,6 +1,6 @@
 /** Runs the suite on the ends of the version ranges in docs/guards/README.md. */
 import { describe } from 'vitest';
-import { buildGuardAdapterWith, goMissing } from '../../../process/go/toolchain.js';
+import { buildGuardAdapterWith, goMissing } from '../../../suites/clients/go/toolchain.js';
 import { FIRST_SERVERS } from '../database.js';
 import { guardSuite } from '../suite.js';
 

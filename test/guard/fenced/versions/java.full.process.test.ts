@@ -1,10 +1,10 @@
 /** Runs the suite on the ends of the version ranges in docs/guards/README.md. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { execute } from '../../../process/harness/child.js';
-import { ENVIRONMENT } from '../../../process/harness/package.js';
-import { AGENT, BOOT, javaFlags, JUNIT } from '../../../process/java/libraries.js';
-import { serversMissing, startDatabases } from '../../../process/java/servers.js';
-import { javaMissing } from '../../../process/java/toolchain.js';
+import { execute } from '../../../support/processes/child.js';
+import { ENVIRONMENT } from '../../../support/processes/package.js';
+import { AGENT, BOOT, javaFlags, JUNIT } from '../../../suites/clients/java/libraries.js';
+import { serversMissing, startDatabases } from '../../../suites/clients/java/servers.js';
+import { javaMissing } from '../../../suites/clients/java/toolchain.js';
 import { FIRST_SERVERS } from '../database.js';
 import { guardSuite } from '../suite.js';
 

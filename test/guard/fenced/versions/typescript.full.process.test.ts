@@ -7,8 +7,8 @@ import type pg from 'pg';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../../src/guard/postgres/index.js';
 import { lease } from '../../lease.js';
-import { execute } from '../../../process/harness/child.js';
-import { ROOT } from '../../../process/harness/package.js';
+import { execute } from '../../../support/processes/child.js';
+import { ROOT } from '../../../support/processes/package.js';
 import { FIRST_SERVERS } from '../database.js';
 import { guardSuite } from '../suite.js';
 
@@ -23,7 +23,7 @@ const OLDEST = {
   typeorm: '0.3.20',
   sequelize: '6.37.3',
 };
-const { packages } = JSON.parse(readFileSync(join(ROOT, 'test/servers/package-lock.json'), 'utf8')) as {
+const { packages } = JSON.parse(readFileSync(join(ROOT, 'test/support/third-party/package-lock.json'), 'utf8')) as {
   packages: Record<string, { version: string }>;
 };
 /** The other tests run the newest ORMs. */

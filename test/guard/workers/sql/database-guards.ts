@@ -6,8 +6,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { endWithTest } from '../../../support/cleanup.js';
-import { ProcessCluster } from '../../../process/harness/cluster.js';
-import { IpcChild } from '../../../process/harness/ipc-child.js';
+import { ProcessCluster } from '../../../support/processes/cluster.js';
+import { IpcChild } from '../../../support/processes/ipc-child.js';
 import { CALLS } from '../../calls.js';
 
 type Report =

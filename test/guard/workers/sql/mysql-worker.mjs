@@ -4,7 +4,7 @@ import { URL } from 'node:url';
 import { mysqlFence, mysqlRows } from '../../../../dist/guard/mysql/index.js';
 import { inFenced, inRows, inTenure, order, pause, read, work } from './database-worker.mjs';
 
-const mysql = createRequire(new URL('../../../servers/package.json', import.meta.url))('mysql2/promise');
+const mysql = createRequire(new URL('../../../support/third-party/package.json', import.meta.url))('mysql2/promise');
 const pool = mysql.createPool(order.connection);
 
 const set = 'qty = ?, changed_by = ?';

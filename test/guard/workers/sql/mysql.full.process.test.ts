@@ -1,7 +1,7 @@
 /** Runs the stale-holder scenario of `database-guards.ts` on MariaDB and MySQL. */
 import { describe } from 'vitest';
 import { FencedDatabase } from '../../mysql/database.js';
-import { MARIADB_AND_MYSQL } from '../../../servers/mariadb.js';
+import { MARIADB_AND_MYSQL } from '../../../support/third-party/mariadb.js';
 import { describeStoppedWorker } from './database-guards.js';
 
 describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {

@@ -4,7 +4,7 @@ import { URL } from 'node:url';
 import { postgresFence, postgresRows } from '../../../../dist/guard/postgres/index.js';
 import { inFenced, inRows, inTenure, order, pause, read, work } from './database-worker.mjs';
 
-const pg = createRequire(new URL('../../../servers/package.json', import.meta.url))('pg');
+const pg = createRequire(new URL('../../../support/third-party/package.json', import.meta.url))('pg');
 const pool = new pg.Pool(order.connection);
 pool.on('error', () => undefined);
 

@@ -1,8 +1,8 @@
 /** Runs the stale-holder scenario of `database-guards.ts` on PostgreSQL. */
 import { describe } from 'vitest';
 import { FencedDatabase } from '../../postgres/database.js';
-import { PGBOUNCER, PgBouncer } from '../../../servers/pgbouncer.js';
-import { POSTGRES } from '../../../servers/postgres.js';
+import { PGBOUNCER, PgBouncer } from '../../../support/third-party/pgbouncer.js';
+import { POSTGRES } from '../../../support/third-party/postgres.js';
 import { inFullRun } from '../../../support/gate.js';
 import { describeStoppedWorker } from './database-guards.js';
 

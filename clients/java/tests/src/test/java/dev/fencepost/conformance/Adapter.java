@@ -25,7 +25,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The adapter of test/process/conformance/README.md. Each command has a thread, and a cancel interrupts it. */
+/** The adapter of test/suites/clients/conformance/README.md. Each command has a thread, and a cancel interrupts it. */
 final class Adapter {
   private record Command(
       int id, String op, int target, String domain, List<String> domains, String prefix, String name, String key,

@@ -11,7 +11,7 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 
-/** Workers of test/process/drill/mistakes/table.ts. The arguments are the mistake, and "wrong" or "twin". */
+/** Workers of test/cli/drill/mistakes/table.ts. The arguments are the mistake, and "wrong" or "twin". */
 final class Worker {
   private Worker() {}
 

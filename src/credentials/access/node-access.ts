@@ -1,0 +1,90 @@
+/** Sets up the access control of a node. */
+import type { Registry } from 'prom-client';
+import { isLoopback, parseAddress } from '../../base/address.js';
+import { AccessControl } from '../../server/access/access-control.js';
+import { keepPolling } from '../../config/polled-files.js';
+import type { NodeConfig } from '../../config/types.js';
+import type { Log } from '../../log/log.js';
+import { scraped } from '../../monitoring/metrics/scraped.js';
+import { AccessFile } from './access-file.js';
+
+/** A timer for the moment of an expiry would miss a step of the wall clock, and a poll can hang on its volume. */
+const EXPIRY_CHECK_MS = 500;
+
+/** The access control of one node. */
+export interface NodeAccess {
+  readonly control: AccessControl;
+  readonly file?: AccessFile;
+  /** Registers the metrics and starts reloading the file. Returns a function that stops the reloading. */
+  start(registry: Registry): () => void;
+}
+
+/** Reads the access file, if `config` names one. @throws `UsageError` that lists the problems of the file. */
+export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
+  if (config.accessFile === '') {
+    warnIfReachable(config, log);
+    return {
+      control: new AccessControl(undefined, config.spiffeIds),
+      start(registry) {
+        addMetrics(registry, undefined);
+        return () => undefined;
+      },
+    };
+  }
+  const file = new AccessFile(config, log);
+  return {
+    control: file.control,
+    file,
+    start(registry) {
+      addMetrics(registry, file);
+      const stop = keepPolling(file, (error) => {
+        log.error('the access file could not be checked', { error: String(error) });
+      });
+      const expiries = setInterval(() => {
+        file.checkExpiries();
+        file.issuers.tick();
+      }, EXPIRY_CHECK_MS).unref();
+      return () => {
+        clearInterval(expiries);
+        stop();
+        file.denials.endInterval();
+      };
+    },
+  };
+}
+
+function warnIfReachable({ clientAddress, apiAddress }: NodeConfig, log: Log): void {
+  const reachable = Object.entries({ clientAddress, apiAddress }).filter(([, text]) => {
+    const address = parseAddress(text);
+    return address !== undefined && !isLoopback(address);
+  });
+  if (reachable.length === 0) return;
+  log.warn('every client that can connect may end any lease and remove members; set accessFile to assign roles', {
+    ...Object.fromEntries(reachable),
+  });
+}
+
+function addMetrics(registry: Registry, file: AccessFile | undefined): void {
+  const { gauge, counterBy } = scraped(registry);
+  counterBy(
+    'reason',
+    'fencepost_access_denials_total',
+    'Calls, pipelined operations and streams that this node denied or ended because of its access file.',
+    () => Object.entries(file?.denials.totals ?? {}),
+  );
+  gauge(
+    'fencepost_bearer_token_expiry_timestamp_seconds',
+    'Unix time of the earliest expiry among the tokens in the access file; +Inf if none expires.',
+    () => (file?.firstExpiry ?? Infinity) / 1_000,
+  );
+  gauge(
+    'fencepost_issuers_failing',
+    'Issuers in the access file whose keys cannot be read. Their last good keys remain in use.',
+    () => file?.issuers.failing ?? 0,
+  );
+  gauge(
+    'fencepost_access_reload_failing',
+    '1 while the access file is invalid and its older contents remain in use.',
+    () => Number(file?.reloadFailing ?? false),
+  );
+}

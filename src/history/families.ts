@@ -1,0 +1,76 @@
+/**
+ * Divides the tenures of a block into families, which are the unit of pruning. A family is the narrowest pattern of
+ * names that has a real share of the block. A flood thus forms its own family, and leaves its rare neighbours out.
+ */
+import type { TenureView } from '../base/history.js';
+import { totalWeight, withoutSlot } from './tenure.js';
+
+/** The pattern of all names. No domain contains a `*`. */
+export const ANY_NAME = '**';
+
+const MIN_SHARE = 1 / 32;
+/** Longer tenures form families of their own, so a hung holder outlasts the flood of which it was a part. */
+const LONG_MS = 10_000;
+const ID = /\b[\da-f]{4,}\b|\d+/gi;
+
+const masked = (name: string): string => name.replace(ID, '*');
+const parentOf = (name: string): string => masked(name.slice(0, name.lastIndexOf('/') + 1));
+
+/** From narrow to wide. Blocks store the patterns that they have lost, so a change needs a new format. */
+const PATTERNS: readonly ((name: string) => string)[] = [
+  (name) => name,
+  masked,
+  // Random ids of any alphabet usually have one length.
+  (name) => `${parentOf(name)}*{${name.length - name.lastIndexOf('/') - 1}}`,
+  (name) => parentOf(name) + ANY_NAME,
+  ...[/^(?:[^/]+\/){0,2}/, /^[^/]+\//].map((start) => (name: string) => masked(start.exec(name)?.[0] ?? '') + ANY_NAME),
+  () => ANY_NAME,
+];
+
+/** Returns the tenures by family. A family's name is `long` or `short`, a space, and its pattern. */
+export function familiesOf(tenures: readonly TenureView[]): Map<string, TenureView[]> {
+  const least = totalWeight(tenures) * MIN_SHARE;
+  const families = new Map<string, TenureView[]>();
+  for (const long of [false, true]) {
+    let rest = tenures.filter((each) => each.endedAtUnixMs - each.grantedAtUnixMs >= LONG_MS === long);
+    for (const patternOf of PATTERNS) {
+      const candidates = byPattern(rest, patternOf);
+      rest = [];
+      for (const [pattern, members] of candidates) {
+        if (pattern !== ANY_NAME && totalWeight(members) < least) rest.push(...members);
+        else {
+          const family = `${long ? 'long' : 'short'} ${pattern}`;
+          families.set(family, members.concat(families.get(family) ?? []));
+        }
+      }
+    }
+  }
+  return families;
+}
+
+function byPattern(tenures: readonly TenureView[], patternOf: (name: string) => string): Map<string, TenureView[]> {
+  const groups = new Map<string, TenureView[]>();
+  for (const tenure of tenures) {
+    const pattern = patternOf(withoutSlot(tenure.domain));
+    const members = groups.get(pattern);
+    if (members === undefined) groups.set(pattern, [tenure]);
+    else members.push(tenure);
+  }
+  return groups;
+}
+
+/** Returns the pattern in a family's name. */
+export function patternOfFamily(family: string): string {
+  return family.slice(family.indexOf(' ') + 1);
+}
+
+/** Returns a test of whether a pattern may include `domain`, or if that is '', a domain under `prefix`. */
+export function patternTest(domain: string, prefix: string): (pattern: string) => boolean {
+  if (domain !== '') {
+    const patterns = new Set(PATTERNS.map((patternOf) => patternOf(withoutSlot(domain))));
+    return (pattern) => patterns.has(pattern);
+  }
+  const start = withoutSlot(prefix);
+  return (pattern) =>
+    pattern.startsWith(start) || (pattern.includes('*') && start.startsWith(pattern.slice(0, pattern.indexOf('*'))));
+}

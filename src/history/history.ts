@@ -1,0 +1,106 @@
+/** Serves GetHistory. It waits for the disk and the network, so it stays outside the replica. */
+import { errorMessage } from '../base/error-message.js';
+import { failure } from '../base/errors.js';
+import {
+  cursorOf,
+  type GetHistoryAnswer,
+  type GetHistoryCall,
+  type HistoryCursor,
+  type HistoryGap,
+  pageTokenOf,
+} from '../base/history.js';
+import type { MemberAddress } from '../raft/types.js';
+import { otherNodes } from '../replica/membership/current.js';
+import { type Context, failed } from '../replica/state.js';
+import type { CallResult } from '../replica/types.js';
+import type { PeerMonitor } from '../transport/monitor.js';
+import type { LocalHistory } from './local.js';
+import { readPage, type Source } from './page.js';
+
+/** It bounds the reads that wait before a write, and the connections to each peer. */
+const MAX_OPEN_CALLS = 8;
+const MAX_OPEN_PEER_CALLS = 32;
+
+/** The history of the cluster, as this node can obtain it. See `docs/internals/history.md`. */
+export class LeaseHistory {
+  readonly local: LocalHistory;
+  readonly #context: Readonly<Context>;
+  readonly #peers: Pick<PeerMonitor, 'history'>;
+  readonly #isBehind: () => boolean;
+  #openCalls = 0;
+  #openPeerCalls = 0;
+
+  constructor(
+    context: Readonly<Context>,
+    local: LocalHistory,
+    peers: Pick<PeerMonitor, 'history'>,
+    isBehind: () => boolean,
+  ) {
+    this.#context = context;
+    this.local = local;
+    this.#peers = peers;
+    this.#isBehind = isBehind;
+  }
+
+  /** Reads one page. Rejects if the node is out of file descriptors. */
+  async page(call: GetHistoryCall): Promise<GetHistoryAnswer> {
+    const behind = (this.#isBehind() || call.token > this.#context.lease.revision) && call.pageToken === '';
+    const latest = behind ? [{ fromUnixMs: this.local.latestUnixMs, toUnixMs: 0, reason: 'behind' }] : [];
+    const peers = otherNodes(this.#context).map((peer) => this.#sourceOf(peer));
+    const page = await readPage(this.#context.lease, this.local.read, peers, call, validCursor(call.pageToken));
+    return {
+      ...page,
+      gaps: [...latest, ...page.gaps, ...(page.nextPageToken === '' ? this.#beforeBootstrap(call) : [])],
+    };
+  }
+
+  /** Serves a client. It never rejects. */
+  async serveClient(call: GetHistoryCall): Promise<CallResult> {
+    if (this.#openCalls >= MAX_OPEN_CALLS)
+      return failed(failure('OVERLOADED', `this node is already serving ${MAX_OPEN_CALLS} history calls; retry later`));
+    this.#openCalls++;
+    try {
+      return { type: 'answer', answer: await this.page(call), revision: this.#context.lease.revision };
+    } catch (error) {
+      return failed(
+        failure('OVERLOADED', `this node cannot read its history: ${errorMessage(error)}; try another node`),
+      );
+    } finally {
+      this.#openCalls--;
+    }
+  }
+
+  /** Serves a peer with one stretch of this node's own history. */
+  async servePeer(call: GetHistoryCall, floor: number): Promise<GetHistoryAnswer> {
+    const from = validCursor(call.pageToken);
+    // A read stays queued after its caller has given up.
+    if (this.#openPeerCalls >= MAX_OPEN_PEER_CALLS)
+      throw new Error(`it is already serving ${MAX_OPEN_PEER_CALLS} reads`);
+    this.#openPeerCalls++;
+    const { tenures, gap, next } = await this.local.read(call, from, floor).finally(() => this.#openPeerCalls--);
+    return { type: 'getHistory', tenures, gaps: gap ? [gap] : [], nextPageToken: pageTokenOf(next) };
+  }
+
+  #sourceOf(peer: MemberAddress): Source {
+    return async (call, from, floor) => {
+      const page = await this.#peers.history(peer, { ...call, pageToken: pageTokenOf(from) }, floor);
+      return { tenures: page.tenures, gap: page.gaps[0], next: validCursor(page.nextPageToken) };
+    };
+  }
+
+  /** A restored cluster certainly had a past. Any other may have had one, which matters if the call asks about it. */
+  #beforeBootstrap({ token, sinceUnixMs, untilUnixMs }: GetHistoryCall): HistoryGap[] {
+    const { history, stateDigest } = this.#context.genesis;
+    // The base is the time of the bootstrap in microseconds, unless a floor or a restore has raised it.
+    const toUnixMs = Math.min(Math.floor(history.base / 1_000), this.local.earliestUnixMs);
+    if (token > history.base || sinceUnixMs > toUnixMs) return [];
+    const asked = token > 0 || sinceUnixMs > 0 || (untilUnixMs > 0 && untilUnixMs <= toUnixMs);
+    return asked || stateDigest !== '' ? [{ fromUnixMs: 0, toUnixMs, reason: 'before_bootstrap' }] : [];
+  }
+}
+
+function validCursor(pageToken: string): HistoryCursor {
+  const cursor = cursorOf(pageToken);
+  if (cursor === undefined) throw new Error(`${JSON.stringify(pageToken)} is not a page token`);
+  return cursor;
+}

@@ -1,0 +1,154 @@
+/** A node's own history: it moves recorded blocks to the store, keeps the bound, and contains every disk error. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Registry } from 'prom-client';
+import type { NodeWarning } from '../base/api.js';
+import { errorMessage } from '../base/error-message.js';
+import type { Command } from '../lease/commands.js';
+import type { Applied } from '../lease/types.js';
+import type { Context } from '../replica/state.js';
+import type { NodeConfig } from '../config/types.js';
+import type { Log } from '../log/log.js';
+import { scraped } from '../monitoring/metrics/scraped.js';
+import type { Source } from './page.js';
+import { Recorder } from './recorder.js';
+import { HistoryStore } from './store.js';
+import { readStretch } from './stretch.js';
+
+const FLUSH_MS = 1_000;
+/** A slow disk, or the pruning after a lowered bound, must not hold up a shutdown. */
+const CLOSE_MS = 10_000;
+/** Writes stop this far above the disk floor. It is much more than is written between two checks of the free space. */
+const RESERVE_BYTES = 64 * 2 ** 20;
+
+/** The settings that history uses. */
+export type HistorySettings = Pick<NodeConfig, 'dataDir' | 'historyBytes'>;
+
+/** Records, stores and reads the tenures that this node has seen end. */
+export class LocalHistory {
+  readonly #context: Readonly<Context>;
+  readonly #maxBytes: number;
+  readonly #store: HistoryStore;
+  /** Undefined if history is turned off. */
+  readonly #recorder: Recorder | undefined;
+  #lastUse: Promise<unknown> = Promise.resolve();
+  #flushing: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #problem: string | undefined;
+  #errors = 0;
+  #closed = false;
+
+  constructor(context: Readonly<Context>, { dataDir, historyBytes }: HistorySettings, log: Pick<Log, 'warn'>) {
+    this.#context = context;
+    this.#maxBytes = historyBytes;
+    this.#store = new HistoryStore(dataDir, context.lease.history.base, (file, error) => {
+      this.#errors++;
+      log.warn('skipped an unreadable file of the lease history; queries will ask the other members', {
+        file,
+        error,
+      });
+    });
+    if (historyBytes === 0) return;
+    this.#recorder = new Recorder(context.applied, context.lease.revision);
+    this.#flushSoon();
+    this.#timer = setInterval(this.#flushSoon.bind(this), FLUSH_MS).unref();
+  }
+
+  /** The time at which this node's history begins. */
+  get earliestUnixMs(): number {
+    return (this.#store.blocks[0] ?? this.#recorder?.waiting[0] ?? this.#recorder?.open)?.span.fromUnixMs ?? Date.now();
+  }
+
+  /** The latest time in an applied entry, or 0 if it is unknown. */
+  get latestUnixMs(): number {
+    return this.#recorder?.open.span.toUnixMs ?? 0;
+  }
+
+  get warnings(): NodeWarning[] {
+    if (this.#problem === undefined) return [];
+    return [{ message: `the lease history is not being written: ${this.#problem}. Leases are not affected` }];
+  }
+
+  /** Records the entry that was just applied. */
+  applied(index: number, applied: Applied, command: Command | undefined): void {
+    if (this.#recorder === undefined) return;
+    this.#recorder.add(index, this.#context.lease.revision, applied, command);
+    if (this.#recorder.waiting.length > 0 && this.#problem === undefined) this.#flushSoon();
+  }
+
+  readonly read: Source = (call, from, floor) =>
+    this.#inTurn(() => {
+      const recorder = this.#recorder;
+      recorder?.skipTo(this.#context.applied, this.#context.lease.revision);
+      return readStretch(this.#store, recorder ? [...recorder.waiting, recorder.open] : [], call, from, floor);
+    });
+
+  /** Stores what is left, and stops. It never rejects. */
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    await Promise.race([this.#flushAll(), sleep(CLOSE_MS, undefined, { ref: false })]);
+    this.#closed = true;
+  }
+
+  async #flushAll(): Promise<void> {
+    await this.#flushing;
+    this.#recorder?.closeBlock();
+    this.#flushSoon();
+    await this.#flushing;
+  }
+
+  addMetrics(registry: Registry): void {
+    const { gauge, counter } = scraped(registry);
+    gauge('fencepost_history_bytes', "The size of this node's lease history on disk.", () => this.#store.bytes);
+    counter(
+      'fencepost_history_dropped_total',
+      'Tenures that this node could not write to its history in time.',
+      () => this.#recorder?.dropped ?? 0,
+    );
+    counter('fencepost_history_errors_total', 'Failed writes and discarded files of the history.', () => this.#errors);
+  }
+
+  #flushSoon(): void {
+    if (this.#recorder === undefined) return;
+    this.#flushing ??= this.#flush(this.#recorder)
+      .catch((error: unknown) => {
+        this.#errors++;
+        const cause = (error as NodeJS.ErrnoException).code ?? errorMessage(error);
+        this.#problem = `${cause}; check the disk and the folder "history" in the data directory`;
+      })
+      .finally(() => (this.#flushing = undefined));
+  }
+
+  async #flush(recorder: Recorder): Promise<void> {
+    const store = this.#store;
+    const { waiting } = recorder;
+    // While writes fail, only full blocks wait, so the buffer lasts as long as it can.
+    if (waiting.length === 0) recorder.closeBlock();
+    await this.#inTurn(() => store.load());
+    const { health, options } = this.#context;
+    const needed = options.diskFloorBytes + RESERVE_BYTES;
+    const hasSpace = (): boolean => (health.diskFree ?? Infinity) >= needed;
+    while (!this.#closed && ((waiting.length > 0 && hasSpace()) || store.bytes > this.#maxBytes)) {
+      // One turn writes all blocks, so that neither queries nor a lowered bound make the buffer overflow.
+      await this.#inTurn(async () => {
+        const ceiling = Math.max(this.#maxBytes, store.bytes - 1);
+        for (const block of hasSpace() ? [...waiting] : []) {
+          if (this.#closed) return;
+          await store.append(block);
+          if (waiting[0] === block) waiting.shift();
+        }
+        while (!this.#closed && store.bytes > ceiling) await store.prune();
+      });
+    }
+    this.#problem =
+      waiting.length > 0 && !hasSpace()
+        ? `the data disk has less than ${needed} bytes free; free some space`
+        : undefined;
+  }
+
+  /** Uses of the store take turns. History thus occupies at most one thread of the pool that the Raft log needs. */
+  #inTurn<T>(use: () => Promise<T>): Promise<T> {
+    const result = this.#lastUse.then(use);
+    this.#lastUse = result.catch(() => undefined);
+    return result;
+  }
+}

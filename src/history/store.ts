@@ -1,0 +1,170 @@
+/** The folder of blocks, one in each file. A block states its own span, so a lost file is exactly a gap. */
+import { access, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '../base/error-message.js';
+import { IDENTITY_FILE } from '../storage/directory.js';
+import { nodeFiles } from '../storage/files.js';
+import { type Block, BLOCK_WEIGHT, decodeBlock, decodeSummary, encodeBlock, joined, type Summary } from './block.js';
+import { familiesOf, patternOfFamily } from './families.js';
+import { totalWeight } from './tenure.js';
+
+const BLOCK_FILE = /^\d{16}\.block$/;
+/** These errors say nothing about the file. */
+const TRANSIENT: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
+/** Blocks without tenures take space too, so they count as a family. */
+const EMPTY = 'empty';
+/** A growing block is rewritten for each merge, so it stays below the size of a full one. */
+const MERGED_WEIGHT = BLOCK_WEIGHT / 2;
+
+/** The stored history of one node. Calls must not overlap. After a failure, a call may be repeated. */
+export class HistoryStore {
+  /** In the order of their spans, which do not overlap. */
+  readonly blocks: Summary[] = [];
+  bytes = 0;
+  readonly #familyBytes = new Map<string, number>();
+  readonly #dataDir: string;
+  readonly #folder: string;
+  readonly #base: number;
+  readonly #damaged: (file: string, error: string) => void;
+  #loaded = false;
+
+  /** `damaged` is called for each file that the store discards. */
+  constructor(dataDir: string, base: number, damaged: (file: string, error: string) => void) {
+    this.#dataDir = dataDir;
+    this.#folder = join(dataDir, 'history');
+    this.#base = base;
+    this.#damaged = damaged;
+  }
+
+  /** The highest stored revision, or 0. */
+  get through(): number {
+    return this.blocks.at(-1)?.span.through ?? 0;
+  }
+
+  /** Reads the summaries, unless it has already done so. It must succeed before a change. */
+  async load(): Promise<void> {
+    if (this.#loaded) return;
+    this.#splice(0, this.blocks.length);
+    const names = (await nodeFiles.list(this.#folder)) ?? [];
+    for (const name of names.filter((each) => BLOCK_FILE.test(each)).sort()) {
+      const file = join(this.#folder, name);
+      const summary = await this.#decode(file, (bytes) => decodeSummary(this.#base, bytes));
+      if (summary === undefined) continue;
+      // A crash interrupted a merge, and the previous block includes this one.
+      if (summary.span.after < this.through) await nodeFiles.remove(file);
+      else this.#splice(this.blocks.length, 0, summary);
+    }
+    this.#loaded = true;
+  }
+
+  /** Reads one of {@link blocks}. If it is damaged, it is removed and the result is undefined. */
+  async read(summary: Summary): Promise<Block | undefined> {
+    const block = await this.#decode(this.#fileOf(summary), async (bytes) => {
+      const found = await decodeBlock(bytes);
+      if (!isDeepStrictEqual(found.span, summary.span)) throw new Error('it was replaced by another block');
+      return found;
+    });
+    if (block === undefined) this.#splice(this.blocks.indexOf(summary), 1);
+    return block;
+  }
+
+  /** Stores the part of `block` that is new. A restarted node applies some entries a second time. */
+  async append({ span, tenures }: Block): Promise<void> {
+    const after = Math.max(span.after, this.through);
+    if (span.through <= after) return;
+    const last = this.blocks.at(-1);
+    const fromUnixMs = Math.max(span.fromUnixMs, after > span.after ? (last?.span.toUnixMs ?? 0) : 0);
+    const block = {
+      span: { ...span, after, fromUnixMs },
+      tenures: tenures.filter((each) => each.endedRevision > after),
+    };
+    await this.#put(this.blocks.length, 0, block);
+  }
+
+  /** Removes the largest family from the oldest block that has it. */
+  async prune(): Promise<void> {
+    let [largest, most] = [EMPTY, 0];
+    for (const [family, bytes] of this.#familyBytes) if (bytes > most) [largest, most] = [family, bytes];
+    const at = this.blocks.findIndex((each) => weightsOf(each).some(([family]) => family === largest));
+    const summary = this.blocks[at];
+    if (summary === undefined) throw new Error(`no block has the family ${largest}`);
+    if (largest === EMPTY) {
+      await nodeFiles.remove(this.#fileOf(summary));
+      this.#splice(at, 1);
+      return;
+    }
+    const block = await this.read(summary);
+    if (block === undefined) return;
+    const all = block.tenures;
+    const removed = new Set(familiesOf(all).get(largest));
+    const span = { ...summary.span, pruned: [...new Set([...summary.span.pruned, patternOfFamily(largest)])] };
+    await this.#put(at, 1, { span, tenures: all.filter((each) => !removed.has(each)) });
+  }
+
+  /** Replaces `count` blocks at `at`. Small neighbours merge, unless that would widen a gap over a complete block. */
+  async #put(at: number, count: number, block: Block): Promise<void> {
+    const previous = this.blocks[at - 1];
+    const merges =
+      previous?.span.through === block.span.after &&
+      previous.weight + totalWeight(block.tenures) <= MERGED_WEIGHT &&
+      previous.span.pruned.length > 0 === block.span.pruned.length > 0;
+    if (!merges) return this.#write(at, count, block);
+    const first = await this.read(previous);
+    return first === undefined
+      ? this.#write(at - 1, count, block)
+      : this.#write(at - 1, count + 1, joined(first, block));
+  }
+
+  async #write(at: number, count: number, block: Block): Promise<void> {
+    const bytes = await encodeBlock(this.#base, block);
+    const summary = decodeSummary(this.#base, bytes);
+    // A data directory that was deleted or emptied under the node must stay so, or the next start would reject it.
+    await access(join(this.#dataDir, IDENTITY_FILE));
+    await mkdir(this.#folder, { recursive: true });
+    const temporary = join(this.#folder, 'block.tmp');
+    // A power loss may take a new block, but not the weeks that a replaced one can hold.
+    await (count === 0 ? writeFile(temporary, bytes) : nodeFiles.writeSynced(temporary, bytes));
+    await nodeFiles.rename(temporary, this.#fileOf(summary));
+    for (const merged of this.#splice(at, count, summary).slice(1)) await nodeFiles.remove(this.#fileOf(merged));
+  }
+
+  async #decode<T>(file: string, decode: (bytes: Uint8Array) => T | Promise<T>): Promise<T | undefined> {
+    let bytes: Uint8Array | undefined;
+    try {
+      bytes = await readFile(file);
+      return await decode(bytes);
+    } catch (error) {
+      if (TRANSIENT.includes((error as NodeJS.ErrnoException).code)) throw error;
+      this.#damaged(file, errorMessage(error));
+      // A file that could not be opened may be intact. A read-only disk must not hide the other blocks.
+      if (bytes !== undefined) await nodeFiles.remove(file).catch(() => undefined);
+      return undefined;
+    }
+  }
+
+  #splice(at: number, count: number, ...added: Summary[]): Summary[] {
+    const removed = this.blocks.splice(at, count, ...added);
+    for (const summary of removed) this.#count(summary, -1);
+    for (const summary of added) this.#count(summary, 1);
+    return removed;
+  }
+
+  #count(summary: Summary, sign: number): void {
+    this.bytes += sign * summary.bytes;
+    for (const [family, weight] of weightsOf(summary)) {
+      const share = Math.ceil((summary.bytes * weight) / Math.max(1, summary.weight));
+      const bytes = (this.#familyBytes.get(family) ?? 0) + sign * share;
+      if (bytes === 0) this.#familyBytes.delete(family);
+      else this.#familyBytes.set(family, bytes);
+    }
+  }
+
+  #fileOf({ span }: Summary): string {
+    return join(this.#folder, `${String(span.after).padStart(16, '0')}.block`);
+  }
+}
+
+function weightsOf({ families }: Summary): Summary['families'] {
+  return families.length > 0 ? families : [[EMPTY, 1]];
+}

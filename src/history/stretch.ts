@@ -1,0 +1,94 @@
+/** Reads a node's own history in stretches. A stretch is complete, pruned or missing as a whole. */
+import type { GetHistoryCall, HistoryCursor, HistoryGap, TenureView } from '../base/history.js';
+import type { Block, Span } from './block.js';
+import { patternTest } from './families.js';
+import { filterTest } from './name-filter.js';
+import type { HistoryStore } from './store.js';
+import { matches, weightOf } from './tenure.js';
+
+const MAX_READS = 16;
+/** A stretch or page ends at this weight, which keeps its message far below gRPC's limit. */
+export const PAGE_WEIGHT = 256 * 1_024;
+
+/** The matching tenures from a cursor up to `next`. */
+export interface Stretch {
+  readonly tenures: readonly TenureView[];
+  readonly gap: HistoryGap | undefined;
+  readonly next: HistoryCursor;
+}
+
+/** Reads from `from` towards the revision `floor`, which it excludes. */
+export async function readStretch(
+  store: HistoryStore,
+  unstored: readonly Block[],
+  call: GetHistoryCall,
+  from: HistoryCursor,
+  floor: number,
+): Promise<Stretch> {
+  const blocks = [...store.blocks, ...unstored.filter(({ span }) => span.through > store.through)];
+  const mayHave = filterTest(call.domain, call.prefix);
+  const concerns = patternTest(call.domain, call.prefix);
+  const tenures: TenureView[] = [];
+  let gap: HistoryGap | undefined;
+  let next = from;
+  let [reads, weight] = [0, 0];
+  const downTo = (revision: number): HistoryCursor => ({ revision: Math.max(revision, floor), after: '' });
+
+  for (
+    let at = blocks.findLastIndex(({ span }) => span.after < from.revision);
+    next.revision > floor && reads < MAX_READS;
+  ) {
+    const block = blocks[at];
+    if (block === undefined || block.span.through < next.revision) {
+      const toUnixMs = blocks[at + 1]?.span.fromUnixMs ?? 0;
+      const below = downTo(block?.span.through ?? 0);
+      if (next.revision > call.token && (toUnixMs === 0 || toUnixMs >= call.sinceUnixMs)) {
+        if (next !== from) break;
+        return {
+          tenures,
+          gap: { fromUnixMs: block?.span.toUnixMs ?? 0, toUnixMs, reason: 'not_recorded' },
+          next: below,
+        };
+      }
+      next = below;
+      continue;
+    }
+    const { span } = block;
+    if (overlaps(span, call)) {
+      const pruned = span.pruned.some(concerns);
+      if (next !== from && pruned !== (gap !== undefined)) break;
+      let found = 'tenures' in block ? block.tenures : [];
+      if ('filter' in block && mayHave(block.filter)) {
+        reads++;
+        const stored = await store.read(block);
+        if (stored === undefined) {
+          blocks.splice(at--, 1);
+          continue;
+        }
+        found = stored.tenures;
+      }
+      if (pruned) gap = { fromUnixMs: span.fromUnixMs, toUnixMs: gap?.toUnixMs ?? span.toUnixMs, reason: 'pruned' };
+      for (const tenure of found.toReversed()) {
+        if (!follows(tenure, next) || tenure.endedRevision <= floor || !matches(call, tenure)) continue;
+        weight += weightOf(tenure);
+        if (tenures.push(tenure) === call.pageSize || weight >= PAGE_WEIGHT)
+          return { tenures, gap, next: { revision: tenure.endedRevision, after: tenure.domain } };
+      }
+    }
+    if (span.after < next.revision) next = downTo(span.after);
+    at--;
+  }
+  return { tenures, gap, next };
+}
+
+function overlaps(span: Span, { token, sinceUnixMs, untilUnixMs }: GetHistoryCall): boolean {
+  return (
+    span.toUnixMs >= sinceUnixMs &&
+    (untilUnixMs === 0 || span.firstGrantUnixMs <= untilUnixMs) &&
+    (token === 0 || (span.lowestToken <= token && token < span.through))
+  );
+}
+
+function follows({ endedRevision, domain }: TenureView, { revision, after }: HistoryCursor): boolean {
+  return endedRevision < revision || (endedRevision === revision && domain > after);
+}

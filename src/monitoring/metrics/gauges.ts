@@ -1,0 +1,105 @@
+/** Gauges for a replica's state. */
+import { getHeapStatistics } from 'node:v8';
+import type { Registry } from 'prom-client';
+import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
+import { currentConfiguration } from '../../replica/membership/current.js';
+import { revisionHeadroomUs } from '../../replica/revisions/headroom.js';
+import type { Context } from '../../replica/state.js';
+import { applyLag } from '../readiness.js';
+import { scraped } from './scraped.js';
+
+const ROLES = ['leader', 'candidate', 'follower'] as const;
+
+/** Registers the gauges for `context`. {@link applyLag} explains `leaderCommit`. */
+export function addGauges(
+  registry: Registry,
+  context: Readonly<Context>,
+  leaderCommit: () => number,
+  alarms: () => number,
+): void {
+  const { raft } = context;
+  const { gauge, gaugeBy } = scraped(registry);
+  gaugeBy('role', 'fencepost_role', '1 for the role of this node, 0 for the others.', () =>
+    ROLES.map((role) => [role, Number(role === roleName(raft))] as const),
+  );
+  gauge('fencepost_has_leader', '1 while this node is the leader or knows the leader.', () =>
+    Number(leaderOf(raft) !== undefined),
+  );
+  gauge('fencepost_term', 'The current Raft term; increases with every election.', () => raft.hard.term);
+  gauge('fencepost_last_index', 'Index of the last log entry.', () => lastIndex(raft));
+  gauge('fencepost_durable_index', 'Highest log index that this node has synced to disk.', () => stableIndex(raft));
+  gauge('fencepost_commit_index', 'Highest log index that this node knows to be committed.', () => commitIndex(raft));
+  gauge('fencepost_applied_index', 'Highest log index that this node has applied.', () => context.applied);
+  gauge(
+    'fencepost_apply_lag_entries',
+    'Entries that a leader reported as committed and this node has not applied.',
+    () => applyLag(context, leaderCommit()),
+  );
+  gaugeBy('member', 'fencepost_member_lag_entries', 'On the leader: entries that a member has not acknowledged.', () =>
+    memberLags(context),
+  );
+  gaugeBy('member', 'fencepost_member_reachable', 'On the leader: 1 while it hears from a member.', () =>
+    reachability(context),
+  );
+  gauge(
+    'fencepost_voters',
+    'Voters in the current configuration, as this node knows it.',
+    () => currentConfiguration(context).voters.length,
+  );
+  gauge(
+    'fencepost_cluster_version',
+    'The cluster version that this node has applied.',
+    () => context.lease.clusterVersion,
+  );
+  gauge(
+    'fencepost_max_cluster_version',
+    'The highest cluster version that this node allows.',
+    () => context.options.maxClusterVersion,
+  );
+  gauge('fencepost_alarms', 'Current alarms of this node; fencepost status shows their texts.', alarms);
+  gauge(
+    'fencepost_disk_free_bytes',
+    'Free space on the file system of the data directory.',
+    () => context.health.diskFree ?? NaN,
+  );
+  gauge(
+    'fencepost_disk_floor_bytes',
+    'The free space below which new leases may be rejected.',
+    () => context.options.diskFloorBytes,
+  );
+  gauge('fencepost_leases', 'Leases currently held.', () => context.lease.leases.size);
+  gauge('fencepost_waiters', 'Requests waiting in a queue.', () => context.lease.counts.waiters);
+  gauge('fencepost_memory_used_bytes', 'Estimated heap of the leases and waiters.', () => context.lease.footprint);
+  gauge(
+    'fencepost_memory_quota_bytes',
+    'The smallest memory quota among the members.',
+    () => context.memory.quota.bytes,
+  );
+  gauge('fencepost_heap_used_bytes', 'Heap in use, garbage included.', () => getHeapStatistics().used_heap_size);
+  gauge(
+    'fencepost_heap_limit_bytes',
+    'The heap size at which the process runs out of memory.',
+    () => getHeapStatistics().heap_size_limit,
+  );
+  gauge(
+    'fencepost_revision_headroom_seconds',
+    'How far the wall clock is ahead of the last revision; far below 0, a new bootstrap needs a floor.',
+    () => revisionHeadroomUs(context) / 1_000_000,
+  );
+}
+
+/** While a member is being replaced, two directories share its node id. The larger lag is reported. */
+function memberLags({ raft }: Readonly<Context>): Map<string, number> {
+  const lags = new Map<string, number>();
+  for (const { member, match } of followers(raft))
+    lags.set(member.node, Math.max(lags.get(member.node) ?? 0, lastIndex(raft) - match));
+  return lags;
+}
+
+/** A node that is being replaced is reachable if either of its directories is. */
+function reachability({ raft }: Readonly<Context>): Map<string, number> {
+  const reachable = new Map<string, number>();
+  for (const { member, active } of followers(raft))
+    reachable.set(member.node, Math.max(reachable.get(member.node) ?? 0, Number(active)));
+  return reachable;
+}

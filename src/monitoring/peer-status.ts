@@ -1,0 +1,57 @@
+/** Serves GetStatus with `allMembers`. It waits for the network, so it stays outside the replica. */
+import type { PeerStatus } from '../base/api.js';
+import { errorMessage } from '../base/error-message.js';
+import type { NodeId } from '../base/ids.js';
+import type { MemberAddress } from '../raft/types.js';
+import { otherNodes } from '../replica/membership/current.js';
+import type { ClientPort } from '../replica/ports.js';
+import { statusResponse } from '../replica/reads/responses.js';
+import { type Context, headerOf } from '../replica/state.js';
+import type { CallResult, Event } from '../replica/types.js';
+import { MEMBER_STATUS_MS, type PeerMonitor, UnsupportedByPeer } from '../transport/monitor.js';
+
+/** Asks the other members for their status. */
+export class PeerStatuses {
+  readonly #context: Readonly<Context>;
+  readonly #peers: PeerMonitor;
+  /** Concurrent calls share one request to each member, so clients cannot flood the peer ports with connections. */
+  readonly #pending = new Map<NodeId, Promise<PeerStatus>>();
+
+  constructor(context: Readonly<Context>, peers: PeerMonitor) {
+    this.#context = context;
+    this.#peers = peers;
+  }
+
+  /** Responds to a GetStatus call with the status of all members. It takes at most half of the call's time. */
+  async respond({ id, timeoutMs }: Extract<Event, { type: 'call' }>, clients: ClientPort): Promise<void> {
+    const waitMs = Math.min(Math.ceil(timeoutMs / 2), MEMBER_STATUS_MS);
+    const peers = await Promise.all(otherNodes(this.#context).map((peer) => this.#within(waitMs, peer)));
+    const status = statusResponse(this.#context);
+    const result: CallResult = { type: 'answer', answer: { ...status, peers }, revision: status.appliedRevision };
+    clients.answer(id, headerOf(this.#context, result), result);
+  }
+
+  async #within(waitMs: number, peer: MemberAddress): Promise<PeerStatus> {
+    const { node } = peer;
+    const asked = this.#pending.get(node) ?? this.#ask(peer).finally(() => this.#pending.delete(node));
+    this.#pending.set(node, asked);
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<PeerStatus>((resolve) => {
+      timer = setTimeout(resolve, waitMs, { type: 'failed', node, error: `no response within ${waitMs} ms` });
+    });
+    const status = await Promise.race([asked, late]);
+    clearTimeout(timer);
+    return status;
+  }
+
+  async #ask(peer: MemberAddress): Promise<PeerStatus> {
+    const { node } = peer;
+    try {
+      const { status, version } = await this.#peers.status(peer);
+      return { type: 'answered', node, status, version };
+    } catch (error) {
+      if (error instanceof UnsupportedByPeer) return { type: 'unsupported', node };
+      return { type: 'failed', node, error: errorMessage(error) };
+    }
+  }
+}

@@ -1,0 +1,43 @@
+/** Decides whether a member should receive calls, and whether a rolling restart may proceed to the next member. */
+import { sameMember } from '../raft/member.js';
+import { isMember, leaderOf, membershipOf, roleName } from '../raft/view.js';
+import type { Context } from '../replica/state.js';
+
+/** The apply lag that a ready member may have. Under load, some committed entries are always in flight. */
+const MAX_READY_LAG = 1_000;
+
+/**
+ * Returns the number of committed entries that this node has not applied. `leaderCommit` is the highest commit index
+ * that a leader has sent. The node's own commit index would hide the lag, because it never exceeds the end of its log.
+ */
+export function applyLag({ applied }: Readonly<Context>, leaderCommit: number): number {
+  return Math.max(leaderCommit, applied) - applied;
+}
+
+/** Returns the reasons why the member is not ready, each prefixed with the name of its check. Empty if it is ready. */
+export function notReadyReasons(context: Readonly<Context>, leaderCommit: number): string[] {
+  const { raft, appliedTerm, health } = context;
+  const lag = applyLag(context, leaderCommit);
+  const reasons: string[] = [];
+  // A leader without a quorum steps down and its followers forget it, so a known leader implies a quorum.
+  if (leaderOf(raft) === undefined)
+    reasons.push('quorum: no leader is known; a majority of the members must run and reach each other');
+  else if (appliedTerm !== raft.hard.term)
+    reasons.push(`applied: no entry of the leader's term ${raft.hard.term} has been applied yet`);
+  // A heartbeat's commit index is capped at this member's match index. An append follows every broken connection.
+  else if (leaderCommit === 0 && roleName(raft) !== 'leader')
+    reasons.push('applied: the leader has not sent its commit index yet');
+  else if (!raft.matched && roleName(raft) !== 'leader')
+    reasons.push("applied: this member's log has not matched the leader's yet");
+  if (lag > MAX_READY_LAG)
+    reasons.push(`applied: ${lag} committed entries have not been applied yet, more than ${MAX_READY_LAG}`);
+  if (health.watchdog.stalled) reasons.push('disk: a write has taken longer than the election timeout');
+  if (!isMember(raft)) reasons.push('member: the cluster does not list this node; see fencepost status');
+  return reasons;
+}
+
+/** Returns the reason why a member does not count towards the quorum yet. Empty if it is a voter. */
+export function notVotingReasons({ raft, options }: Readonly<Context>): string[] {
+  const votes = membershipOf(raft).configuration.voters.some((voter) => sameMember(voter, options.self));
+  return votes ? [] : ['voter: this node does not vote; repeat the fencepost member command that added it'];
+}

@@ -1,0 +1,40 @@
+import { Counter, type Registry } from 'prom-client';
+import type { BacklogBytes } from '../server/admission/backlog.js';
+import { type Connections, PORT_NAMES } from './connections.js';
+import { scraped } from '../monitoring/metrics/scraped.js';
+
+/** Registers the metrics for connections and their buffers. */
+export function addConnectionMetrics(registry: Registry, { pools, dropped }: Connections, backlog: BacklogBytes): void {
+  const { gauge, gaugeBy } = scraped(registry);
+  gaugeBy('port', 'fencepost_connections', 'Open connections to the client, peer or http port.', () =>
+    PORT_NAMES.map((port) => [port, pools[port].size]),
+  );
+  gaugeBy(
+    'port',
+    'fencepost_max_connections',
+    'Connections that a port accepts; derived from the open-file limit and the heap limit.',
+    () => PORT_NAMES.map((port) => [port, pools[port].limits.connections]),
+  );
+  new Counter({
+    name: 'fencepost_connections_rejected_total',
+    help: 'Connections closed at a limit: full (new), evicted (idle or in a long poll) or backlog (held too much).',
+    labelNames: ['port', 'reason'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const port of PORT_NAMES) {
+        for (const [reason, count] of Object.entries(dropped[port])) this.inc({ port, reason }, count);
+      }
+    },
+  });
+  gauge(
+    'fencepost_unread_response_bytes',
+    'Bytes of responses that wait for clients to read them.',
+    () => backlog.responses,
+  );
+  gauge(
+    'fencepost_pending_request_bytes',
+    'Bytes of client requests that are half received, queued, or large and in progress.',
+    () => backlog.requests,
+  );
+}

@@ -1,0 +1,50 @@
+import type { NodeId } from '../../src/base/ids.js';
+import { ZERO_REVISION } from '../../src/base/revision.js';
+import type { NodeConfig } from '../../src/config/types.js';
+
+/** Returns the configuration of a node that bootstraps a single-member cluster on loopback. */
+export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, clientAddress: string): NodeConfig {
+  return {
+    cluster: 'test',
+    nodeId,
+    dataDir,
+    clientAddress,
+    peerAddress,
+    httpAddress: 'none',
+    apiAddress: 'none',
+    apiHosts: [],
+    monitoredDomains: [],
+    drainMs: 0,
+    members: [{ nodeId, peerAddress }],
+    form: true,
+    floor: ZERO_REVISION,
+    holdMs: 0,
+    requireHold: false,
+    formDelayMs: 0,
+    maxClusterVersion: 6,
+    clientCertFile: '',
+    clientKeyFile: '',
+    clientCaFile: '',
+    spiffeIds: false,
+    peerCertFile: '',
+    peerKeyFile: '',
+    peerCaFile: '',
+    accessFile: '',
+    insecure: false,
+    diskFloorBytes: 0,
+    historyBytes: 2 ** 26,
+    memoryQuotaBytes: 0,
+    tickMs: 10,
+    heartbeatMs: 100,
+    electionMinMs: 500,
+    electionMaxMs: 1_000,
+    defaultTtlMs: 15_000,
+    queueLimit: 1_000,
+    leasesPerPrincipal: 1_000,
+    waitersPerPrincipal: 1_000,
+    prefixQuotas: [],
+    logLevel: 'error',
+    auditGrants: false,
+    auditReleases: false,
+  };
+}

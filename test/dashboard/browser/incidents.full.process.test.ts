@@ -1,0 +1,50 @@
+/** What the dashboard shows in an incident. */
+import { expect, it } from 'vitest';
+import { connect } from '../../../src/client/index.js';
+import { ProcessCluster } from '../../support/processes/cluster.js';
+import { chromiumMissing, openTab } from './browser.js';
+import { acquireCall, expectNoOverflow, grant, LONG_TTL_MS, untilDomains } from './kit.js';
+
+it('shows a hung holder and a deadlock, and sorts and filters the leases', async (context) => {
+  context.skip(chromiumMissing !== undefined, chromiumMissing);
+  await using cluster = await ProcessCluster.started();
+  const node = cluster.other(await cluster.untilLeader());
+  await using one = connect({ endpoints: cluster.endpoints, holder: 'worker-1' });
+  await using two = connect({ endpoints: cluster.endpoints, holder: 'worker-2' });
+  await grant(cluster, node, acquireCall('reports/eu', 'hung'));
+  const first = await one.acquire('accounts/a');
+  await two.acquire('accounts/b');
+  await one.acquire('idle');
+  // The waits end when the clients close.
+  for (const [client, domain] of [
+    [one, 'accounts/b'],
+    [two, 'accounts/a'],
+    [one, 'reports/eu'],
+    [two, 'reports/eu'],
+  ] as const)
+    client.acquire(domain, { waitMs: LONG_TTL_MS }).catch(() => undefined);
+
+  await using tab = await openTab(`http://${node.apiAddress}/`);
+  const { page } = tab;
+  await tab.untilText('#health', /^Possible deadlock$/);
+  await tab.untilText('#deadlock-list li', /^worker-1 holds accounts\/a and waits for accounts\/b\nworker-2 holds .*$/);
+  await tab.untilText(
+    '#lease-rows .holder',
+    /^worker-1 possible deadlock\nworker-2 possible deadlock\nworker-1\nhung$/,
+  );
+  await page.getByLabel('With waiters').click();
+  await untilDomains(tab, ['accounts/a', 'accounts/b', 'reports/eu']);
+  await page.goto(`http://${node.apiAddress}/#sort=queue`);
+  await tab.untilText('#lease-rows tr', /^reports\/eu hung .* 2 waiting for \d+ .* addr:127\.0\.0\.1\n/);
+  await page.getByLabel('Principal').fill('token:revoked');
+  await tab.untilText('#lease-notice', /^No lease matches/);
+  await page.getByLabel('Principal').fill('addr:127.0.0.1');
+  await untilDomains(tab, ['reports/eu', 'accounts/a', 'accounts/b']);
+  for (const width of [320, 768, 900, 1100]) {
+    await page.setViewportSize({ width, height: 900 });
+    await expectNoOverflow(tab);
+  }
+  await first.release();
+  await tab.untilText('#health', /^Healthy$/);
+  expect(tab.problems).toEqual([]);
+});

@@ -1,0 +1,299 @@
+import { createHash } from 'node:crypto';
+import { cpSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { cursorOf, type GetHistoryCall, type HistoryGap, type TenureView } from '../../src/base/history.js';
+import type { Command } from '../../src/lease/commands.js';
+import type { Lease } from '../../src/lease/types.js';
+import { LocalHistory } from '../../src/history/local.js';
+import { readPage, type Source } from '../../src/history/page.js';
+import type { Context } from '../../src/replica/state.js';
+import { UnsupportedByPeer } from '../../src/transport/monitor.js';
+import { acquire, type AcquireCommand, BASE, emptyState, expire, forceRelease, next, release } from '../lease/kit.js';
+import { temporaryFolder } from '../support/cleanup.js';
+import { until } from '../support/until.js';
+
+const START = 1_700_000_000_000;
+const ALL: GetHistoryCall = {
+  type: 'getHistory',
+  domain: '',
+  prefix: '',
+  sinceUnixMs: 0,
+  untilUnixMs: 0,
+  token: 0,
+  pageSize: 1_000,
+  pageToken: '',
+};
+
+/** A state machine with its history. Entry n has the time START + n. */
+class Member {
+  readonly context = {
+    lease: emptyState(),
+    applied: 0,
+    health: { diskFree: Infinity },
+    options: { diskFloorBytes: 1_000 },
+  };
+  readonly dataDir: string;
+  readonly folder: string;
+  readonly #historyBytes: number;
+  local: LocalHistory;
+  /** While this is false, entries arrive as if in a snapshot. */
+  records = true;
+
+  constructor(historyBytes = 2 ** 26, dataDir = temporaryFolder()) {
+    this.dataDir = dataDir;
+    this.folder = join(dataDir, 'history');
+    this.#historyBytes = historyBytes;
+    writeFileSync(join(dataDir, 'IDENTITY'), '');
+    this.local = this.#open();
+    onTestFinished(() => this.local.close());
+  }
+
+  get files(): string[] {
+    return readdirSync(this.folder).map((name) => join(this.folder, name));
+  }
+
+  async restart(): Promise<void> {
+    await this.local.close();
+    this.local = this.#open();
+  }
+
+  apply(command: Command): readonly Lease[] {
+    const timed = { ...command, atUnixMs: START + ++this.context.applied };
+    const applied = next(this.context.lease, timed);
+    if (this.records) this.local.applied(this.context.applied, applied, timed);
+    return applied.granted;
+  }
+
+  grant(name: string, more: Partial<AcquireCommand> = {}): Lease {
+    return this.apply(acquire(this.context.lease, name, this.context.applied + 1, more))[0] ?? expect.unreachable();
+  }
+
+  cycle(...names: string[]): this {
+    for (const name of names) this.apply(release(this.grant(name)));
+    return this;
+  }
+
+  miss(...names: string[]): this {
+    this.records = false;
+    this.cycle(...names).records = true;
+    return this;
+  }
+
+  async ask(filter: Partial<GetHistoryCall> = {}, peers: Source[] = []) {
+    const tenures: TenureView[] = [];
+    const gaps: HistoryGap[] = [];
+    let [pageToken, pages] = ['', 0];
+    do {
+      const from = cursorOf(pageToken) ?? expect.unreachable();
+      const page = await readPage(this.context.lease, this.local.read, peers, { ...ALL, ...filter }, from);
+      tenures.push(...page.tenures);
+      gaps.push(...page.gaps);
+      pageToken = page.nextPageToken;
+      pages++;
+    } while (pageToken !== '');
+    return { tenures, names: tenures.map(({ domain }) => domain).join(' '), gaps, pages };
+  }
+
+  #open(): LocalHistory {
+    const settings = { dataDir: this.dataDir, historyBytes: this.#historyBytes };
+    return new LocalHistory(this.context as unknown as Context, settings, { warn: () => undefined });
+  }
+}
+
+function everyKind(member: Member): Member {
+  member.apply(forceRelease(member.grant('jobs/a', { holder: 'zoë', principal: 'token:billing' })));
+  member.apply(expire([member.grant('gpu', { slots: 2 }), member.grant('gpu', { slots: 2 }), member.grant('gpus')]));
+  member.apply({ type: 'raiseVersion', version: 5 });
+  member.grant('doc', { shared: true });
+  member.apply(release(member.grant('doc', { shared: true })));
+  member.grant('jobs/a');
+  return member;
+}
+
+it.each<[Partial<GetHistoryCall>, string]>([
+  [{}, 'doc#0 jobs/a doc#1 gpu#0 gpu#1 gpus jobs/a'],
+  [{ domain: 'gpu' }, 'gpu#0 gpu#1'],
+  [{ domain: 'gpu#1' }, 'gpu#1'],
+  [{ prefix: 'jobs/' }, 'jobs/a jobs/a'],
+  [{ domain: 'doc', token: BASE + 8 }, 'doc#0 doc#1'],
+  [{ token: BASE + 1 }, 'jobs/a'],
+  [{ sinceUnixMs: START + 4, untilUnixMs: START + 4 }, 'gpu#0 gpu#1'],
+  [{ sinceUnixMs: START + 10 }, 'doc#0 jobs/a doc#1'],
+])('finds %j in memory and on disk, with any page size', async (filter, names) => {
+  const member = everyKind(new Member());
+  const { tenures } = await member.ask(filter);
+  await member.restart();
+  expect(await member.ask({ ...filter, pageSize: 1 })).toMatchObject({ names, tenures, gaps: [] });
+});
+
+it('bounds the live leases that one page examines', async () => {
+  const member = new Member();
+  for (let at = 0; at < 6_000; at++) member.grant(`d${at}`, { principal: `p${at}` });
+  expect(await member.ask({ token: BASE + 1_000 })).toMatchObject({ names: 'd999', pages: 2 });
+});
+
+it('records replayed entries once, with their own times', async () => {
+  const first = new Member().cycle('a', 'b');
+  await first.local.close();
+  const second = new Member(undefined, first.dataDir).cycle('a', 'b', 'c');
+  const { tenures } = await second.ask();
+  expect(tenures.map((each) => each.endedAtUnixMs - START)).toEqual([6, 4, 2]);
+  await second.restart();
+  expect(await second.ask()).toMatchObject({ tenures, gaps: [] });
+});
+
+it('fills a gap from several peers, and reports what all of them lack', async () => {
+  const member = new Member().cycle('a').miss('b', 'c', 'd').cycle('e');
+  const early = new Member().cycle('a', 'b').local.read;
+  const late = new Member().miss('a', 'b', 'c').cycle('d', 'e').local.read;
+  const old: Source = () => Promise.reject(new UnsupportedByPeer());
+  expect(await member.ask({ pageSize: 1 }, [early, late, old])).toMatchObject({
+    names: 'e d b a',
+    gaps: [{ fromUnixMs: START + 4, toUnixMs: START + 7, reason: 'not_recorded' }],
+  });
+  expect((await member.ask({}, [() => Promise.reject(new Error())])).gaps).toMatchObject([{ reason: 'unreachable' }]);
+  expect(await member.ask({ sinceUnixMs: START + 10 })).toMatchObject({ names: 'e', gaps: [] });
+});
+
+it('serves from a peer when it is turned off, without waiting for a silent one', async () => {
+  const member = new Member(0).cycle('a');
+  await member.restart();
+  const peers: Source[] = [() => new Promise(() => undefined), new Member().cycle('a').local.read];
+  expect(await member.ask({}, peers)).toMatchObject({ names: 'a', gaps: [] });
+  expect(readdirSync(member.dataDir)).toEqual(['IDENTITY']);
+});
+
+it.each(['start', 'query', 'write'])('turns a damaged file into a gap at the next %s', async (when) => {
+  const member = new Member().cycle('a');
+  await member.restart();
+  await member.ask();
+  for (const file of member.files) truncateSync(file, 100);
+  if (when === 'start') await member.restart();
+  if (when === 'query') expect((await member.ask()).gaps).toHaveLength(1);
+  await member.cycle('b').restart();
+  expect(await member.ask()).toMatchObject({ names: 'b', gaps: [{ reason: 'not_recorded' }] });
+});
+
+it('warns of failed writes, and catches up when they work again', async () => {
+  const member = new Member();
+  writeFileSync(member.folder, '');
+  member.cycle('a');
+  await until('the warning', () => member.local.warnings.length === 1);
+  expect((await member.ask()).names).toBe('a');
+  rmSync(member.folder);
+  await member.restart();
+  expect(await member.ask()).toMatchObject({ names: 'a', gaps: [] });
+});
+
+it('writes nothing near the disk floor, and bounds its buffer', async () => {
+  const member = new Member();
+  member.context.health.diskFree = 2 ** 20;
+  await member.cycle('first', ...Array<string>(28_000).fill('x'.repeat(255)), 'last').local.close();
+  expect(readdirSync(member.dataDir)).toEqual(['IDENTITY']);
+  expect(member.local.warnings[0]?.message).toContain('free some space');
+  expect(await member.ask({ domain: 'first' })).toMatchObject({ names: '', gaps: [{ reason: 'not_recorded' }] });
+  expect((await member.ask({ domain: 'last' })).names).toBe('last');
+});
+
+it('prunes to a lowered bound near the disk floor', async () => {
+  const first = flooded(new Member());
+  await first.local.close();
+  const second = new Member(4_096, first.dataDir);
+  second.context.health.diskFree = 2 ** 20;
+  await second.local.close();
+  expect(second.files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThanOrEqual(4_096);
+});
+
+it('keeps a file that it cannot open', async () => {
+  const member = new Member().cycle('a');
+  await member.local.close();
+  const loop = join(member.folder, `${BASE + 100}.block`.padStart(22, '0'));
+  symlinkSync(loop, loop);
+  await member.restart();
+  expect((await member.ask()).names).toBe('a');
+  expect(member.files).toContain(loop);
+});
+
+it('ends a gap at the time of the next entry, although its own clock is slow', async () => {
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(START - 3_600_000);
+  const member = new Member().cycle('a').miss('b').cycle('c');
+  clock.mockRestore();
+  expect((await member.ask({ sinceUnixMs: START + 3 })).gaps).toMatchObject([{ toUnixMs: START + 5 }]);
+});
+
+it('keeps the forgotten tenures if its folder outlives a rollback', async () => {
+  const first = new Member().cycle('a', 'forgotten');
+  await first.local.close();
+  const second = new Member(undefined, first.dataDir).cycle('a');
+  second.apply({ type: 'raiseVersion', version: 2 });
+  second.apply({ type: 'advance', to: (BASE + 1_000) as typeof BASE });
+  await second.cycle('b').restart();
+  expect(await second.ask()).toMatchObject({ names: 'b forgotten a', gaps: [] });
+});
+
+it('leaves an emptied data directory empty', async () => {
+  const member = new Member().cycle('a');
+  rmSync(join(member.dataDir, 'IDENTITY'));
+  await member.local.close();
+  expect(readdirSync(member.dataDir)).toEqual([]);
+});
+
+const hex = (at: number): string => createHash('sha256').update(String(at)).digest('hex').slice(0, 12);
+const letters = (at: number): string => hex(at).replace(/\d/g, (digit) => 'ghijklmnop'.charAt(Number(digit)));
+
+it.each<[string, string, (at: number) => string]>([
+  ['one domain', 'job-1', () => 'job-2'],
+  ['a sibling prefix', 'app/nightly', (at) => `app/orders/${at}`],
+  ['siblings', 'app/nightly', (at) => `app/order-${at}`],
+  ['hex ids', 'backup', hex],
+  ['random letters', 'backup', letters],
+  ['unique prefixes', 'app/nightly', (at) => `${hex(at)}/lock`],
+  ['random inner segments', 'app/nightly', (at) => `app/orders/${letters(at)}/lock`],
+])('keeps a rare job within its bound during a flood of %s', async (_, job, nameAt) => {
+  const bound = 20_000;
+  const member = new Member(bound);
+  for (let at = 0; at < 15_000; at++) member.cycle(at % 3_000 === 1 ? job : nameAt(at));
+  await member.restart();
+  expect(member.files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThanOrEqual(bound);
+  expect(await member.ask({ domain: job })).toMatchObject({ tenures: { length: 5 }, gaps: [] });
+  const oldest = { domain: nameAt(0), token: BASE + 1 };
+  expect(await member.ask(oldest)).toMatchObject({ names: '', gaps: [{ reason: 'pruned' }] });
+  expect((await member.ask({ prefix: nameAt(0) })).gaps[0]?.reason).toBe('pruned');
+});
+
+function flooded(member: Member): Member {
+  const hung = everyKind(member).grant('orders/0');
+  for (let at = 1; at <= 6_000; at++) member.cycle(`orders/${at}`);
+  member.apply(release(hung));
+  return member;
+}
+
+it('prunes long tenures last, and gets pruned ones from a peer with more space', async () => {
+  const member = flooded(new Member(4_096));
+  await member.restart();
+  expect((await member.ask({ prefix: 'orders/' })).names).toBe('orders/0');
+  const peers = [flooded(new Member()).local.read];
+  expect(await member.ask({ prefix: 'orders/' }, peers)).toMatchObject({ tenures: { length: 6_001 }, gaps: [] });
+});
+
+it('reads the frozen files of format 1', async () => {
+  const member = new Member();
+  member.records = false;
+  cpSync(join(import.meta.dirname, '../suites/compat/fixtures/history-1'), member.folder, { recursive: true });
+  await flooded(member).restart();
+  const forced = {
+    domain: 'jobs/a',
+    token: BASE + 1,
+    holder: 'zoë',
+    principal: 'token:billing',
+    grantedAtUnixMs: START + 1,
+    endedAtUnixMs: START + 2,
+    reason: 'force_released',
+    by: 'ann',
+    note: 'stuck',
+  };
+  expect(await member.ask({ prefix: 'jobs/' })).toMatchObject({ tenures: [{ reason: '' }, forced], gaps: [] });
+  expect((await member.ask({ domain: 'doc', token: BASE + 8 })).names).toBe('doc#0 doc#1');
+  expect((await member.ask({ domain: 'orders/7' })).gaps).toMatchObject([{ reason: 'pruned' }]);
+});

@@ -1,0 +1,107 @@
+import { Registry } from 'prom-client';
+import { expect, it } from 'vitest';
+import type { HistoryGap, TenureView } from '../../../src/base/history.js';
+import type { Domain } from '../../../src/base/ids.js';
+import { type LastUse, lastUse } from '../../../src/history/last-use.js';
+import { DomainGauges } from '../../../src/monitoring/metrics/domains.js';
+import { createMeter } from '../../../src/monitoring/metrics/meter.js';
+import { acquireOf, granted, refOf, release } from '../../replica/helpers.js';
+import { scene, TTL_MS, wait } from '../../replica/waiters/kit.js';
+import { START_UNIX_MS } from '../../support/memory-cluster.js';
+import { samplesOf } from '../../support/samples.js';
+
+/** Monitors `d` on a follower. */
+async function monitored() {
+  const gauges = new Map<string, DomainGauges>();
+  const made = await scene({
+    meter: (name) => createMeter(new Registry(), (_, applied, command) => gauges.get(name)?.applied(applied, command)),
+  });
+  const {
+    cluster,
+    followers: [node],
+  } = made;
+  const registry = new Registry();
+  const world = { ready: true, state: cluster.replica(node).context.lease, recalled: undefined as LastUse | undefined };
+  const unixMs = () => START_UNIX_MS + cluster.now;
+  const sources = {
+    state: () => world.state,
+    ready: () => world.ready,
+    recall: () => Promise.resolve(world.recalled),
+    unixMs,
+  };
+  gauges.set(node, new DomainGauges(registry, ['d every=1h30m'], sources));
+  const scrape = async () => samplesOf(await registry.metrics());
+  /** Returns the seconds since the grant, and of the hold, the vacancy and the wait, rounded down to tens. */
+  const after = async (ms: number) => {
+    await cluster.run(ms + 200);
+    const samples = await scrape();
+    return ['since_grant', 'hold_age', 'vacancy', 'oldest_wait'].map(
+      (name) => Math.floor((samples[`domain_${name}_seconds{domain="d"}`] ?? NaN) / 10) * 10,
+    );
+  };
+  return { ...made, node, world, unixMs, scrape, after };
+}
+
+it('follows a hold and a wait through a leader change', async () => {
+  const { cluster, leader, node, after } = await monitored();
+  const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: TTL_MS }));
+  expect(await after(10_000)).toEqual([10, 10, 0, 0]);
+  await wait(cluster, node, 'second');
+  expect(await after(10_000)).toEqual([20, 20, 0, 10]);
+  cluster.kill(leader);
+  expect(await after(3_000)).toEqual([20, 20, 0, 10]);
+  await release(cluster, node, refOf(lease));
+  expect((await after(0))[1]).toBe(0);
+});
+
+it.for([{ slots: 2 }, { shared: true } as const])('counts the leases of %o towards their name', async (terms) => {
+  const { cluster, leader, after } = await monitored();
+  await granted(cluster, leader, acquireOf('d', { ttlMs: 30_000, ...terms }));
+  await after(10_000);
+  await granted(cluster, leader, acquireOf('d', { ttlMs: 30_000, ...terms }));
+  expect(await after(10_000)).toEqual([10, 20, 0, 0]);
+  expect(await after(33_000)).toEqual([40, 0, 10, 0]);
+});
+
+it('forgets what it saw at a snapshot, and asks the history until it has the rest', async () => {
+  const { cluster, leader, world, unixMs, after } = await monitored();
+  await release(cluster, leader, refOf(await granted(cluster, leader, acquireOf('d'))));
+  expect(await after(50_000)).toEqual([50, 0, 50, 0]);
+  world.state = { ...world.state };
+  expect(await after(0)).toEqual([0, 0, 0, 0]);
+  expect(await after(0)).toEqual([0, 0, 0, 0]);
+  world.recalled = { grantedAtUnixMs: unixMs() - 20_000, endedAtUnixMs: unixMs() - 10_000 };
+  await after(300_000);
+  expect(await after(0)).toEqual([320, 0, 310, 0]);
+});
+
+it('reports only the limits while the node may be stale', async () => {
+  const { world, scrape } = await monitored();
+  world.ready = false;
+  expect(await scrape()).toEqual({ 'domain_limit_seconds{domain="d",limit="every"}': 5_400 });
+});
+
+const held = (domain: string, grantedAtUnixMs: number, endedAtUnixMs: number) => ({
+  tenures: [{ domain, grantedAtUnixMs, endedAtUnixMs } as TenureView],
+});
+const gap = (toUnixMs: number): { gaps: HistoryGap[] } => ({ gaps: [{ fromUnixMs: 0, toUnixMs, reason: 'pruned' }] });
+
+it.for([
+  ['a lock after an empty page', [{}, held('d', 5, 7)], [5, 7]],
+  ['slots that overlap', [held('d#0', 2, 9), held('d#1', 5, 6), held('d#1', 3, 4)], [5, 9]],
+  ['a name whose use a gap may hide', [gap(8)], [8, 8]],
+  ['no name on a node that is behind', [gap(0)], undefined],
+] as const)('finds the last use of %s', async ([, pages, times]) => {
+  const left = [...pages];
+  const page = () =>
+    Promise.resolve({
+      type: 'getHistory' as const,
+      tenures: [],
+      gaps: [],
+      nextPageToken: 'more',
+      ...(left.shift() ?? expect.unreachable()),
+    });
+  expect(await lastUse({ page }, 'd' as Domain)).toEqual(
+    times && { grantedAtUnixMs: times[0], endedAtUnixMs: times[1] },
+  );
+});

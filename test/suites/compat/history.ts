@@ -1,0 +1,85 @@
+/** Reads and builds earlier commits from git history. */
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { TestContext } from 'vitest';
+import { execute } from '../../support/processes/child.js';
+import { ROOT } from '../../support/processes/package.js';
+import { Build } from './build.js';
+import type { Release } from './releases.js';
+
+const CACHE = join(ROOT, '.cache/builds');
+
+/** The full id of a commit. Undefined when this checkout lacks it, as a shallow clone or a source archive does. */
+export async function findCommit(name: string): Promise<string | undefined> {
+  try {
+    const { stdout } = await execute('git', ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`], {
+      cwd: ROOT,
+    });
+    return stdout.trim();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Skips the test if this checkout lacks the release's commit. */
+export async function requireRelease({ version, commit }: Release, context: TestContext): Promise<void> {
+  if ((await findCommit(commit)) === undefined) context.skip(`release ${version} is missing: git fetch --unshallow`);
+}
+
+/** Builds a release, or skips the test if this checkout lacks it. */
+export async function buildRelease(release: Release, context: TestContext): Promise<Build> {
+  await requireRelease(release, context);
+  return buildCommit(release.commit);
+}
+
+/** The text of each file that a release has in or under `paths`, by path. Empty if this checkout lacks the release. */
+export async function releasedFiles({ commit }: Release, ...paths: string[]): Promise<Map<string, string>> {
+  const files = new Map<string, string>();
+  if ((await findCommit(commit)) === undefined) return files;
+  const git = async (...args: string[]): Promise<string> => (await execute('git', args, { cwd: ROOT })).stdout;
+  for (const path of (await git('ls-tree', '-r', '--name-only', commit, '--', ...paths)).match(/.+/g) ?? [])
+    files.set(path, await git('show', `${commit}:${path}`));
+  return files;
+}
+
+/** The examples of 0.4.0 and earlier name their guard `fence`. Today's name lets them share today's setup. */
+export function withGuardRenamed(page: string): string {
+  return page.replace(/\bfence(?=\.\w+\(| = )/g, 'guard');
+}
+
+/** Writes the files of a commit into an existing folder. */
+export async function extractCommit(commit: string, folder: string): Promise<void> {
+  const archive = join(folder, 'source.tar');
+  await execute('git', ['archive', '--output', archive, commit], { cwd: ROOT });
+  await execute('tar', ['-xf', archive], { cwd: folder });
+  await rm(archive);
+}
+
+/**
+ * Builds a commit with its own lock file, or returns the cached build. `commit` is a result of {@link findCommit}.
+ *
+ * The build enters the cache by one rename. An interrupted or concurrent run therefore never exposes a partial build.
+ */
+export async function buildCommit(commit: string): Promise<Build> {
+  const target = join(CACHE, commit);
+  if (existsSync(target)) return new Build(target);
+  await mkdir(CACHE, { recursive: true });
+  const scratch = await mkdtemp(join(CACHE, 'partial-'));
+  try {
+    const cwd = join(scratch, 'package');
+    await mkdir(cwd);
+    await extractCommit(commit, cwd);
+    await execute('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], { cwd });
+    // `npm run build` would spend most of its time on a type check that does not change the output.
+    await execute(process.execPath, ['node_modules/typescript/bin/tsc', '-b', 'src', '--noCheck'], { cwd });
+    await execute('npm', ['run', '--if-present', 'postprepare'], { cwd });
+    await rename(cwd, target).catch((error: unknown) => {
+      // A concurrent run may have finished first. Its build is equivalent.
+      if (!existsSync(target)) throw error;
+    });
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+  return new Build(target);
+}

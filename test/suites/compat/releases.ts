@@ -1,0 +1,28 @@
+/** The releases that the current build must stay compatible with. */
+import { inFullRun } from '../../support/gate.js';
+
+export interface Release {
+  readonly version: string;
+  readonly commit: string;
+}
+
+/** Oldest first. */
+export const RELEASES = [
+  { version: '0.1.0', commit: 'f5471482bbd05d9ff151bac69e74aceaaab07251' },
+  { version: '0.2.0', commit: 'c1168f4814b509097ed450d39c125de3ec410ecc' },
+  { version: '0.3.0', commit: 'a5f06ed2d3d7bda1e3ac3a9b00e7228a92b30acc' },
+  { version: '0.4.0', commit: '0339cc1bd61f29f165ca86b7b4736cfa11f308b4' },
+  { version: '0.5.0', commit: 'f1b77961661b31966cafff6af7449177e0d7a281' },
+] as const satisfies readonly Release[];
+
+export const LAST_RELEASE: Release = RELEASES.reduce((_, later) => later);
+
+/** The releases that this run builds. The gate builds only the last one. */
+export const COMPARED_RELEASES = [...inFullRun(...RELEASES.slice(0, -1)), LAST_RELEASE];
+
+export type Version = (typeof RELEASES)[number]['version'];
+
+/** Whether `version` is older than `other`. */
+export function isBefore(version: string, other: Version): boolean {
+  return version.localeCompare(other, 'en', { numeric: true }) < 0;
+}

@@ -1,0 +1,290 @@
+/** Renders the Helm chart with different values, and checks the result as Kubernetes and a node would read it. */
+import { execFileSync } from 'node:child_process';
+import { cpSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeEach, expect, it } from 'vitest';
+import { loadConfig } from '../../../src/config/load.js';
+import { helm, NO_KUBERNETES } from '../../support/third-party/control-plane.js';
+import { checkSchema, type Manifest, NO_SCHEMAS, parseManifests } from '../../support/third-party/kubernetes.js';
+import { temporaryFolder } from '../../support/cleanup.js';
+
+interface Container {
+  command: string[];
+  env: { name: string; value?: string }[];
+}
+interface Template {
+  template: { spec: { containers: [Container] } };
+}
+type Rendered = Manifest & { metadata: { name: string }; spec: Template & { jobTemplate: { spec: Template } } };
+
+const BACKUP = { schedule: '17 * * * *', claim: 'backups', keep: 2 };
+
+function render(values: object, ...flags: string[]) {
+  const file = join(temporaryFolder(), 'values.json');
+  writeFileSync(file, JSON.stringify(values));
+  const all = parseManifests(
+    helm('template', 'locks', 'cluster/chart', '-n', 'shop', '-f', file, ...flags),
+  ) as Rendered[];
+  const one = (kind: string) => all.find((each) => each.kind === kind) ?? expect.fail(`no ${kind}`);
+  return { all, one };
+}
+
+function environmentOf({ spec }: Rendered): Record<string, string> {
+  const referenced: Record<string, string> = { FENCEPOST_NODE_ID: 'locks-4', FENCEPOST_REQUIRE_HOLD: 'true' };
+  return Object.fromEntries(
+    spec.template.spec.containers[0].env.map(({ name, value }) => [name, value ?? referenced[name] ?? '']),
+  );
+}
+
+beforeEach((context) => {
+  const missing = NO_KUBERNETES ?? NO_SCHEMAS;
+  context.skip(missing !== undefined, missing);
+});
+
+it('passes helm lint, and renders the plain manifests', () => {
+  helm('lint', '--strict', 'cluster/chart');
+  const folder = temporaryFolder();
+  execFileSync(process.execPath, ['scripts/manifests.js', folder]);
+  const contents = (of: string) => readdirSync(of).map((file) => [file, readFileSync(join(of, file), 'utf8')]);
+  expect(contents('cluster/kubernetes'), 'run npm run fix:manifests').toEqual(contents(folder));
+});
+
+it('gives a node settings that it accepts, and a heap within the memory limit', () => {
+  const env = { FENCEPOST_DISK_FLOOR_BYTES: 2_000_000_000, FENCEPOST_AUDIT_GRANTS: true, FENCEPOST_LOG_LEVEL: 'warn' };
+  const tls = { requireClientCertificates: false };
+  const { one } = render({
+    cluster: '007',
+    replicas: 5,
+    ipv6: true,
+    memoryMiB: 8_192,
+    accessSecret: 'roles',
+    env,
+    tls,
+  });
+  const environment = environmentOf(one('StatefulSet'));
+  const config = loadConfig({ file: undefined, environment, flags: {} });
+  expect(config).toMatchObject({
+    cluster: '007',
+    clientAddress: '[::]:7101',
+    peerAddress: '[::]:7201',
+    httpAddress: '[::]:7301',
+    apiAddress: '[::]:7401',
+    clientCaFile: '',
+    accessFile: '/etc/fencepost/access/access.json',
+    diskFloorBytes: 2_000_000_000,
+    auditGrants: true,
+    requireHold: true,
+    logLevel: 'warn',
+  });
+  expect(config.members.at(-1)).toEqual({ nodeId: 'locks-4', peerAddress: 'locks-4.locks:7201' });
+  expect(environment['NODE_OPTIONS']).toBe('--max-old-space-size=5734');
+  expect(one('StatefulSet')).toHaveProperty('spec.template.spec.containers.0.resources.limits.memory', '8192Mi');
+});
+
+it('sets a variable once if both the chart and env name it', () => {
+  const env = {
+    NODE_OPTIONS: '--title=a,b',
+    FENCEPOST_FORM: 'false',
+    FENCEPOST_MEMBERS: 'a=a:1',
+    FENCEPOST_PEER_KEY_FILE: 'key',
+  };
+  const set = render({ env }).one('StatefulSet');
+  const defaults = environmentOf(render({}).one('StatefulSet'));
+  expect(environmentOf(set)).toEqual({ ...defaults, ...env, NODE_OPTIONS: '--max-old-space-size=1433 --title=a,b' });
+  expect(set.spec.template.spec.containers[0].env).toHaveLength(Object.keys(defaults).length);
+});
+
+it('can turn the API port off', () => {
+  const { all, one } = render({ api: false });
+  expect(environmentOf(one('StatefulSet'))['FENCEPOST_API_ADDRESS']).toBe('none');
+  expect(JSON.stringify(all)).not.toContain('7401');
+});
+
+it('asks cert-manager for a certificate for each secret that a pod mounts', () => {
+  const { all, one } = render({ tls: { issuerRef: { name: 'ca', kind: 'Issuer' } }, backup: BACKUP });
+  const certificates = all.filter(({ kind }) => kind === 'Certificate');
+  const secrets = (of: unknown) => [...new Set(JSON.stringify(of).match(/"secretName":"[^"]+"/g))].sort();
+  expect(secrets(certificates)).toEqual(secrets([one('StatefulSet'), one('CronJob'), one('Pod')]));
+  expect(certificates.find(({ metadata }) => metadata.name === 'locks-1')?.spec).toMatchObject({
+    dnsNames: ['locks-1.locks', 'locks'].flatMap((host) =>
+      ['', '.shop', '.shop.svc', '.shop.svc.cluster.local'].map((suffix) => host + suffix),
+    ),
+    uris: ['fencepost://node/locks-1'],
+  });
+  for (const manifest of all) if (manifest.kind !== 'Certificate') checkSchema(manifest);
+});
+
+it('ships the current alert rules', () => {
+  const { spec } = render({ monitoring: { prometheusRule: true } }).one('PrometheusRule');
+  expect([spec], 'run npm run fix:manifests').toEqual(
+    parseManifests(readFileSync('cluster/monitoring/alerts.yml', 'utf8')),
+  );
+});
+
+it('passes the alert rules and the dashboard on unchanged', () => {
+  const [rules, dashboard] = ['cluster/monitoring/alerts.yml', 'cluster/monitoring/dashboard.json'];
+  const files = `--set-file=monitoring.rules=${rules},monitoring.dashboard=${dashboard}`;
+  const { all, one } = render({ monitoring: { podMonitor: true, labels: { release: 'metrics' } } }, files);
+  expect([one('PrometheusRule').spec]).toEqual(parseManifests(readFileSync(rules, 'utf8')));
+  expect(all.find(({ metadata }) => metadata.name === 'locks-dashboard')).toHaveProperty(
+    ['data', 'fencepost.json'],
+    readFileSync(dashboard, 'utf8'),
+  );
+  expect(one('PodMonitor')).toMatchObject({
+    metadata: { labels: { release: 'metrics' } },
+    spec: { selector: { matchLabels: { 'app.kubernetes.io/name': 'locks' } } },
+  });
+});
+
+it('deletes only the oldest backups of its own release', () => {
+  const [, ...args] = render({ backup: BACKUP }).one('CronJob').spec.jobTemplate.spec.template.spec.containers[0]
+    .command;
+  const folder = temporaryFolder();
+  const files = [
+    'notes.txt',
+    'other-backup-1.backup',
+    'locks-backup-9.backup',
+    'locks-backup-10.backup',
+    'locks-backup-11.backup',
+  ];
+  for (const [at, file] of files.entries()) {
+    writeFileSync(join(folder, file), '');
+    utimesSync(join(folder, file), at, at);
+  }
+  execFileSync(process.execPath, args, { cwd: folder });
+  expect(readdirSync(folder)).toEqual(files.filter((file) => file !== 'locks-backup-9.backup').sort());
+});
+
+it('gives the backup a bearer token only if the nodes cannot identify it by its certificate', () => {
+  const job = (values: object) => JSON.stringify(render({ backup: BACKUP, ...values }).one('CronJob'));
+  const tls = { requireClientCertificates: false };
+  expect(job({ accessSecret: 'roles', tls })).toContain('"secretKeyRef":{"name":"locks-backup-token","key":"token"}');
+  expect(job({ accessSecret: 'roles' }) + job({ tls })).not.toContain('token');
+});
+
+it('keeps the issuer of clients away from the peer port', () => {
+  const { all, one } = render({
+    tls: { issuerRef: { name: 'peers' }, clientIssuerRef: { name: 'clients' } },
+    backup: BACKUP,
+  });
+  const certificate = (name: string) =>
+    all.find(({ kind, metadata }) => kind === 'Certificate' && metadata.name === name);
+  expect(certificate('locks-0')).toHaveProperty('spec.issuerRef.name', 'peers');
+  for (const name of ['locks-0-server', 'locks-backup', 'locks-test'])
+    expect(certificate(name)?.spec).toMatchObject({ secretName: name, issuerRef: { name: 'clients' } });
+  const source = (name: string, ...paths: string[]) => ({
+    secret: { name, items: ['ca.crt', 'tls.crt', 'tls.key'].map((key, at) => ({ key, path: paths[at] })) },
+  });
+  expect(one('StatefulSet')).toHaveProperty('spec.template.spec.volumes.0.projected.sources', [
+    source('locks-0-server', 'ca.pem', 'server.pem', 'server-key.pem'),
+    source('locks-0', 'peer-ca.pem', 'peer.pem', 'peer-key.pem'),
+  ]);
+});
+
+it.each([
+  ['fullnameOverride=locks', 'locks'],
+  ['nameOverride=locks', 'shop-locks'],
+])('as a dependency with %s, names nothing after the bare release', (override, name) => {
+  const parent = temporaryFolder();
+  cpSync('cluster/chart', join(parent, 'charts/fencepost'), { recursive: true });
+  const dependencies = [{ name: 'fencepost', version: '*', condition: 'fencepost.enabled' }];
+  writeFileSync(
+    join(parent, 'Chart.yaml'),
+    JSON.stringify({ apiVersion: 'v2', name: 'app', version: '1.0.0', dependencies }),
+  );
+  const values = [
+    override,
+    'enabled=true',
+    'backup.schedule=@daily',
+    'backup.claim=b',
+    'tls.issuerRef.name=ca',
+    'monitoring.podMonitor=true',
+  ];
+  const text = helm('template', 'shop', parent, ...values.map((value) => `--set=fencepost.${value}`));
+  expect(text).toContain(`${name}-0=${name}-0.${name}:7201`);
+  expect(text.replaceAll(name, '').replaceAll('instance: shop', '')).not.toContain('shop');
+});
+
+it("applies Helm's conventional values", () => {
+  const podSecurityContext = { runAsNonRoot: true };
+  const securityContext = { allowPrivilegeEscalation: false };
+  const spread = [{ topologyKey: 'rack', maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }];
+  const { all, one } = render({
+    backup: BACKUP,
+    commonLabels: { team: 'a' },
+    podLabels: { tier: 'b', 'app.kubernetes.io/name': 'ignored' },
+    podAnnotations: { note: 'c' },
+    priorityClassName: 'high',
+    imagePullPolicy: 'Always',
+    podSecurityContext,
+    securityContext,
+    topologySpreadConstraints: spread,
+    extraVolumes: [{ name: 'extra', emptyDir: {} }],
+    extraVolumeMounts: [{ name: 'extra', mountPath: '/extra' }],
+    serviceAccount: { create: true, automount: true },
+    resources: { limits: { memory: '1.5Gi' } },
+  });
+  for (const manifest of all) {
+    checkSchema(manifest);
+    expect(manifest).toHaveProperty('metadata.labels.team', 'a');
+  }
+  const member = one('StatefulSet').spec.template;
+  for (const pod of [
+    member,
+    one('Deployment').spec.template,
+    one('CronJob').spec.jobTemplate.spec.template,
+    one('Pod'),
+  ]) {
+    expect(pod).toMatchObject({
+      metadata: { labels: { team: 'a', tier: 'b' } },
+      spec: { priorityClassName: 'high', containers: [{ imagePullPolicy: 'Always' }] },
+    });
+    expect(pod).toHaveProperty('spec.securityContext', podSecurityContext);
+    expect(pod).toHaveProperty('spec.containers.0.securityContext', securityContext);
+  }
+  expect(member).toMatchObject({
+    metadata: { labels: { 'app.kubernetes.io/name': 'locks' }, annotations: { note: 'c' } },
+    spec: {
+      serviceAccountName: 'locks',
+      automountServiceAccountToken: true,
+      topologySpreadConstraints: spread,
+      containers: [{ resources: { requests: { cpu: '1', memory: '1.5Gi' } } }],
+    },
+  });
+  expect(member).toHaveProperty('spec.volumes.3.name', 'extra');
+  expect(member).toHaveProperty('spec.containers.0.volumeMounts.4.mountPath', '/extra');
+  expect(environmentOf(one('StatefulSet'))['NODE_OPTIONS']).toBe('--max-old-space-size=1075');
+});
+
+it('keeps the members on different machines unless podAntiAffinity is given', () => {
+  const pod = (affinity: object) => render({ affinity }).one('StatefulSet').spec.template.spec;
+  expect(pod({ nodeAffinity: {} })).toHaveProperty(
+    'affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution',
+  );
+  expect(pod({ podAntiAffinity: {} })).toHaveProperty('affinity', { podAntiAffinity: {} });
+});
+
+it('gives both containers of a backup the resources that a quota demands', () => {
+  const resources = { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: '2048Mi' } };
+  const { spec } = render({ backup: BACKUP }).one('CronJob').spec.jobTemplate.spec.template;
+  expect(spec).toMatchObject({ initContainers: [{ resources }], containers: [{ resources }] });
+});
+
+it('replaces the updater, for which Helm waits, whenever the members change', () => {
+  const updater = (values: object) => render(values).one('Deployment').spec.template;
+  expect(updater({ accessSecret: 'roles' })).not.toEqual(updater({}));
+  expect(updater({ backup: BACKUP })).toEqual(updater({}));
+});
+
+it.each([
+  [{ fullnameOverride: 'Locks' }, /fullnameOverride/],
+  [{ nameOverride: 'a'.repeat(40) }, /more than 45 characters/],
+  [{ resources: { limits: { memory: '256Mi' } } }, /at least 512Mi/],
+  [{ tls: { clientIssuerRef: { name: 'ca' } } }, /needs tls.issuerRef/],
+  [{ replica: 5 }, /replica/],
+  [{ replicas: 2 }, /replicas/],
+  [{ memoryMiB: '2Gi' }, /memoryMiB/],
+  [{ backup: { schedule: '@daily' } }, /needs backup.claim/],
+])('rejects the values %j', (values, says) => {
+  expect(() => render(values)).toThrow(says);
+});

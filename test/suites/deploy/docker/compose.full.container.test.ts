@@ -1,0 +1,137 @@
+/** Tests the image and the compose files as `docs/operations/containers.md` describes them, but on free ports. */
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { freePorts } from '../../../../src/testing/processes/ports.js';
+import { post } from '../../../server/http/kit.js';
+import { temporaryFolder } from '../../../support/cleanup.js';
+import { until } from '../../../support/until.js';
+import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';
+import { sweep } from './sweep.js';
+
+const PROJECT = `${RUN}-compose`;
+const NODES = ['n1', 'n2', 'n3'];
+const COMPOSE = [
+  { program: 'docker-compose', words: [] },
+  { program: 'docker', words: ['compose'] },
+].find(({ program, words }) => works(program, ...words, 'version'));
+const COMPOSE_MISSING = 'missing: apt-get install docker-compose';
+
+beforeEach(async (context) => {
+  if (ENGINE_MISSING !== undefined) context.skip(ENGINE_MISSING);
+  await buildImage();
+});
+
+afterEach(() => {
+  sweep(PROJECT);
+});
+
+function fencepost(...args: string[]): Promise<string> {
+  return output(process.execPath, ['dist/cli/main.js', ...args]);
+}
+
+function leaseIn(json: string): { readonly token: string; readonly holder: string } {
+  return (JSON.parse(json) as { lease: { token: string; holder: string } }).lease;
+}
+
+/** Prepares a compose project from `compose.yaml` and the files in `more`, without starting it. */
+async function project({ program, words }: NonNullable<typeof COMPOSE>, more: string[] = [], variables = {}) {
+  const ports = await freePorts(9);
+  const names = ['CLIENT', 'HTTP', 'API'].flatMap((kind) => NODES.map((node) => `${node.toUpperCase()}_${kind}_PORT`));
+  const environment = {
+    ...Object.fromEntries(names.map((name, at) => [name, String(ports[at])])),
+    FENCEPOST_IMAGE: IMAGE,
+    ...variables,
+  };
+  const files = ['cluster/compose.yaml', ...more, 'test/suites/deploy/docker/compose.enclosed.yaml'].flatMap((file) => [
+    '-f',
+    file,
+  ]);
+  const compose = (...args: string[]) => output(program, [...words, '-p', PROJECT, ...files, ...args], environment);
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  /** Starts the containers, waits until all are healthy, and returns their ids. */
+  const up = async (): Promise<string[]> => {
+    await compose('up', '-d');
+    const containers = (await compose('ps', '-q')).split('\n');
+    expect(containers).toHaveLength(3);
+    try {
+      for (const id of containers)
+        await until('health', async () => (await inspect(id, '.State.Health.Status')) === 'healthy');
+    } catch (cause) {
+      throw new Error(await compose('logs', '--tail', '20'), { cause });
+    }
+    return containers;
+  };
+  return { compose, up, clients: addresses.slice(0, 3), http: addresses.slice(3, 6), api: addresses.slice(6) };
+}
+
+it('the image requires TLS or --insecure, and a node without a majority is healthy but not ready', async () => {
+  const run = ['run', '--name', PROJECT, '--network', 'none', '--health-interval', '1s'];
+  const members = 'n1=127.0.0.1:7201,n2=127.0.0.1:7202,n3=127.0.0.1:7203';
+  const start = [IMAGE, 'start', '--cluster', 'c', '--node-id', 'n1', '--members', members];
+  await expect(docker(...run, '--rm', ...start)).rejects.toThrow(/insecure/);
+  await docker(...run, '--detach', ...start, '--insecure');
+  await until('health', async () => (await inspect(PROJECT, '.State.Health.Status')) === 'healthy');
+  await expect(docker('exec', PROJECT, 'fencepost-probe', '/readyz')).rejects.toMatchObject({ code: 1, stderr: '' });
+});
+
+it('the image builds and runs with Node 24', async (context) => {
+  const bin =
+    process.env['FENCEPOST_NODE_24_BIN'] ?? context.skip('set FENCEPOST_NODE_24_BIN to the folder of Node 24');
+  const image = `${RUN}:node-24`;
+  await output(`${bin}/node`, ['scripts/image.js', '--tag', image]);
+  context.onTestFinished(async () => {
+    await docker('image', 'rm', image);
+  });
+  expect(await docker('run', '--rm', '--network=none', '--entrypoint=node', image, '--version')).toMatch(/^v24\./);
+  expect(await docker('run', '--rm', '--network=none', image, '--version')).toMatch(/\d+\.\d+\.\d+/);
+});
+
+it('compose.yaml runs three non-root nodes that stop on SIGTERM and keep a lease across down and up', async (context) => {
+  const { compose, up, clients, http, api } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
+  const containers = await up();
+  for (const address of http) expect((await fetch(`http://${address}/livez`)).status).toBe(200);
+  const lease = leaseIn(await compose('exec', '-T', 'n1', 'fencepost', 'acquire', 'a', '--ttl-ms', '300000', '--json'));
+  expect(lease.holder).toMatch(/^65532@/);
+  for (const address of api) {
+    const { json } = await post(`http://${address}/fencepost.v1.LeaseService/Get`, { domain: 'a' });
+    expect(json).toHaveProperty('domain.lease.token', lease.token);
+    expect((await fetch(`http://${address}/`)).headers.get('content-type')).toContain('text/html');
+  }
+  await compose('stop');
+  const logs = await compose('logs', '--tail', '12');
+  for (const id of containers) expect(await inspect(id, '.State.ExitCode'), logs).toBe('0');
+  await compose('down');
+  await up();
+  for (const endpoint of clients) await fencepost('verify', 'a', lease.token, '--endpoints', endpoint);
+});
+
+it('compose.tls.yaml serves only clients with a certificate', async (context) => {
+  const tool = COMPOSE ?? context.skip(COMPOSE_MISSING);
+  const certs = temporaryFolder();
+  await fencepost(
+    'cert',
+    '--dir',
+    certs,
+    '--client',
+    'worker',
+    ...NODES.flatMap((node) => ['--node', `${node}=${node},localhost,127.0.0.1`]),
+  );
+  await output('chmod', ['-R', 'g+rX', ...NODES.map((node) => join(certs, node))]);
+  const { up, clients } = await project(tool, ['cluster/compose.tls.yaml'], {
+    CERT_DIR: certs,
+    CERT_GROUP: String(userInfo().gid),
+  });
+  await up();
+  const acquire = ['acquire', 'a', '--json', '--endpoints', clients.join(',')];
+  const trust = ['--ca-file', join(certs, 'worker/ca.pem')];
+  const identity = [
+    '--cert-file',
+    join(certs, 'worker/client.pem'),
+    '--key-file',
+    join(certs, 'worker/client-key.pem'),
+  ];
+  for (const flags of [[], trust])
+    await expect(fencepost(...acquire, ...flags, '--timeout-ms', '1500')).rejects.toMatchObject({ code: 3 });
+  expect(leaseIn(await fencepost(...acquire, ...trust, ...identity)).token).toMatch(/^\d+$/);
+});

@@ -1,0 +1,46 @@
+/** Follows the steps that `init` prints for loopback addresses, where a node runs from its folder. */
+import { readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { Child } from '../../support/processes/child.js';
+import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
+import { loopbackNetwork } from '../../support/loopback.js';
+import { until } from '../../support/until.js';
+
+test('one node is marked as started, backed up, moved, restored and recovered by the printed steps', async () => {
+  const [cwd, network] = [temporaryFolder(), loopbackNetwork()];
+  const env = { PATH: process.env['PATH'], FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };
+  const program = `'${process.execPath}' '${resolve('dist/cli/main.js')}' `;
+  const shell = (line: string): Child =>
+    new Child('sh', ['-ec', `[ ! -e shop ] || . shop/admin/env; ${line.replaceAll('fencepost ', program)}`], {
+      cwd,
+      env,
+    });
+  const sh = async (line: string): Promise<string> => (await shell(line).success()).stdout;
+  let node: Child | undefined;
+  const follow = async (flags: string): Promise<void> => {
+    for (const line of (await sh(`fencepost init --dir shop ${flags}`)).split('\n')) {
+      if (/^\d+\. Stop/.test(line)) await node?.[Symbol.asyncDispose]();
+      else if (line.startsWith('     fencepost start')) node = endWithTest(shell(`exec ${line}`));
+      else if (/^ {5}(?!fencepost init)/.test(line)) await sh(line);
+    }
+  };
+  const acquire = async (): Promise<number> =>
+    Number(await sh('fencepost acquire job --ttl 1h --wait 1m --token-only'));
+
+  await follow(`--node n1=${network}1`);
+  expect(await sh('fencepost health')).toContain('--started');
+  await follow(`--started --backup ${network}1`);
+  await until('the warning ends without a restart', async () => !(await sh('fencepost health')).includes('warning'));
+  let token = await acquire();
+  await follow(`--move --node n1=${network}2`);
+  await sh(`fencepost verify job ${token}`);
+  const backup = readdirSync(join(cwd, 'shop')).find((name) => name.endsWith('.backup'));
+  for (const task of [`--restore shop/${backup ?? ''}`, '--recover n1']) {
+    await follow(`${task} --grant-freeze 0s`);
+    const earlier = token;
+    token = await acquire();
+    expect(token).toBeGreaterThan(earlier);
+    expect(await sh('fencepost health')).not.toContain('warning');
+  }
+}, 180_000);

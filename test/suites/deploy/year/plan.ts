@@ -1,0 +1,192 @@
+/** Draws the events of a year. They depend only on the seed, so a replay has the same ones, with other timing. */
+import type { Random } from '../../../../src/base/random.js';
+import { pickSome } from '../../chaos/fault.js';
+import { chance, pick, stream, weighted } from '../../sim/random.js';
+
+const EVENTS = 12;
+
+/** How a node loses its data. After all but `host lost` and `reinstalled`, its service starts on the empty disk. */
+export type Loss = 'emptied while stopped' | 'emptied while running' | 'reinstalled' | 'host lost';
+export type Losses = Readonly<Record<string, Loss>>;
+
+type PlainTask = 'upgrade' | 'restart' | 'renew' | 'rotate CA' | 'schedule backups' | 'move' | 'readdress';
+
+export type Event =
+  | { readonly type: PlainTask }
+  | { readonly type: 'boot old hosts'; readonly successorIsDown: boolean }
+  | { readonly type: 'deploy'; readonly nodes: readonly string[]; readonly lastRelease: boolean }
+  | { readonly type: 'grow'; readonly nodes: readonly string[] }
+  | { readonly type: 'shrink'; readonly nodes: readonly string[]; readonly firstIsDown: boolean }
+  | { readonly type: 'replace'; readonly losses: Losses }
+  /** `age` is 1 for the node's first folder, and near 0 for its latest. */
+  | { readonly type: 'install old folder'; readonly node: string; readonly age: number }
+  | { readonly type: 'rotate token'; readonly name: string; readonly leaked: boolean }
+  | { readonly type: 'add operator' | 'add client' | 'revoke'; readonly name: string }
+  | { readonly type: 'restore' | 'recover' | 'bootstrap'; readonly losses: Losses; readonly floorAhead: boolean };
+
+type Type = Event['type'];
+
+/** The events that are most likely to expose what an event has left behind. */
+const SEQUELS: Partial<Record<Type, readonly Type[]>> = {
+  grow: ['replace', 'install old folder', 'recover'],
+  shrink: ['boot old hosts', 'grow', 'restore'],
+  replace: ['boot old hosts'],
+  upgrade: ['replace', 'install old folder', 'bootstrap'],
+  'rotate CA': ['replace', 'grow'],
+  'rotate token': ['install old folder'],
+  'add operator': ['revoke'],
+  'add client': ['revoke'],
+  'schedule backups': ['rotate CA', 'move', 'restore'],
+  restore: ['boot old hosts', 'restore', 'replace'],
+  recover: ['boot old hosts', 'recover', 'replace'],
+  bootstrap: ['boot old hosts', 'restore', 'install old folder'],
+  move: ['boot old hosts', 'replace', 'readdress'],
+  readdress: ['replace', 'recover'],
+};
+
+/** What the earlier events allow. */
+interface State {
+  nodes: readonly string[];
+  /** The number of names that have been used. */
+  names: number;
+  principals: readonly string[];
+  lastRelease: boolean;
+  hasOldHosts: boolean;
+  hasBackups: boolean;
+}
+
+export function drawYear(seed: number): Event[] {
+  const random = stream(seed, 'year');
+  const nodes = chance(random, 400) ? ['n1'] : ['n1', 'n2', 'n3'];
+  const lastRelease = chance(random, 300);
+  const state: State = {
+    nodes,
+    names: nodes.length,
+    principals: [],
+    lastRelease,
+    hasOldHosts: false,
+    hasBackups: false,
+  };
+  let last: Event = { type: 'deploy', nodes, lastRelease };
+  const events: Event[] = [last];
+  while (events.length <= EVENTS) {
+    const sequels: readonly Type[] = SEQUELS[last.type] ?? [];
+    const choices = weights(state).map(([type, weight]) => [type, weight * (sequels.includes(type) ? 4 : 1)] as const);
+    last = draw(weighted(random, choices), state, random);
+    events.push(last);
+  }
+  return events;
+}
+
+function weights({
+  nodes,
+  principals,
+  lastRelease,
+  hasOldHosts,
+  hasBackups,
+}: State): [Exclude<Type, 'deploy'>, number][] {
+  const hasPeers = nodes.length > 1;
+  const grow = hasPeers ? Number(nodes.length < 5) * 2 : 20;
+  // The last release prints steps for few tasks, and its known faults need no finding.
+  if (lastRelease)
+    return [
+      ['grow', grow],
+      ['upgrade', 6],
+    ];
+  return [
+    ['grow', grow],
+    ['shrink', hasPeers ? nodes.length - 2 : 0],
+    ['replace', hasPeers ? 5 : 0],
+    ['install old folder', hasPeers ? 2 : 0],
+    ['boot old hosts', hasOldHosts ? 10 : 0],
+    ['restart', 1],
+    ['renew', 1],
+    ['upgrade', 0.5],
+    ['rotate token', 2],
+    ['add operator', 1],
+    ['add client', 0.5],
+    ['revoke', principals.length * 3],
+    ['rotate CA', 2],
+    ['schedule backups', hasBackups ? 0 : 3],
+    ['restore', 1.5],
+    ['recover', hasPeers ? 1.5 : 0],
+    ['bootstrap', 1],
+    ['move', 1],
+    ['readdress', 1],
+  ];
+}
+
+/** Draws the details of an event, and applies it to `state`. */
+function draw(type: Exclude<Type, 'deploy'>, state: State, random: Random): Event {
+  const { nodes } = state;
+  const minority = Math.floor((nodes.length - 1) / 2);
+  // The oldest nodes have the oldest settings, so they are the usual victims.
+  const victims = (count: number): string[] =>
+    chance(random, 500) ? nodes.slice(0, count) : pickSome(random, nodes, count);
+  const lose = (count: number): Losses => {
+    const drawLoss = (): Loss =>
+      pick(random, ['emptied while stopped', 'emptied while running', 'reinstalled', 'host lost', 'host lost']);
+    // Only nodes that all start on empty disks can bootstrap by mistake.
+    const common =
+      count > 1 && chance(random, 500)
+        ? pick<Loss>(random, ['emptied while stopped', 'emptied while running'])
+        : undefined;
+    const losses = Object.fromEntries(victims(count).map((node) => [node, common ?? drawLoss()]));
+    state.hasOldHosts ||= minority > 0 && Object.values(losses).includes('host lost');
+    return losses;
+  };
+  switch (type) {
+    case 'grow': {
+      const length = nodes.length === 1 ? 2 : pick(random, [1, 5 - nodes.length]);
+      const added = Array.from({ length }, () => `n${++state.names}`);
+      state.nodes = [...nodes, ...added];
+      return { type, nodes: added };
+    }
+    case 'shrink': {
+      const removed = victims(nodes.length === 4 ? 1 : 2);
+      state.nodes = nodes.filter((node) => !removed.includes(node));
+      state.hasOldHosts = true;
+      return { type, nodes: removed, firstIsDown: chance(random, 500) };
+    }
+    case 'replace':
+      return { type, losses: lose(pick(random, [1, minority])) };
+    case 'install old folder':
+      return { type, node: pick(random, victims(1)), age: pick(random, [1, 1, 0.6, 0.3]) };
+    case 'rotate token':
+      return { type, name: pick(random, ['billing', 'billing', 'admin']), leaked: chance(random, 400) };
+    case 'add operator':
+    case 'add client': {
+      const name = `user${++state.names}`;
+      state.principals = [...state.principals, name];
+      return { type, name };
+    }
+    case 'revoke': {
+      const name = pick(random, state.principals);
+      state.principals = state.principals.filter((each) => each !== name);
+      return { type, name };
+    }
+    case 'restore':
+    case 'recover':
+    case 'bootstrap': {
+      const all = type === 'bootstrap' || (type === 'restore' && chance(random, 500));
+      return { type, losses: lose(all ? nodes.length : minority + 1), floorAhead: chance(random, 300) };
+    }
+    case 'upgrade':
+      state.lastRelease = false;
+      return { type };
+    case 'schedule backups':
+      state.hasBackups = true;
+      return { type };
+    case 'move':
+      state.hasOldHosts = true;
+      return { type };
+    case 'boot old hosts':
+      state.hasOldHosts = false;
+      return { type, successorIsDown: chance(random, 500) };
+    case 'restart':
+    case 'renew':
+    case 'rotate CA':
+    case 'readdress':
+      return { type };
+  }
+}

@@ -1,0 +1,73 @@
+/** A year of an operator's tasks and accidents for each seed. README.md describes the method. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, test, vi } from 'vitest';
+import { requireRelease } from '../../compat/history.js';
+import { LAST_RELEASE } from '../../compat/releases.js';
+import { Child } from '../../../support/processes/child.js';
+import { bundle } from '../../../support/processes/ipc-child.js';
+import { ROOT } from '../../../support/processes/package.js';
+import { temporaryFolder } from '../../../support/cleanup.js';
+import { installStandIns } from '../host.js';
+import { writePrograms } from './programs.js';
+import type { Programs } from './year.js';
+
+/** The default seeds have most events between them. */
+const SEEDS = (process.env['FENCEPOST_YEAR_SEEDS'] ?? '137,339').split(',').flatMap((range) => {
+  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
+  const length = Number(last) - Number(first) + 1;
+  if (!(length > 0)) throw new Error(`FENCEPOST_YEAR_SEEDS takes seeds and ranges, such as 7,11-20, not "${range}"`);
+  return Array.from({ length }, (_, at) => Number(first) + at);
+});
+/** No packet leaves these namespaces, and every process in them ends with the first. */
+const ISOLATION = ['--net', '--pid', '--mount-proc', '--kill-child'];
+const TRANSCRIPTS = join(ROOT, '.cache/year');
+
+// More years at once take longer in total, because waiting nodes use the CPU too.
+vi.setConfig({ maxConcurrency: availableParallelism() });
+
+const folder = temporaryFolder(afterAll);
+const standIns = installStandIns(folder);
+let built: Promise<[string, Programs]> | undefined;
+afterAll(async () => {
+  if (built !== undefined) rmSync((await built)[0], { recursive: true });
+});
+
+test.concurrent.for(SEEDS)(
+  'a cluster from init survives the year of seed %i',
+  { timeout: 1_800_000 },
+  async (seed, context) => {
+    const cwd = join(folder, `seed-${seed}`);
+    const env = { PATH: `${standIns}:/usr/sbin:/usr/bin:/sbin:/bin`, HOSTS: cwd };
+    const tools = spawnSync('unshare', [...ISOLATION, 'ip', 'link', 'add', 'type', 'veth'], { env });
+    context.skip(tools.status !== 0, 'needs root, unshare and iproute2');
+    await requireRelease(LAST_RELEASE, context);
+    const [bundled, programs] = await (built ??= Promise.all([
+      bundle('year', 'suites/deploy/year/child.ts'),
+      writePrograms(folder),
+    ]));
+    for (const each of [cwd, TRANSCRIPTS]) mkdirSync(each, { recursive: true });
+
+    const transcript = join(TRANSCRIPTS, `${seed}.log`);
+    // The shell is process 1, which must reap the orphans.
+    const script = '"$@" >"$0"; code=$?; { tail -n +1 host*/log; times; } >"${0%.log}.hosts.log"; exit $code';
+    const year = [
+      process.execPath,
+      '--no-warnings',
+      join(bundled, 'child.mjs'),
+      String(seed),
+      JSON.stringify(programs),
+    ];
+    const child = new Child('unshare', [...ISOLATION, 'sh', '-c', script, transcript, ...year], { cwd, env });
+    context.onTestFinished(async () => {
+      await child.kill();
+      rmSync(cwd, { recursive: true });
+    });
+    const { code, stderr } = await child.result();
+    if (code === 0) return;
+    const end = readFileSync(transcript, 'utf8').split('\n').slice(-40).join('\n');
+    throw new Error(`FENCEPOST_YEAR_SEEDS=${seed}: ${stderr}\nThe end of ${transcript}:\n${end}`);
+  },
+);

@@ -1,0 +1,288 @@
+/** Makes each event happen. The test causes the accidents, and every repair is a task of `init`. */
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { basename } from 'node:path';
+import { until } from '../../../support/until.js';
+import { Application, GRANT_FREEZE } from './application.js';
+import { Checker, type Site } from './checker.js';
+import { type Machine, Network } from './network.js';
+import { note, Operator, type Program, SHOP } from './operator.js';
+import type { Event, Losses } from './plan.js';
+import { certificateExpiry, credentialsIn } from './probe.js';
+
+const BACKUP = 'shop.backup';
+const BACKUPS = 'var/lib/fencepost-backup';
+const BACKUPS_KEPT = 2;
+const MONTH_US = 30n * 86_400_000_000n;
+
+export interface Programs {
+  readonly current: Program;
+  readonly lastRelease: Program;
+}
+
+/** Hosts that left the cluster in one event, and that may boot together. */
+interface OldHosts {
+  readonly machines: readonly Machine[];
+  /** The members that can tell their nodes to stop. A new CA or incarnation leaves none. */
+  informants: readonly Machine[];
+  /** The nodes that now run elsewhere. */
+  readonly successors: readonly string[];
+}
+
+export class Year implements Site {
+  readonly network = new Network();
+  readonly application = new Application();
+  readonly members = new Map<string, Machine>();
+  readonly operator: Operator;
+  readonly #checker = new Checker(this);
+  readonly #programs: Programs;
+  readonly #oldHosts: OldHosts[] = [];
+  #backups: { readonly machine: Machine; readonly files: string[] } | undefined;
+
+  constructor(programs: Programs) {
+    this.#programs = programs;
+    this.operator = new Operator(programs.current, (restart) => this.application.receiveFolder(restart));
+  }
+
+  async live(event: Event): Promise<void> {
+    if (interruptsClients(event)) await this.#happen(event);
+    else await this.application.keepLeaseDuring(() => this.#happen(event));
+    await this.#checker.whole();
+    // Without a schedule, every restore uses this backup from the first day.
+    if (event.type === 'deploy') await this.operator.run(`fencepost snapshot save ${BACKUP}`);
+    await this.#fireBackupTimer();
+  }
+
+  async #happen(event: Event): Promise<void> {
+    const { operator, members } = this;
+    switch (event.type) {
+      case 'deploy':
+        if (event.lastRelease) operator.program = this.#programs.lastRelease;
+        return operator.task('--cluster shop --client billing=billing/', ...this.#onNewHosts(event.nodes));
+      case 'grow':
+        return operator.task(...this.#onNewHosts(event.nodes));
+      case 'shrink':
+        return this.#shrink(event.nodes, event.firstIsDown);
+      case 'replace':
+        return this.#replace(event.losses);
+      case 'install old folder':
+        return this.#installOldFolder(event.node, event.age);
+      case 'boot old hosts':
+        return this.#bootOldHosts(event.successorIsDown);
+      case 'restart':
+        for (const node of members.keys()) await this.#restart(node);
+        return;
+      case 'upgrade':
+        return this.#upgrade();
+      case 'renew':
+        return this.#renew();
+      case 'add operator':
+        await this.#seamlessTask(`--operator ${event.name}`);
+        await operator.run(`fencepost snapshot save ${event.name}.backup`, event.name);
+        return;
+      case 'add client':
+        await this.#seamlessTask(`--client ${event.name}=${event.name}/`);
+        await operator.run(`fencepost acquire ${event.name}/job`, event.name);
+        return;
+      case 'revoke':
+        this.#dropToken(event.name);
+        return this.#seamlessTask(`--revoke ${event.name}`);
+      case 'rotate token':
+        this.#dropToken(event.name);
+        return event.leaked
+          ? operator.task(`--rotate ${event.name} --drop-old ${event.name}`)
+          : this.#seamlessTask(`--rotate ${event.name}`);
+      case 'rotate CA':
+        this.#checker.dropped.push({ ca: this.application.credentials.ca });
+        this.#isolateOldHosts();
+        return this.#seamlessTask('--rotate-ca');
+      case 'schedule backups':
+        return this.#scheduleBackups();
+      case 'restore':
+      case 'recover':
+      case 'bootstrap':
+        return this.#rebuild(event);
+      case 'move':
+        this.#isolateOldHosts();
+        this.#oldHosts.push({ machines: [...members.values()], informants: [], successors: [] });
+        return operator.task('--move', ...this.#onNewHosts([...members.keys()]));
+      case 'readdress':
+        this.#isolateOldHosts();
+        for (const machine of members.values()) machine.setAddress(this.network.newAddress());
+        return operator.task('--readdress', ...[...members].map(([node, { address }]) => `--node ${node}=${address}`));
+    }
+  }
+
+  async #shrink(nodes: readonly string[], firstIsDown: boolean): Promise<void> {
+    for (const node of nodes) {
+      const machine = this.#hostOf(node);
+      if (firstIsDown && node === nodes[0]) {
+        machine.powerOff();
+        await this.#checker.unhealthy();
+      }
+      this.members.delete(node);
+      await this.operator.task(`--remove ${node}`);
+      assert.ok(!machine.runsNode, `the removed ${node} still runs`);
+      this.#oldHosts.push({ machines: [machine], informants: [], successors: [] });
+    }
+  }
+
+  async #replace(losses: Losses): Promise<void> {
+    const successors = await this.#suffer(losses);
+    const machines = successors.map((node) => this.#hostOf(node));
+    if (machines.length > 0) this.#oldHosts.push({ machines, informants: [...this.members.values()], successors });
+    const emptied = Object.keys(losses).filter((node) => !successors.includes(node));
+    await this.operator.task(...emptied.map((node) => `--replace ${node}`), ...this.#onNewHosts(successors));
+  }
+
+  async #installOldFolder(node: string, age: number): Promise<void> {
+    const { operator } = this;
+    const machine = this.#hostOf(node);
+    const copies = operator.copiesOf(node);
+    await this.#suffer({ [node]: 'reinstalled' });
+    const archive = basename(operator.program.archive);
+    await operator.run(
+      `scp -r ${copies[Math.floor((1 - age) * copies.length)] ?? ''} ${archive} root@${machine.address}:`,
+    );
+    // The installer and the node are free to reject the folder.
+    await operator.try(`ssh root@${machine.address} sh ${node}/install.sh ${archive}`);
+    await this.#checker.idle([machine]);
+    await this.#checker.unhealthy();
+    await operator.task(`--replace ${node}`);
+  }
+
+  async #bootOldHosts(successorIsDown: boolean): Promise<void> {
+    for (const { machines, informants, successors } of this.#oldHosts.splice(0)) {
+      const boot = async (): Promise<void> => {
+        note(`the old hosts ${machines.map(({ address }) => address).join(', ')} boot`);
+        await Promise.all(machines.map((machine) => machine.boot()));
+        await this.#checker.idle(machines);
+      };
+      // An old node gets its chance when its successor's connections close.
+      const successor = successors.find((node) => this.members.has(node));
+      if (successor === undefined) await boot();
+      else if (successorIsDown) await this.#restart(successor, boot);
+      else {
+        await boot();
+        await this.#restart(successor);
+      }
+      const isInformed = informants.some((each) => [...this.members.values()].includes(each));
+      if (isInformed && successors.every((node) => this.members.has(node)))
+        await until('the replaced nodes to stop for good', () => !machines.some(({ runsNode }) => runsNode));
+      for (const machine of machines) machine.powerOff();
+    }
+  }
+
+  async #restart(node: string, meanwhile?: () => Promise<void>): Promise<void> {
+    const machine = this.#hostOf(node);
+    note(`${node} reboots`);
+    await machine.ssh('systemctl stop fencepost');
+    await meanwhile?.();
+    await this.#checker.unhealthy();
+    await machine.boot();
+    await this.operator.run('fencepost health --wait 1m');
+    await this.#checker.serves(machine);
+  }
+
+  async #renew(): Promise<void> {
+    const expiry = ({ address }: Machine): Promise<number> => certificateExpiry(address, this.application.credentials);
+    const before = Math.max(...(await Promise.all([...this.members.values()].map(expiry))));
+    await this.#seamlessTask();
+    for (const [node, machine] of this.members)
+      await until(`a later certificate from ${node}`, async () => (await expiry(machine)) > before, { everyMs: 500 });
+  }
+
+  async #upgrade(): Promise<void> {
+    const { current } = this.#programs;
+    this.operator.program = current;
+    await this.#seamlessTask('--upgrade');
+    for (const [node, machine] of this.members)
+      assert.ok(machine.commandLine.includes(current.root), `${node} still runs ${machine.commandLine}`);
+  }
+
+  async #scheduleBackups(): Promise<void> {
+    const machine = this.network.newMachine();
+    await this.#seamlessTask(`--backup ${machine.address} --backup-keep ${BACKUPS_KEPT}`);
+    machine.powerOff();
+    await machine.boot();
+    this.#backups = { machine, files: [] };
+  }
+
+  /** The schedule must outlive every later task. */
+  async #fireBackupTimer(): Promise<void> {
+    if (this.#backups === undefined) return;
+    const { machine, files } = this.#backups;
+    await machine.ssh('systemctl is-active --quiet fencepost-backup.timer && systemctl start fencepost-backup');
+    const present = readdirSync(machine.path(BACKUPS)).sort();
+    const added = present.filter((file) => !files.includes(file));
+    assert.ok(added.length > 0, 'the scheduled backup wrote no file');
+    files.push(...added);
+    assert.deepEqual(present, files.slice(-BACKUPS_KEPT));
+    await this.operator.run(`scp root@${machine.address}:/${BACKUPS}/${added.at(-1) ?? ''} ${BACKUP}`);
+  }
+
+  async #rebuild({ type, losses, floorAhead }: Extract<Event, { floorAhead: boolean }>): Promise<void> {
+    const lost = await this.#suffer(losses);
+    this.#isolateOldHosts();
+    // The steps forbid starting a majority of the old cluster.
+    const successors = lost.slice(0, Math.floor((this.members.size - 1) / 2));
+    if (successors.length > 0)
+      this.#oldHosts.push({ machines: successors.map((node) => this.#hostOf(node)), informants: [], successors });
+    const survivor = [...this.members.keys()].find((node) => !(node in losses)) ?? '';
+    const task = { restore: `--restore ${BACKUP}`, recover: `--recover ${survivor}`, bootstrap: '--bootstrap' }[type];
+    // An operator who distrusts the old clocks gives a floor. Later tasks must stay above it without being told.
+    const floors = floorAhead ? [`--floor ${this.application.fence + MONTH_US}`] : [];
+    this.#checker.dropLeases();
+    await this.operator.task(task, `--grant-freeze ${GRANT_FREEZE}`, ...floors, ...this.#onNewHosts(lost));
+  }
+
+  /** Causes the losses, and checks the time before the operator acts. Returns the nodes that need a new host. */
+  async #suffer(losses: Losses): Promise<string[]> {
+    const remaining: Machine[] = [];
+    const exited: Promise<boolean>[] = [];
+    for (const [node, loss] of Object.entries(losses)) {
+      const machine = this.#hostOf(node);
+      note(`${node} at ${machine.address}: ${loss}`);
+      const { exits } = machine;
+      if (loss === 'emptied while running')
+        exited.push(until(`the exit of the emptied ${node}`, () => machine.exits > exits, { everyMs: 200 }));
+      else machine.powerOff();
+      if (loss === 'host lost') continue;
+      if (loss === 'reinstalled') machine.reinstall();
+      else machine.emptyDisk();
+      remaining.push(machine);
+    }
+    await Promise.all(exited);
+    await Promise.all(remaining.map((machine) => machine.boot()));
+    await this.#checker.idle(remaining);
+    await this.#checker.unhealthy();
+    return Object.keys(losses).filter((node) => losses[node] === 'host lost');
+  }
+
+  #seamlessTask(...flags: string[]): Promise<void> {
+    return this.#checker.admittedDuring(() => this.operator.task(...flags));
+  }
+
+  #dropToken(name: string): void {
+    this.#checker.dropped.push({ token: credentialsIn(`${SHOP}/${name}`).token });
+  }
+
+  #isolateOldHosts(): void {
+    for (const each of this.#oldHosts) each.informants = [];
+  }
+
+  /** Gives each node an empty host, and returns the flags that say so. */
+  #onNewHosts(nodes: readonly string[]): string[] {
+    for (const node of nodes) this.members.set(node, this.network.newMachine());
+    return nodes.map((node) => `--node ${node}=${this.#hostOf(node).address}`);
+  }
+
+  #hostOf(node: string): Machine {
+    return this.members.get(node) ?? assert.fail(`${node} is not a member`);
+  }
+}
+
+function interruptsClients(event: Event): boolean {
+  if (event.type === 'rotate token') return event.leaked && event.name === 'billing';
+  return ['deploy', 'restore', 'recover', 'bootstrap', 'move', 'readdress'].includes(event.type);
+}

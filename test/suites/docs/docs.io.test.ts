@@ -1,0 +1,95 @@
+/** Checks the links and file references of all pages, in the repository and in the packed tarball. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+
+const read = (file: string): string => readFileSync(file, 'utf8');
+
+function filesBelow(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    if (['node_modules', 'fixtures', 'baselines', 'build'].includes(entry.name)) return [];
+    const path = join(folder, entry.name);
+    return entry.isDirectory() ? filesBelow(path) : [path];
+  });
+}
+
+const FILES = [
+  ...readdirSync('.').filter((name) => /\.(md|ts|js|cjs)$/.test(name)),
+  ...['clients', 'cluster', 'docs', 'examples', 'proto/fencepost', 'scripts', 'src', 'test'].flatMap(filesBelow),
+];
+const PAGES = FILES.filter((file) => file.endsWith('.md'));
+
+const withoutCode = (text: string): string => text.replace(/^```.*?^```$/gms, '');
+
+/** The anchors that GitHub generates for the headings of a page. */
+function anchorsOf(page: string): string[] {
+  return [...withoutCode(read(page)).matchAll(/^#+ (.+)$/gm)].map(([, title = '']) =>
+    title
+      .toLowerCase()
+      .replace(/[^\p{L}\d _-]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+/** Returns the relative links in `text` whose file or heading is missing. */
+function brokenLinks(page: string, text: string, exists: (path: string) => boolean): string[] {
+  return [...withoutCode(text).matchAll(/\]\((?!https?:)([^)]+)\)/g)].flatMap(([, link = '']) => {
+    const [path = '', anchor] = link.split('#');
+    const target = path === '' ? page : join(dirname(page), path).replace(/\/$/, '');
+    const found = exists(target) && (anchor === undefined || anchorsOf(target).includes(anchor));
+    return found ? [] : [`${page}: ${link}`];
+  });
+}
+
+describe('links', () => {
+  it('are reported when the file or the heading is missing', () => {
+    const text = '[a](docs/none.md) [b](docs/guarantees.md#none) [c](docs/guarantees.md#token-order)';
+    expect(brokenLinks('README.md', text, existsSync)).toEqual([
+      'README.md: docs/none.md',
+      'README.md: docs/guarantees.md#none',
+    ]);
+  });
+
+  it('resolve in the repository', () => {
+    expect(PAGES.flatMap((page) => brokenLinks(page, read(page), existsSync))).toEqual([]);
+  });
+
+  it('resolve in the packed tarball', () => {
+    const report = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], { encoding: 'utf8' });
+    const [{ files }] = JSON.parse(report) as [{ files: { path: string }[] }];
+    const packed = files.map(({ path }) => path);
+    const isPacked = (target: string): boolean => packed.some((path) => `${path}/`.startsWith(`${target}/`));
+    const pages = packed.filter((path) => path.endsWith('.md'));
+    expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/guards/postgres.md']));
+    expect(pages.flatMap((page) => brokenLinks(page, read(page), isPacked))).toEqual([]);
+  });
+});
+
+it('pages, comments and messages name only files that exist', () => {
+  const mention = /(?<![\w/.-])(?:docs|src|test|scripts)\/[\w./-]+\.(?:md|ts|txt|sql|pml|json|js)\b/g;
+  // Tests invent paths, a lock file lists those of other packages, and last-release those of a release.
+  const missing = FILES.filter((file) => !/\.test\.ts$|package-lock|\/last-release\//.test(file)).flatMap((file) =>
+    (read(file).match(mention) ?? []).filter((path) => !existsSync(path)).map((path) => `${file}: ${path}`),
+  );
+  expect(missing).toEqual([]);
+});
+
+// Where the package is not installed, npx downloads and runs whatever a stranger has published under its name.
+it('pages and messages start the command with npx only where the package is installed', () => {
+  /** The words that put the reader into a clone or a project with the package. They must precede the first use. */
+  const installedAfter: Record<string, string> = {
+    'README.md': 'npm install git+file',
+    'examples/README.md': 'In the root of the clone',
+    'docs/cli.md': 'in a project that depends on the package',
+    'docs/operations/containers.md': 'in the root of the repository',
+    'scripts/postprepare.js': 'an install script',
+    'src/cli/dev/command-name.ts': 'isInstalledFor(folder) ?',
+  };
+  const unsafe = FILES.filter((file) => !/^test\/.*\.ts$|\.pyc$/.test(file)).filter((file) => {
+    const [before = '', ...uses] = read(file).split(/\b(?:npx|bunx|dlx|npm exec)\s+(?:-\S+\s+)*fencepost\b/);
+    const words = installedAfter[file];
+    return uses.length > 0 && (words === undefined || !before.includes(words));
+  });
+  expect(unsafe).toEqual([]);
+});

@@ -1,0 +1,121 @@
+/** Runs the snippets of the guides. The four languages must pass the same checks. */
+import { randomUUID } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { type Client, connect } from '../../../../src/client/index.js';
+import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
+import { blocksIn, UserProject } from '../../../support/snippets.js';
+import { until } from '../../../support/until.js';
+import { scratchDatabase } from '../../../cli/drill/database.js';
+import { Child } from '../../../support/processes/child.js';
+import { ProcessCluster } from '../../../support/processes/cluster.js';
+import { ENVIRONMENT } from '../../../support/processes/package.js';
+import { PROGRAMS } from './programs.js';
+
+const TABLES = `create table ledger as select 0 as balance;
+  create table orders as select 7 as id, 'paid' as status;
+  create table invoices as select 'billing/shards#' || n as domain, false as paid from generate_series(0, 7) n`;
+const PROTECT = `select fencing.protect('ledger', 'books', mode => 'enforce'),
+  fencing.protect('invoices', domain_column => 'domain', mode => 'enforce')`;
+
+interface Stage {
+  /** Starts the snippet. Its variable `lease` is on `domain`, or on an unused one. */
+  readonly start: (domain?: string) => Child;
+  readonly client: Client;
+  readonly select: (query: string) => Promise<unknown[]>;
+}
+type Check = (stage: Stage) => Promise<void>;
+
+const outputOf = async (child: Child): Promise<string> => (await child.success()).stdout;
+
+const pays =
+  (balance: number, output = ''): Check =>
+  async ({ start, select }) => {
+    expect(await outputOf(start('books'))).toBe(output);
+    expect(await select('table ledger')).toEqual([{ balance }]);
+  };
+
+const waitsAndWorks: Check = async ({ start, client }) => {
+  const first = await client.acquire('reports/daily');
+  await using child = start();
+  await until('a waiter', async () => (await client.get(first.domain)).queueLength === 1);
+  await first.release();
+  expect(await outputOf(child)).toBe('page 1\npage 2\npage 3\n');
+};
+
+const leadsAgainAfterALoss: Check = async ({ start, client }) => {
+  await using child = start();
+  const [line = ''] = await child.untilLines(1);
+  const token = line.replace('leading under token ', '');
+  await client.forceRelease('scheduler', BigInt(token), 'a test');
+  await child.untilOutput(new RegExp(`leading under token (?!${token})\\d{16}`));
+};
+
+const runsOnce: Check = async ({ start }) => {
+  expect([await outputOf(start()), await outputOf(start())]).toEqual(['reporting\n', '']);
+};
+
+const worksBesideOthers: Check = async ({ start, client }) => {
+  await client.acquire('gpu', { slots: 4 });
+  await client.acquire('model', { shared: true });
+  expect(await outputOf(start())).toBe('model on gpu#1\n');
+};
+
+const reportsAGrant: Check = async ({ start, client }) => {
+  await using child = start();
+  // The program does not say when its watch has started.
+  await until('a reported grant', () => client.withLease('orders/eu', {}, () => child.lines.length > 0));
+  expect(child.lines[0]).toBe('observer');
+};
+
+const paysAllShards: Check = async ({ start, select }) => {
+  await using child = start();
+  const paid = async (): Promise<boolean> => (await select('select from invoices where paid')).length === 8;
+  await until('eight paid invoices', paid, { more: () => child.output });
+};
+
+const enqueuesOnce: Check = async ({ start, select }) => {
+  await start().success();
+  await start().success();
+  expect(await select('select payload from fencing.outbox')).toEqual([{ payload: { to: 'ann', order: 7 } }]);
+};
+
+/** One check for each snippet of a guide. */
+const GUIDES: Readonly<Record<string, readonly Check[]>> = {
+  leases: [waitsAndWorks],
+  sql: [pays(10), pays(20, '1\n')],
+  services: [pays(30)],
+  elections: [leadsAgainAfterALoss, runsOnce],
+  semaphores: [worksBesideOthers],
+  watch: [reportsAGrant],
+  groups: [paysAllShards],
+};
+
+it.concurrent.for(PROGRAMS)('the $language snippets', async ({ language, build, missing }, context) => {
+  if (missing !== undefined) context.skip(missing);
+  const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
+  // `test/suites/docs/guard-docs.system.test.ts` runs the TypeScript of the guards' pages.
+  const guides: typeof GUIDES = language === 'ts' ? GUIDES : { ...GUIDES, '../guards/outbox': [enqueuesOnce] };
+  const snippets = Object.entries(guides).flatMap(([guide, checks]) => {
+    const blocks = blocksIn(readFileSync(`docs/guides/${guide}.md`, 'utf8'), language);
+    expect(blocks, guide).toHaveLength(checks.length);
+    return blocks;
+  });
+  await using project = await UserProject.create();
+  const [program = '', ...words] = await build(snippets, project);
+
+  await using server = await PostgresServer.start(kind);
+  const database = await scratchDatabase(server, TABLES);
+  const select = async (query: string): Promise<unknown[]> => (await database.pool.query(query)).rows as unknown[];
+  await select(PROTECT);
+  await using cluster = await ProcessCluster.started({ nodes: 1 });
+  await using client = connect({ endpoints: cluster.endpoints, holder: 'observer' });
+  const { clientAddress: FENCEPOST_ENDPOINTS, apiAddress: FENCEPOST_API_ENDPOINTS } = cluster.node();
+  const env = { ...ENVIRONMENT, ...database.env, FENCEPOST_ENDPOINTS, FENCEPOST_API_ENDPOINTS };
+
+  for (const [at, check] of Object.values(guides).flat().entries()) {
+    const start: Stage['start'] = (domain = randomUUID()) =>
+      new Child(program, [...words, String(at), domain], { cwd: project.home, env });
+    await check({ start, client, select });
+  }
+});

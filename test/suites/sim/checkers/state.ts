@@ -1,0 +1,49 @@
+/** Compares the members' lease state with the reference model. */
+import { isDeepStrictEqual } from 'node:util';
+import { allRecords } from '../../../../src/lease/records.js';
+import type { Loaded } from '../../../../src/replica/types.js';
+import { contents, type Contents, inOrder } from '../../../lease/kit.js';
+import { LeaseModel } from '../../../lease/model.js';
+import type { Report, Step } from '../observation.js';
+
+const SUMMARY = ['revision', 'grantsFrozen', 'limits', 'clusterVersion'] as const;
+const LISTS = ['leases', 'waiters', 'coolDowns', 'semaphore'] as const;
+
+/**
+ * Reports STATE if the first member to apply an entry reaches another state than the model. SMS compares the other
+ * members with that one, but cannot see a mistake that all of them make. Each incarnation has its own instance.
+ */
+export class StateChecker {
+  /** The caller applies each committed entry to this model, before it reports the step. */
+  readonly model: LeaseModel;
+  readonly #report: Report;
+  #comparedRevision = 0;
+
+  /** `first` is the disk state that the incarnation's first member started with. */
+  constructor(first: Loaded, report: Report) {
+    this.model = LeaseModel.load(first);
+    this.#report = report;
+  }
+
+  stepped({ process, context: { lease, applied } }: Step): void {
+    const { model } = this;
+    if (applied !== model.index || model.revision === this.#comparedRevision) return;
+    const compare = (what: string, found: unknown, expected: unknown): void => {
+      if (isDeepStrictEqual(found, expected)) return;
+      const difference = `expected ${JSON.stringify(expected)}, found ${JSON.stringify(found)}`;
+      this.#report({ code: 'STATE', text: `${what} of ${process.member.node} at entry ${applied}: ${difference}` });
+    };
+    const [found, expected] = [contents(allRecords(lease)), inOrder(model)];
+    for (const field of SUMMARY) compare(field, lease[field], model[field]);
+    for (const list of LISTS) compare(list, found[list], expected[list]);
+    compare('forgotten', lease.requests.forgotten, model.forgotten);
+    compare('number of finished requests', found.finished.length, expected.finished.length);
+    compare('finished requests', this.#newlyFinished(found), this.#newlyFinished(expected));
+    this.#comparedRevision = model.revision;
+  }
+
+  /** A finished request never changes, so one comparison is enough. */
+  #newlyFinished({ finished }: Contents): Contents['finished'] {
+    return finished.filter(({ finishedAt }) => finishedAt > this.#comparedRevision);
+  }
+}

@@ -1,0 +1,116 @@
+/** An idle fleet on nodes of finite capacity. A third of its clients hold a lease, and the others stand by. */
+import type { Domain } from '../../../../../src/base/ids.js';
+import {
+  CHECKS_PER_SECOND,
+  MAX_APPEND_BYTES,
+  MAX_PARKED_CALLS,
+  MAX_UNAPPLIED_ENTRIES,
+  MAX_UNCOMMITTED_BYTES,
+  POLLS_PER_SECOND,
+  WAITER_GRACE_MS,
+} from '../../../../../src/base/limits.js';
+import type { Lease } from '../../../../../src/client/lease/lease.js';
+import { checkKept } from '../../checkers/kept.js';
+import { checkTraffic } from '../../checkers/traffic.js';
+import { Actor } from '../../clients/actor.js';
+import type { SimMember } from '../../member.js';
+import type { Parameters } from '../../parameters.js';
+import { costsAt } from '../../processor.js';
+import { between } from '../../random.js';
+import type { Scenario, Stage } from './stage.js';
+
+const DOMAINS = Array.from({ length: 10 }, (_, at) => `fleet${at + 1}` as Domain);
+const WAITERS_PER_DOMAIN = 2;
+/** Each client stands for this many, because the nodes are this many times slower. */
+const SCALE = 150;
+const TTL_MS = 15_000;
+/** The mean interval between the starts of two clients. */
+const JOIN_MS = 750;
+/** A node is paused or down for this long. */
+const OUTAGE_MS = 2_000;
+/** Longer than any of these scenarios. */
+const DURATION_MS = 12 * TTL_MS;
+
+/** Scenarios in which a brief fault must neither cost a lease nor leave the cluster overloaded. */
+export const FLEET_SCENARIOS: readonly Scenario[] = [
+  fleetScenario('idle fleet, leader paused', async (stage, leader) => {
+    leader.pause();
+    await stage.wait(OUTAGE_MS);
+    leader.resume();
+  }),
+  fleetScenario('idle fleet, leader killed', async (stage, leader) => {
+    leader.kill({ lose: 'none', inFlight: 'lost' });
+    await stage.wait(OUTAGE_MS);
+    leader.start();
+  }),
+  fleetScenario('idle fleet, rolling restart', async (stage) => {
+    for (const member of stage.world.members) {
+      const { boot } = member;
+      member.stop();
+      while (member.boot === boot || !member.listening) await stage.settle();
+      await stage.wait(OUTAGE_MS);
+    }
+  }),
+];
+
+function fleetScenario(name: string, fault: (stage: Stage, leader: SimMember) => Promise<void>): Scenario {
+  return {
+    name,
+    overrides,
+    async run(stage) {
+      const { report } = stage.world;
+      const leases = await startFleet(stage);
+      await checkTraffic(
+        () => measureTraffic(stage),
+        async () => fault(stage, await stage.leader()),
+        report,
+      );
+      checkKept(leases, report);
+    },
+  };
+}
+
+/** The fleet is the only workload, and its nodes have the production limits on calls. */
+function overrides({ clients, replica }: Parameters): Partial<Parameters> {
+  return {
+    clients: { ...clients, pipeline: true, workers: 0, rawSessions: 0, watchers: 0, domains: 0, reserved: DOMAINS },
+    replica: {
+      ...replica,
+      maxAppendBytes: MAX_APPEND_BYTES,
+      maxHeldCalls: MAX_PARKED_CALLS,
+      maxUnappliedEntries: MAX_UNAPPLIED_ENTRIES,
+      maxUncommittedBytes: MAX_UNCOMMITTED_BYTES,
+      pollsPerSecond: POLLS_PER_SECOND / SCALE,
+      waiterGraceMs: WAITER_GRACE_MS,
+    },
+    costs: costsAt(SCALE),
+    checksPerSecond: CHECKS_PER_SECOND / SCALE,
+    durationMs: DURATION_MS,
+    faultWeights: [],
+    waitForAllLeases: false,
+  };
+}
+
+/** Starts the clients one by one, and returns the holders' leases once the traffic of the start is over. */
+async function startFleet(stage: Stage): Promise<(Lease | undefined)[]> {
+  const join = async (name: string): Promise<Actor> => {
+    await stage.wait(between(stage.random, 0.5, 1.5) * JOIN_MS);
+    return stage.world.clients.join(name, (ports) => new Actor(ports));
+  };
+  const leases = [];
+  for (const domain of DOMAINS) {
+    leases.push(await (await join(`${domain}-holder`)).hold(domain, TTL_MS));
+    for (let at = 1; at <= WAITERS_PER_DOMAIN; at++)
+      stage.begin((await join(`${domain}-waiter${at}`)).hold(domain, TTL_MS, DURATION_MS));
+  }
+  await stage.wait(TTL_MS / 3);
+  return leases;
+}
+
+/** Returns what all clients send during the next TTL, as a share of one node's capacity. */
+async function measureTraffic(stage: Stage): Promise<number> {
+  const totalMs = (): number => stage.world.members.reduce((sum, { trafficMs }) => sum + trafficMs, 0);
+  const beforeMs = totalMs();
+  await stage.wait(TTL_MS);
+  return (totalMs() - beforeMs) / TTL_MS;
+}

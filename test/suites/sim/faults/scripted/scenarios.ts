@@ -1,0 +1,36 @@
+import type { Random } from '../../../../../src/base/random.js';
+import type { World } from '../../world.js';
+import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
+import { DIVERGENCE_SCENARIO } from './divergence.js';
+import { EXPIRY_SCENARIOS } from './expiry.js';
+import { FLEET_SCENARIOS } from './fleet.js';
+import { HOLDER_SCENARIOS } from './holders.js';
+import { LEADER_SCENARIOS } from './leaders.js';
+import { LIFELINE_SCENARIO } from './lifelines/scenario.js';
+import { MEMBER_SCENARIOS } from './members.js';
+import { MOVE_SCENARIO } from './move.js';
+import { OPERATOR_SCENARIOS } from './operator.js';
+import { type Scenario, Stage, type StageFaults } from './stage.js';
+
+/** All scripted scenarios. The name of each determines its seeds. */
+export const SCENARIOS: readonly Scenario[] = [
+  ...LEADER_SCENARIOS,
+  ...EXPIRY_SCENARIOS,
+  ...HOLDER_SCENARIOS,
+  ...BOOTSTRAP_SCENARIOS,
+  ...MEMBER_SCENARIOS,
+  ...OPERATOR_SCENARIOS,
+  ...FLEET_SCENARIOS,
+  DIVERGENCE_SCENARIO,
+  MOVE_SCENARIO,
+  LIFELINE_SCENARIO,
+];
+
+/** Starts the scenario that the parameters name. Throws if there is none. */
+export function startScenario(world: World, random: Random, faults: StageFaults): void {
+  const scenario = SCENARIOS.find(({ name }) => name === world.parameters.scenario);
+  if (scenario === undefined)
+    throw new Error(`the parameters of seed ${world.parameters.seed} name no scripted scenario`);
+  const stage = new Stage(world, random, faults);
+  stage.begin(stage.run(scenario));
+}

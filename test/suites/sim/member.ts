@@ -1,0 +1,501 @@
+import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
+import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
+import { nextUint32 } from '../../../src/base/random.js';
+import type { Revision } from '../../../src/base/revision.js';
+import { createBootstrap } from '../../../src/bootstrap/machine.js';
+import { createExecutor } from '../../../src/node/executor.js';
+import type { Member, MemberAddress } from '../../../src/raft/types.js';
+import type { EntryCodec, Store } from '../../../src/replica/ports.js';
+import { createReplica, type Replica } from '../../../src/replica/replica.js';
+import type { Event, Genesis, Time } from '../../../src/replica/types.js';
+import type { RestoredState } from '../../../src/storage/format/restore.js';
+import { isClientCall } from '../../../src/transport/snapshot-pace.js';
+import type { Transport } from '../../../src/transport/transport.js';
+import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
+import { lifelineMeter } from './coverage.js';
+import { Listener } from './listener.js';
+import type { Machine } from './machine.js';
+import type { ProcessEnding as NetworkEnding, SimNetwork } from './network/network.js';
+import type { Observer, Process } from './observation.js';
+import type { Parameters } from './parameters.js';
+import { openPeerPort } from './peer-port.js';
+import type { CrashOptions, Disk, Server, SimRuntime } from './ports.js';
+import { CLUSTER, type ExitReason, type ProcessState } from './process.js';
+import { Processor } from './processor.js';
+import { between, chance, hexId, type Streams } from './random.js';
+import type { ServerPorts } from './rpc/server.js';
+
+/** The parts of the simulated world that a member uses. */
+export interface MemberPorts extends Omit<SimRuntime, 'random'> {
+  readonly streams: Streams;
+  readonly parameters: Parameters;
+  readonly network: SimNetwork;
+  readonly codec: EntryCodec;
+  readonly observer: Observer;
+  readonly addresses: readonly MemberAddress[];
+  /** Called when a process starts. Returns the number of that process within the run. */
+  readonly nextRun: (starting: SimMember) => number;
+  /** Called when a member is about to store the Genesis record of an incarnation. */
+  readonly decided: (incarnation: Incarnation) => void;
+  /** Called when a process exits by itself. */
+  readonly ended: (member: SimMember, ending: ExitReason) => void;
+}
+
+const FREE_SPACE_CHECK_MS = 1_000;
+const PLENTY_BYTES = 1_000_000;
+
+/**
+ * One member's machine: its disk, its clocks and the successive processes that run on it. Each process does what
+ * `src/node/node.ts` does, over simulated ports. It inspects its data directory and bootstraps or opens it. Then it
+ * drives the production replica with the production executor.
+ */
+export class SimMember implements Server {
+  readonly node: NodeId;
+  readonly machine: Machine;
+  readonly disk: Disk;
+  /** A clone continues these streams, so its boot ids differ from those of the original. */
+  readonly streams: Streams;
+  /** The disk was wiped, so the machine must not rejoin as the same member. */
+  wiped = false;
+  /** A byte on the disk was corrupted, so the process is allowed to fail at startup. */
+  corrupted = false;
+  /** The process starts with `--form`. Without that flag, a node with an empty disk waits to be added. */
+  mayBootstrap: boolean;
+  /** The `requireHold` setting of the next process. */
+  requireHold = false;
+  /** The `formDelayMs` setting of the next process. */
+  formDelayMs = 0;
+  /** The `members` setting of the next process. */
+  addresses: readonly MemberAddress[];
+  /** The `--floor` of the next process. */
+  floor: Revision | undefined;
+  /** The backup that the operator restores into an empty directory before a process starts on it. */
+  backup: RestoredState | undefined;
+  /** The machine is gone for good and is not restarted. */
+  gone = false;
+  /** The free disk space that the process sees. */
+  freeBytes = PLENTY_BYTES;
+  /** The cost of everything that clients have sent over connections to this machine, in milliseconds. */
+  trafficMs = 0;
+  readonly #ports: MemberPorts;
+  #upgraded = false;
+  #state: ProcessState | undefined;
+  #directory: DirectoryId | undefined;
+
+  constructor(node: NodeId, mayBootstrap: boolean, machine: Machine, disk: Disk, ports: MemberPorts) {
+    this.node = node;
+    this.mayBootstrap = mayBootstrap;
+    this.machine = machine;
+    this.disk = disk;
+    this.streams = ports.streams;
+    this.addresses = ports.addresses;
+    this.#ports = ports;
+  }
+
+  /** Whether a process exists, in any state. */
+  get up(): boolean {
+    return this.#state !== undefined;
+  }
+
+  /** Whether a process is up with a directory that holds no member yet, and has not told any peer otherwise. */
+  get isNew(): boolean {
+    return this.#state?.bootstrap !== undefined && this.#state.store === undefined;
+  }
+
+  get paused(): boolean {
+    return this.#state?.paused ?? false;
+  }
+
+  get listening(): boolean {
+    return this.#state?.running !== undefined;
+  }
+
+  /** The number of open watch streams. */
+  get watched(): number {
+    return this.#state?.running?.listener.watches.size ?? 0;
+  }
+
+  /** Whether the admission layer counts no call or operation as open. */
+  get hasNoCalls(): boolean {
+    const listener = this.#state?.running?.listener;
+    return listener === undefined || (listener.calls.size === 0 && listener.server.idle);
+  }
+
+  /** The running replica, if any. */
+  get replica(): Replica | undefined {
+    return this.#state?.running?.replica;
+  }
+
+  /** The store of the running replica, if any. */
+  get store(): Store | undefined {
+    return this.#state?.running && this.#state.store;
+  }
+
+  /** The process of the running replica, if any. */
+  get process(): Process | undefined {
+    return this.#state?.running?.process;
+  }
+
+  /** The member identity of this machine, once its directory has an id. */
+  get member(): Member | undefined {
+    return this.#directory === undefined ? undefined : { node: this.node, directory: this.#directory };
+  }
+
+  /** The boot id of the current process. */
+  get boot(): BootId | undefined {
+    return this.#state?.boot;
+  }
+
+  /** Creates a second machine with the same configuration. Only `stepped` observes it, and it is never restarted. */
+  createClone(disk: Disk, stepped: Observer['stepped']): SimMember {
+    const ended = (): void => undefined;
+    const unseen = { observer: { started: ended, stepped, ended }, nextRun: () => 0, ended };
+    return new SimMember(this.node, false, this.machine, disk, { ...this.#ports, ...unseen });
+  }
+
+  /** Starts a process from the contents of the disk, unless one is already up. */
+  start(): void {
+    if (this.#state !== undefined) return;
+    const state: ProcessState = {
+      boot: hexId(this.streams('boot ids')) as BootId,
+      run: this.#ports.nextRun(this),
+      processor: new Processor((ms, run) => {
+        this.#ports.scheduler.after(ms, () => {
+          this.#whenAwake(state, run);
+        });
+      }),
+      lastCallAt: -Infinity,
+      paused: false,
+      buffered: [],
+      bootstrap: undefined,
+      running: undefined,
+      store: undefined,
+    };
+    this.#state = state;
+    this.#ports.trace(`restart ${this.node}`);
+    this.#open(state).catch((error: unknown) => {
+      this.#failedToOpen(state, error);
+    });
+  }
+
+  /** Ends the process immediately. */
+  kill(how: CrashOptions): void {
+    const state = this.#state;
+    if (state === undefined) return;
+    this.#ports.trace(`crash ${this.node}${how.lose === 'unsynced' ? ' lose' : ''} ${how.inFlight}`);
+    if (state.running === undefined) {
+      this.#ports.coverage.count(this.isNew ? 'forming broken off' : 'crash while starting');
+    }
+    this.#tearDown(state, how.lose === 'unsynced' ? 'power' : 'closed');
+    this.disk.crash(how);
+  }
+
+  /** Stops the process like SIGTERM: it transfers leadership, responds to its open calls and closes its store. */
+  stop(): void {
+    const state = this.#state;
+    if (state?.running === undefined) return;
+    this.#ports.trace(`stop ${this.node}`);
+    this.dispatch({ type: 'stop' });
+  }
+
+  /** Pauses the process like SIGSTOP. Incoming events are buffered. */
+  pause(): void {
+    if (this.#state === undefined || this.#state.paused) return;
+    this.#ports.trace(`pause ${this.node}`);
+    this.#state.paused = true;
+    this.#ports.network.pause(this.node, this.#state.boot);
+  }
+
+  /** Resumes the process. Buffered events keep their order. Overdue timers fire either before or after all of them. */
+  resume(): void {
+    const state = this.#state;
+    if (state?.paused !== true) return;
+    this.#ports.trace(`resume ${this.node}`);
+    state.paused = false;
+    const buffered = state.buffered.splice(0);
+    const timersFirst = chance(this.streams('resumes'), 500);
+    const go = (timers: boolean): void => {
+      for (const { task, timer } of buffered) if (timer === timers) this.#whenAwake(state, task, timer);
+      if (!timers) this.#ports.network.resume(this.node, state.boot);
+    };
+    go(timersFirst);
+    go(!timersFirst);
+  }
+
+  /** Queues an event for the running replica. */
+  dispatch(event: Event): void {
+    const state = this.#state;
+    if (state?.running === undefined) return;
+    const { executor } = state.running;
+    this.#whenAwake(state, () => {
+      executor.dispatch(event);
+    });
+  }
+
+  readonly accept: Server['accept'] = (...connection) => this.#listener().server.accept(...connection);
+
+  readonly call: Server['call'] = (...call) => this.#listener().call(...call);
+
+  readonly watch: Server['watch'] = (...watch) => this.#listener().watch(...watch);
+
+  #listener(): Listener {
+    const running = this.#state?.running;
+    if (running === undefined) throw new Error(`${this.node} is not listening`);
+    return running.listener;
+  }
+
+  async #open(state: ProcessState): Promise<void> {
+    if (this.backup !== undefined) await this.disk.restoreBackup(this.backup);
+    const found = await this.disk.inspect();
+    if (this.#state !== state) return;
+    if (found.type === 'member') state.store = await this.disk.open();
+    const directory = found.type === 'member' ? found.directory : await this.disk.prepare();
+    if (this.#state !== state) return;
+    this.#directory = directory;
+    const { parameters, network } = this.#ports;
+    const bootstrap = createBootstrap({
+      self: { node: this.node, directory },
+      boot: state.boot,
+      cluster: CLUSTER,
+      members: this.addresses,
+      form: this.mayBootstrap,
+      floor: this.floor,
+      freezeMs: parameters.freezeMs,
+      requireHold: this.requireHold,
+      formDelayMs: this.formDelayMs,
+      limits: parameters.limits,
+      incarnation: hexId(this.streams('incarnations')) as Incarnation,
+      genesis: state.store?.loaded.genesis,
+      restored: found.restored,
+    });
+    const transport = openPeerPort(network, this, state, this.#dispatcher(state));
+    state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state, transport));
+    state.bootstrap.tick();
+  }
+
+  #failedToOpen(state: ProcessState, error: unknown): void {
+    if (this.#state !== state) return;
+    const failure = error instanceof Error ? error : new Error(String(error));
+    const disk = 'code' in failure && (failure.code === 'EIO' || failure.code === 'ENOSPC');
+    this.#exit(
+      state,
+      disk ? { type: 'disk', error: failure } : { type: 'refused', where: 'directory', message: failure.message },
+    );
+  }
+
+  #bootstrapPorts(state: ProcessState, transport: Transport): BootstrapPorts {
+    const { trace, decided, parameters } = this.#ports;
+    return {
+      node: this.node,
+      disk: this.disk,
+      transport,
+      trace,
+      operatorReplacesMembers: parameters.clients.membersEveryMs > 0,
+      time: () => this.#time(),
+      trueMs: (ms) => this.machine.trueMs(ms),
+      alive: () => this.#state === state,
+      whenAwake: (task) => {
+        this.#whenAwake(state, task);
+      },
+      later: (ms, task) => {
+        this.#later(state, ms, task);
+      },
+      decided,
+      opened: (store) => {
+        state.store = store;
+      },
+      formed: (genesis) => {
+        this.#run(state, transport, genesis);
+      },
+      refused: (message) => {
+        this.#exit(state, { type: 'refused', where: 'forming', message });
+      },
+      failed: (error) => {
+        this.#failedToOpen(state, error);
+      },
+    };
+  }
+
+  #run(state: ProcessState, transport: Transport, genesis: Genesis): void {
+    const { store } = state;
+    const { parameters, network, codec, observer, scheduler } = this.#ports;
+    const { member } = this;
+    if (store === undefined || member === undefined) throw new Error(`${this.node} runs before it has a directory`);
+    const process: Process = { member, run: state.run, genesis };
+    // An upgrade is never undone, because a member could otherwise meet a version that was raised while it was down.
+    this.#upgraded ||= parameters.upgrades === 1_000 || chance(this.streams('upgrades'), parameters.upgrades);
+    const maxClusterVersion = this.#upgraded ? LATEST_CLUSTER_VERSION : FIRST_CLUSTER_VERSION;
+    const options = {
+      maxClusterVersion,
+      self: member,
+      addresses: this.addresses,
+      ...parameters.replica,
+      limits: parameters.limits,
+      seed: nextUint32(this.streams('replica')),
+    };
+    const replica = createReplica(options, codec, store.loaded, lifelineMeter(this.#ports.coverage));
+    const watched: Replica = {
+      context: replica.context,
+      step: (time, events) => {
+        const effects = replica.step(time, events);
+        observer.stepped({ process, at: scheduler.now, time, events, effects, context: replica.context });
+        return effects;
+      },
+    };
+    const listener = new Listener(replica.context, {
+      ...this.#serverPorts(state),
+      node: this.node,
+      cluster: CLUSTER,
+      dispatch: this.#dispatcher(state),
+    });
+    const { cluster, incarnation } = genesis;
+    const hello = { cluster, incarnation, ...member, boot: state.boot, format: maxClusterVersion };
+    network.joined(hello);
+    transport.activate(hello);
+    const executor = createExecutor(watched, {
+      store,
+      time: () => this.#time(),
+      schedule: (turn) => {
+        const run = (): void => {
+          this.#work(state, 0, turn);
+        };
+        if (parameters.turnMs === 0) scheduler.soon(run);
+        else scheduler.after(between(this.streams('turns'), 0, parameters.turnMs), run);
+      },
+      peers: transport,
+      clients: listener.calls,
+      watchers: listener.watches,
+      observer: {
+        log: () => undefined,
+        serving: () => undefined,
+        configured: (members) => {
+          state.bootstrap?.configured(members);
+        },
+        stopped: () => {
+          listener.drain();
+          transport.close().then(() => {
+            if (this.#state === state) this.#close(state, store);
+          }, network.raise);
+        },
+        failed: (cause, error) => {
+          this.#exit(state, { type: cause, error });
+        },
+      },
+    });
+    state.running = { executor, replica: watched, process, listener };
+    observer.started(process, store.loaded, replica.context);
+    this.#tick(state);
+    this.#checkFreeSpace(state);
+  }
+
+  /** Returns the function through which a process's two ports reach its replica. */
+  #dispatcher(state: ProcessState): (event: Event) => void {
+    return (event) => {
+      if (this.#state !== state) return;
+      if (event.type === 'forwarded') state.processor.run(this.#ports.parameters.costs.messageMs);
+      if (isClientCall(event)) state.lastCallAt = this.machine.monotonicMs;
+      this.dispatch(event);
+    };
+  }
+
+  #serverPorts(state: ProcessState): ServerPorts {
+    const { parameters, coverage } = this.#ports;
+    return {
+      costs: parameters.costs,
+      checksPerSecond: parameters.checksPerSecond,
+      window: parameters.clients.window,
+      clock: {
+        nowMs: () => this.machine.monotonicMs,
+        unixMs: () => this.#time().unixMs,
+        after: (ms, fire) => this.#later(state, ms, fire),
+      },
+      work: (costMs, task) => {
+        this.trafficMs += costMs;
+        if (state.processor.busy) coverage.count('client work queued');
+        this.#work(state, costMs, task);
+      },
+      report: (error) => {
+        this.#exit(state, { type: 'assertion', error: error instanceof Error ? error : new Error(String(error)) });
+      },
+    };
+  }
+
+  #tick(state: ProcessState): void {
+    this.#later(state, this.#ports.parameters.replica.tickMs, () => {
+      state.running?.executor.dispatch({ type: 'tick' });
+      this.#tick(state);
+    });
+  }
+
+  #checkFreeSpace(state: ProcessState): void {
+    state.running?.executor.dispatch({ type: 'diskFree', bytes: this.freeBytes });
+    this.#later(state, FREE_SPACE_CHECK_MS, () => {
+      this.#checkFreeSpace(state);
+    });
+  }
+
+  #close(state: ProcessState, store: Store): void {
+    store.close().then(
+      () => {
+        this.#exit(state, { type: 'stopped' });
+      },
+      (error: unknown) => {
+        this.#exit(state, { type: 'disk', error: error instanceof Error ? error : new Error(String(error)) });
+      },
+    );
+  }
+
+  /** Ends a process that exits by itself. */
+  #exit(state: ProcessState, ending: ExitReason): void {
+    if (this.#state !== state) return;
+    this.#ports.trace(`${this.node} ends: ${ending.type}${ending.type === 'refused' ? `: ${ending.message}` : ''}`);
+    this.#tearDown(state, ending.type === 'stopped' ? 'stopped' : 'closed');
+    if (ending.type !== 'stopped') this.disk.crash({ lose: 'none', inFlight: 'lost' });
+    this.#ports.ended(this, ending);
+  }
+
+  #tearDown(state: ProcessState, how: NetworkEnding): void {
+    const { network, observer } = this.#ports;
+    this.#state = undefined;
+    network.detach(this.node, state.boot, how);
+    if (state.running !== undefined) {
+      state.running.executor.halt();
+      observer.ended(state.running.process);
+      state.running.listener.end();
+    }
+  }
+
+  /** Runs `task` now, or when the paused process resumes. The task is dropped if the process has ended. */
+  #whenAwake(state: ProcessState, task: () => void, timer = false): void {
+    if (this.#state !== state) return;
+    if (state.paused) state.buffered.push({ task, timer });
+    else task();
+  }
+
+  /** Like `#whenAwake`, but `task` also waits for the processor, and occupies it for `costMs`. */
+  #work(state: ProcessState, costMs: number, task: () => void, timer = false): void {
+    this.#whenAwake(
+      state,
+      () => {
+        state.processor.run(costMs, task);
+      },
+      timer,
+    );
+  }
+
+  /** Sets a timer of the process. The returned function cancels it. */
+  #later(state: ProcessState, ms: number, task: () => void): () => void {
+    let pending: typeof task | undefined = task;
+    const cancel = this.#ports.scheduler.after(this.machine.trueMs(ms), () => {
+      this.#work(state, 0, () => pending?.(), true);
+    });
+    return () => {
+      pending = undefined;
+      cancel();
+    };
+  }
+
+  #time(): Time {
+    return { nowMs: this.machine.monotonicMs, unixMs: Math.floor(this.machine.wallMs) };
+  }
+}
