@@ -4,8 +4,6 @@ import type { RequestId } from './ids.js';
 export const MIN_CRASH_GRACE_MS = 1_000;
 export const MAX_CRASH_GRACE_MS = 600_000;
 export const MAX_ROUTE_BYTES = 255;
-/** A node sends a message at this interval, so that proxies keep the stream and the client notices a silent node. */
-export const LIFELINE_BEAT_MS = 10_000;
 /** A node tries for this long to tell a leader of a close. */
 export const LIFELINE_REPORT_MS = 5_000;
 

@@ -1,4 +1,5 @@
 /** Limits and defaults that several modules share. The name of a constant includes its unit. */
+export { MIN_PACE_MS, POLL_TIMEOUT_MS } from './protocol-times.js';
 
 /** The interval between two ticks of the Raft core. */
 export const TICK_MS = 10;
@@ -42,21 +43,12 @@ export const RESPOND_BEFORE_DEADLINE_MS = 250;
 
 /** The longest long poll of a queued Acquire. The poll also ends after half the TTL, or shortly before the deadline. */
 export const MAX_LONG_POLL_MS = 20_000;
-/** A waiter leaves the queue after this long without an open call, plus its slack. */
-export const WAITER_GRACE_MS = 5_000;
-/**
- * The timeout of a client's poll after a `queued` response, without its slack. It is long so that a handoff usually
- * finds an open call. It is shorter than {@link WAITER_GRACE_MS}, so there is time to try another node.
- */
-export const POLL_TIMEOUT_MS = 4_000;
 /** A poll that will be repeated ends after this share of its timeout, so that a slow node or link does not fail it. */
 export const POLL_SHARE = 3 / 4;
 /** The budget for the polls of all waiters of a cluster. Above it, the polls get longer. */
 export const POLLS_PER_SECOND = 150;
 /** The budget for the liveness checks of all clients of a node. Above it, the node slows them down. */
 export const CHECKS_PER_SECOND = 125;
-/** No client makes liveness checks at a shorter interval. */
-export const MIN_PACE_MS = 250;
 /** The token in a liveness check. No lease ever has it. */
 export const CHECK_TOKEN = 1;
 /**
@@ -138,8 +130,6 @@ export const LOG_KEEP_TRANSFER_BYTES = 256 * 1024 * 1024;
 /** The size of one snapshot chunk. A node encodes or decodes a chunk in one step. */
 export const SNAPSHOT_CHUNK_BYTES = 128 * 1024;
 
-/** A watcher gets a progress message at least this often. The API promises one every 10 s. */
-export const WATCH_PROGRESS_MS = 5_000;
 /** A watch fails if the node has not applied its start revision after this long. */
 export const WATCH_AHEAD_MS = 10_000;
 /** The limits on a node's watchers. */

@@ -19,9 +19,9 @@ import {
   STATE_LIMITS,
   STEP_BUDGET,
   TIMERS_PER_TICK,
-  WAITER_GRACE_MS,
   WATCH_LIMITS,
 } from '../base/limits.js';
+import { WAITER_GRACE_MS } from '../base/protocol-times.js';
 import type { StateLimits } from '../lease/types.js';
 import type { ReplicaOptions } from '../replica/types.js';
 import type { NodeConfig } from './types.js';

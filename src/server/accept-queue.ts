@@ -3,13 +3,12 @@
  * of established connections go first. A node that has fallen behind starts the newest first. In the kernel's order, it
  * would serve only connections whose clients have given up and dialled again, and it would never catch up.
  */
+import { NODE_ACCEPT_WAIT_MS } from '../base/protocol-times.js';
 
 /** Node.js accepts one connection per turn. While they keep coming, only one in this many turns starts a handshake. */
 const ACCEPTS_PER_START = 32;
 /** The node has fallen behind once a connection has waited this many milliseconds. */
 const BEHIND_MS = 100;
-/** After this many milliseconds, a waiting connection is closed unread, because its client has made another attempt. */
-const MAX_WAIT_MS = 8_000;
 
 interface Accepted {
   readonly destroyed: boolean;
@@ -40,7 +39,7 @@ export class AcceptQueue<Socket extends Accepted> {
     if (starts) this.#turnsWithoutStart = 0;
     const oldestWaitedMs = (): number => this.#nowMs() - (this.#waiting[0]?.sinceMs ?? Infinity);
     const [next] = starts ? this.#waiting.splice(oldestWaitedMs() > BEHIND_MS ? -1 : 0, 1) : [];
-    while (oldestWaitedMs() > MAX_WAIT_MS) this.#waiting.shift()?.socket.destroy();
+    while (oldestWaitedMs() > NODE_ACCEPT_WAIT_MS) this.#waiting.shift()?.socket.destroy();
     if (this.#waiting.length > 0) setImmediate(this.#turn);
     if (next?.socket.destroyed === false) this.#start(next.socket);
   };

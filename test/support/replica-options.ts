@@ -19,9 +19,9 @@ import {
   STEP_BUDGET,
   TICK_MS,
   TIMERS_PER_TICK,
-  WAITER_GRACE_MS,
   WATCH_LIMITS,
 } from '../../src/base/limits.js';
+import { WAITER_GRACE_MS } from '../../src/base/protocol-times.js';
 import type { Member } from '../../src/raft/types.js';
 import type { Genesis, ReplicaOptions } from '../../src/replica/types.js';
 

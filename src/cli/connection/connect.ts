@@ -1,5 +1,5 @@
 import type { Call } from '../../base/api.js';
-import { POLL_TIMEOUT_MS } from '../../base/limits.js';
+import { POLL_TIMEOUT_MS } from '../../base/protocol-times.js';
 import { UnreachableError } from '../../client/errors.js';
 import { observeSettings } from '../../client/options.js';
 import { createPorts } from '../../client/ports.js';

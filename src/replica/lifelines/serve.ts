@@ -1,5 +1,6 @@
 /** Decides which clients are suspected of having died. See docs/internals/lifelines.md. */
 import { LIFELINE_REPORT_MS, type LifelineCall, lifelineKey } from '../../base/lifeline.js';
+import { NODE_LIFELINE_SETTLE_MS } from '../../base/protocol-times.js';
 import { liveLease } from '../../lease/lookup.js';
 import { timersOfLifeline } from '../expiry/tracking.js';
 import { ownerOf } from '../leader/propose.js';
@@ -9,8 +10,6 @@ import type { Context, Leadership } from '../state.js';
 import { setDue } from '../timer-wheel.js';
 import { addWitness, clearSuspect, forget, KEEP_MS, type Lifeline, type Route } from './state.js';
 
-/** Calls and closes that happened together reach the leader within this many milliseconds. */
-const SETTLE_MS = 100;
 /** A survivor voids the reports of its route for this long, because other nodes may still report the same break. */
 const PARDON_MS = 1_000;
 const REPLACED = 'this lifeline has ended, or another stream has replaced it; use a higher number for each attempt';
@@ -54,7 +53,7 @@ export function noteSignOfLife(context: Context, leadership: Leadership, request
 
 /** A call right after the close may have been sent before the death. */
 function isAfterClose({ closedAt = Infinity, reportTookMs = 0 }: Lifeline, arrivedAt = -Infinity): boolean {
-  return arrivedAt > closedAt - reportTookMs + SETTLE_MS;
+  return arrivedAt > closedAt - reportTookMs + NODE_LIFELINE_SETTLE_MS;
 }
 
 /** Returns the record of the highest attempt. A higher number replaces the record, and so ends its suspicion. */
@@ -109,7 +108,7 @@ function suspect(context: Context, leadership: Leadership, lifeline: Lifeline, r
   if (timers.length > 0) {
     context.meter?.lifeline('suspected');
     // While the closes of a failed proxy still arrive, the remaining witnesses prove nothing.
-    delayGrace(route, nowMs + SETTLE_MS);
+    delayGrace(route, nowMs + NODE_LIFELINE_SETTLE_MS);
   }
   if (nowMs < route.pardonedUntil || timers.some(({ heardAt }) => isAfterClose(lifeline, heardAt)))
     acquit(context, leadership, lifeline);

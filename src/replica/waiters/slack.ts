@@ -2,7 +2,8 @@
  * Keeps the polls of all waiters within a budget. The slack follows from the replicated state, so a new leader allows
  * for the slack that its predecessor gave.
  */
-import { MAX_LONG_POLL_MS, POLL_SHARE, POLL_TIMEOUT_MS } from '../../base/limits.js';
+import { MAX_LONG_POLL_MS, POLL_SHARE } from '../../base/limits.js';
+import { POLL_TIMEOUT_MS } from '../../base/protocol-times.js';
 import type { Waiter } from '../../lease/types.js';
 import type { LeaderRequest } from '../leader/state.js';
 import type { Context } from '../state.js';

@@ -1,6 +1,7 @@
 /** Sends progress messages, and ends the watches that have timed out. */
 import { failure, type Failure } from '../../base/errors.js';
-import { WATCH_AHEAD_MS, WATCH_PROGRESS_MS } from '../../base/limits.js';
+import { WATCH_AHEAD_MS } from '../../base/limits.js';
+import { WATCH_PROGRESS_MS } from '../../base/protocol-times.js';
 import type { Revision } from '../../base/revision.js';
 import { leaderOf } from '../../raft/view.js';
 import { type Context, EVERY_TICK, headerAt } from '../state.js';

@@ -1,6 +1,7 @@
 /** Keeps the cost of many idle clients within a budget. `docs/internals/fleets.md` has the design. */
 import type { Answer, Call, Header } from '../../base/api.js';
-import { CHECK_TOKEN, MAX_LONG_POLL_MS, MIN_PACE_MS } from '../../base/limits.js';
+import { CHECK_TOKEN, MAX_LONG_POLL_MS } from '../../base/limits.js';
+import { MIN_PACE_MS, NODE_CHECK_DELAY_MS } from '../../base/protocol-times.js';
 import type { Backlog } from './backlog.js';
 import type { Clock } from './clock.js';
 
@@ -8,8 +9,6 @@ import type { Clock } from './clock.js';
 const HEADROOM = 4;
 /** The unused budget of this many milliseconds is kept for a burst. */
 const BURST_MS = 500;
-/** A client of 0.4.0 drops its connection when a check takes 4 s. */
-const MAX_DELAY_MS = 3_000;
 /** Delayed checks are served together at this interval, in milliseconds. */
 const BATCH_MS = 20;
 /** From this pace on, renewals wait for each other, because a ReadIndex round costs more than a renewal. */
@@ -61,7 +60,7 @@ export class FleetPace {
     if (call.type !== 'verify' || call.freshness !== 'local' || call.lease.token !== CHECK_TOKEN) return 0;
     const nowMs = this.#clock.nowMs();
     const turnAtMs = Math.max(this.#usedUntilMs, nowMs - BURST_MS);
-    this.#usedUntilMs = Math.min(turnAtMs + this.#msPerCheck / HEADROOM, nowMs + MAX_DELAY_MS);
+    this.#usedUntilMs = Math.min(turnAtMs + this.#msPerCheck / HEADROOM, nowMs + NODE_CHECK_DELAY_MS);
     return turnAtMs <= nowMs || this.ms === 0 ? 0 : Math.ceil(turnAtMs / BATCH_MS) * BATCH_MS - nowMs;
   }
 

@@ -1,8 +1,9 @@
 /** Serves Lifeline streams, and tells the leader how each one ends. See docs/internals/lifelines.md. */
 import type { Header } from '../../base/api.js';
 import { failure, type Failure } from '../../base/errors.js';
-import { LIFELINE_BEAT_MS, LIFELINE_REPORT_MS, type LifelineCall } from '../../base/lifeline.js';
+import { LIFELINE_REPORT_MS, type LifelineCall } from '../../base/lifeline.js';
 import { WATCH_LIMITS } from '../../base/limits.js';
+import { LIFELINE_BEAT_MS, NODE_LIFELINE_OPEN_MS, NODE_LIFELINE_SILENCE_MS } from '../../base/protocol-times.js';
 import type { CallId } from '../../replica/types.js';
 import type { WireRequest } from '../../wire/public/messages.js';
 import { METHOD_OF } from '../../wire/public/methods.js';
@@ -14,10 +15,6 @@ import type { Session } from './session.js';
 
 /** The longest timeout that can be forwarded. After these 49 days, the client opens another stream. */
 const WITNESS_MS = 2 ** 32 - 2;
-/** A client leaves a node after 25 s of silence, so a close after this many milliseconds of it is the node's own fault. */
-const MAX_SILENCE_MS = 15_000;
-/** A client gives up an attempt after 3 s. A node that took this long may have sent its first message too late. */
-const MAX_OPEN_MS = 2_000;
 const REPORT_PAUSE_MS = 250;
 const STALLED = failure('TIMED_OUT', 'this node was too slow for the lifeline; open another one');
 const NEW_ROLE = failure('TIMED_OUT', 'the holder role of this lifeline has changed; open another one');
@@ -92,8 +89,8 @@ class OpenLifeline {
       this.#stop();
       if (isEvidence) this.#report(this.#clock.nowMs() + LIFELINE_REPORT_MS);
     });
-    const isOnTime = within(this.#clock, MAX_OPEN_MS);
-    this.#tell('opened', MAX_OPEN_MS, this.#fail, (header) => {
+    const isOnTime = within(this.#clock, NODE_LIFELINE_OPEN_MS);
+    this.#tell('opened', NODE_LIFELINE_OPEN_MS, this.#fail, (header) => {
       // Routing repeats this call at each new leader.
       this.#tell('witness', WITNESS_MS, this.#fail);
       this.#beat(header, isOnTime);
@@ -105,7 +102,7 @@ class OpenLifeline {
       this.#fail(STALLED);
       return;
     }
-    this.#isOnTime = within(this.#clock, MAX_SILENCE_MS);
+    this.#isOnTime = within(this.#clock, NODE_LIFELINE_SILENCE_MS);
     this.#cancelBeat = this.#clock.after(LIFELINE_BEAT_MS, this.#beat.bind(this, header, this.#isOnTime));
     this.#stream.send(this.#session.responseOf(this.#call, header, { type: 'lifeline' }), () => undefined);
   }

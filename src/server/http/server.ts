@@ -2,6 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { failure } from '../../base/errors.js';
+import { NODE_HTTP_IDLE_MS } from '../../base/protocol-times.js';
 import type { Connection } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
 import { type DuplexMethod, type Method, UNEXPECTED } from '../admission/call.js';
@@ -15,8 +16,6 @@ import { requestsThatUpgrade } from './upgrade.js';
 import { closeVanished } from './vanished.js';
 import { serveWebSocket } from './websocket.js';
 
-/** A connection without a running call is closed after this many milliseconds without traffic. */
-const IDLE_MS = 30_000;
 /** The interval of the checks for clients that vanished without closing their connections. */
 const VANISHED_CHECK_MS = 10_000;
 /** A client may send requests without reading the responses, and each of them would keep a response in memory. */
@@ -44,7 +43,7 @@ export class ApiServer implements Port {
   readonly #vanishedCheck: NodeJS.Timeout;
   readonly #connections = new Map<Socket, ApiConnection>();
   readonly #http = createServer({
-    keepAliveTimeout: IDLE_MS,
+    keepAliveTimeout: NODE_HTTP_IDLE_MS,
     IncomingMessage: requestsThatUpgrade((request) => this.#duplexOf(request) !== undefined),
   });
   #closing = false;
@@ -59,7 +58,7 @@ export class ApiServer implements Port {
     }
     this.#pages = new Map(options.pages).set('/health', healthPage(serving)).set('/openapi.json', OPENAPI_PAGE);
     this.#http.on('request', this.#open.bind(this)).on('upgrade', this.#upgrade.bind(this));
-    this.#http.timeout = IDLE_MS;
+    this.#http.timeout = NODE_HTTP_IDLE_MS;
     this.#vanishedCheck = setInterval(() => {
       const sending = [...this.#connections.values()].filter(
         ({ exchanges, upgraded }) => upgraded || [...exchanges].some(({ response }) => response.headersSent),

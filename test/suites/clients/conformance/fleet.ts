@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { POLL_TIMEOUT_MS } from '../../../../src/base/limits.js';
+import { POLL_TIMEOUT_MS } from '../../../../src/base/protocol-times.js';
 import { connect } from '../../../../src/client/index.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';

@@ -1,6 +1,7 @@
 /** Checks the timing of waits and cool-downs against the leader's own clock. */
 import type { RequestId } from '../../../../src/base/ids.js';
-import { POLL_SHARE, POLL_TIMEOUT_MS } from '../../../../src/base/limits.js';
+import { POLL_SHARE } from '../../../../src/base/limits.js';
+import { POLL_TIMEOUT_MS } from '../../../../src/base/protocol-times.js';
 import type { State } from '../../../../src/lease/state.js';
 import type { CoolDown, Waiter } from '../../../../src/lease/types.js';
 import { entryAt, lastIndexOf } from '../../../../src/raft/log.js';

@@ -7,8 +7,8 @@ import {
   MAX_UNAPPLIED_ENTRIES,
   MAX_UNCOMMITTED_BYTES,
   POLLS_PER_SECOND,
-  WAITER_GRACE_MS,
 } from '../../../../../src/base/limits.js';
+import { WAITER_GRACE_MS } from '../../../../../src/base/protocol-times.js';
 import type { Lease } from '../../../../../src/client/lease/lease.js';
 import { checkKept } from '../../checkers/kept.js';
 import { checkTraffic } from '../../checkers/traffic.js';

@@ -1,6 +1,6 @@
 /** The rows of the failure table in docs/guides/takeover.md. Each episode has a healthy cluster and a new route. */
 import type { Domain } from '../../../../../../src/base/ids.js';
-import { LIFELINE_BEAT_MS } from '../../../../../../src/base/lifeline.js';
+import { LIFELINE_BEAT_MS } from '../../../../../../src/base/protocol-times.js';
 import { FIRST_MESSAGE_MS } from '../../../clients/lifeline.js';
 import type { SimMember } from '../../../member.js';
 import { between, chance, pick } from '../../../random.js';
