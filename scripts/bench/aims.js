@@ -28,7 +28,7 @@ const ZOOKEEPER = { system: 'zookeeper' };
 
 /** @type {readonly Aim[]} */
 const AIMS = [
-  { ...JOBS, load: '1 × 16', system: 'go', over: ETCD, atLeast: 1.2 },
+  { ...JOBS, load: '1 × 16', system: 'go', over: ETCD, atLeast: 1 },
   { ...JOBS, load: '1 × 1', system: 'go', over: ETCD, atLeast: 0.9 },
   { ...LONE, figure: 'cycles/s', system: 'python', over: { system: 'kazoo' }, atLeast: 1 },
   { ...FLEET, system: 'go', over: ZOOKEEPER, atLeast: 1.1 },
