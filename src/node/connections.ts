@@ -1,9 +1,9 @@
 /** Divides the file descriptors of the process among its three ports and its own files. */
-import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { ConnectionPool, type DropReason, type PoolLimits } from '../base/connection-pool.js';
 import type { Log } from '../log/log.js';
+import { descriptorLimit } from '../monitoring/descriptor-limit.js';
 
 /** The ports of a node, as metrics and log lines name them. */
 export const PORT_NAMES = ['client', 'peer', 'http'] as const;
@@ -36,27 +36,6 @@ export function connectionLimits(descriptors: number, heapBytes: number): Record
     // A probe must always be accepted, so any other connection may be evicted.
     http: { connections: http, idleMs: 0, silentMs: 0 },
   };
-}
-
-/** Returns the open-file limit of this process, or Infinity if the system has none. */
-export function descriptorLimit(): number {
-  const limit = Number(limitFromProc() ?? limitFromReport());
-  return limit > 0 ? limit : Infinity;
-}
-
-function limitFromProc(): string | undefined {
-  try {
-    return /^Max open files +(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-  } catch {
-    return undefined;
-  }
-}
-
-/** The diagnostic report works without /proc, but is slow. */
-function limitFromReport(): unknown {
-  const report: { readonly userLimits?: { readonly open_files?: { readonly soft?: unknown } } } =
-    process.report.getReport();
-  return report.userLimits?.open_files?.soft;
 }
 
 /** Each port and reason gets one log line in this many milliseconds, so that a leaking client cannot fill the log. */

@@ -5,7 +5,7 @@
 import { readdir } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
-import { descriptorLimit } from '../../node/connections.js';
+import { descriptorLimit } from '../descriptor-limit.js';
 import { scraped } from './scraped.js';
 
 /** Registers the metrics. `version` is the version of Fencepost. */
