@@ -1,7 +1,7 @@
 /** A checkout of the last release, in which the npm package is the current build. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { cp, symlink, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import type { TestContext } from 'vitest';
 import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
@@ -52,10 +52,9 @@ export async function checkOutLastRelease(context: TestContext): Promise<Checkou
   return { root, entryPoints };
 }
 
-/** Whether one of these released files has changed. Otherwise today's tests show all that the released ones would. */
-export function differsFromToday({ root }: Checkout, paths: readonly string[]): boolean {
-  const textOf = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8') : undefined);
-  return paths.some((path) => textOf(join(root, path)) !== textOf(join(ROOT, path)));
+/** Like {@link filesUnder}, with paths that are relative to the checkout. */
+export function releasedPaths({ root }: Checkout, folder: string, suffix: string): string[] {
+  return filesUnder(join(root, folder), suffix).map((path) => relative(root, path));
 }
 
 /** Returns the files under `folder` whose names end with `suffix`. */

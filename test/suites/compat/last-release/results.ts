@@ -12,16 +12,16 @@ export interface TestResult {
 }
 
 type Language = (typeof LANGUAGES)[number];
-/** All results of a language, by the name of their suite. */
-type Suites = Readonly<Record<string, readonly TestResult[]>>;
+/** All results of a language, by the name of their suite. A suite that needs no rerun is undefined. */
+type Suites = Readonly<Record<string, readonly TestResult[] | undefined>>;
 
 /** Returns one message for each problem. `differences` is the text of the list. */
 export function problemsOf(language: Language, suites: Suites, differences: string): string[] {
   const expected = listedTests(language, differences);
-  const results = Object.values(suites).flat();
+  const results = Object.values(suites).flatMap((tests) => tests ?? []);
   return [
     ...Object.entries(suites)
-      .filter(([, tests]) => !tests.some(({ state }) => state === 'passed'))
+      .filter(([, tests]) => tests !== undefined && !tests.some(({ state }) => state === 'passed'))
       .map(([suite]) => `no test passed in the suite "${suite}"`),
     ...results
       .filter(({ name, state }) => state === 'skipped' || (state === 'failed' && !expected.includes(name)))
@@ -54,8 +54,10 @@ export function junitResults(xml: string): TestResult[] {
 
 /** Fails the test on any problem. The counts in its output show how many tests the rules have selected. */
 export function expectCompatible(language: Language, suites: Suites): void {
-  for (const [suite, { length }] of Object.entries(suites))
-    process.stdout.write(`${language}, ${suite}: ${length} tests\n`);
+  for (const [suite, tests] of Object.entries(suites))
+    process.stdout.write(
+      `${language}, ${suite}: ${tests === undefined ? 'needs no rerun' : `${tests.length} tests`}\n`,
+    );
   const problems = problemsOf(language, suites, readFileSync(join(import.meta.dirname, 'differences.txt'), 'utf8'));
   if (problems.length > 0) throw new Error(problems.join('\n\n'));
 }

@@ -1,10 +1,11 @@
 /** The last release's tests of the TypeScript client, the guards and the commands, selected by their imports. */
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { type Checkout, checkOutLastRelease, differsFromToday, filesUnder, LIMIT_MS } from './checkout.js';
+import { type Checkout, checkOutLastRelease, LIMIT_MS, releasedPaths } from './checkout.js';
+import { editedFiles } from './edits.js';
 import { expectCompatible } from './results.js';
-import { runConformance, runVitest } from './vitest.js';
+import { conformanceNeedsRerun, runConformance, runVitest } from './vitest.js';
 
 /** The paths of each suite's candidates. */
 const SUITES = {
@@ -22,6 +23,9 @@ const LEFT_OUT = [
   // This test reloads a module, which Vitest can do only with sources.
   /\/two-copies\./,
 ];
+const ADAPTER = 'test/process/conformance/typescript-adapter.mjs';
+/** These helpers start servers and processes. An edit there does not change what a test asserts. */
+const LAUNCHERS = /^test\/(servers|support|process\/harness)\//;
 /** The code under test. All of it is private, except for the entry points. */
 const SUBJECT = /^src\/(client|guard|cli)\//;
 /** Private modules that tests use only as tools. Those tests get the released module. */
@@ -61,21 +65,18 @@ function isPublic({ root, entryPoints }: Checkout, file: string): boolean {
 test("the last release's TypeScript tests pass", { timeout: LIMIT_MS }, async (context) => {
   const checkout = await checkOutLastRelease(context);
   const { root } = checkout;
-  const candidates = filesUnder(join(root, 'test'), '.test.ts')
-    .map((path) => relative(root, path))
+  const candidates = releasedPaths(checkout, 'test', '.test.ts')
     .filter((path) => Object.values(SUITES).some((suite) => suite.test(path)))
     .filter((path) => !LEFT_OUT.some((pattern) => pattern.test(path)) && isPublic(checkout, path));
   for (const paths of Object.values(SUITES)) expect(candidates).toContainEqual(expect.stringMatching(paths));
-  const selected = candidates.filter((path) =>
-    differsFromToday(
-      checkout,
-      withImports(root, path).filter((each) => each.startsWith('test/')),
-    ),
-  );
-  const adapter = [process.execPath, 'test/process/conformance/typescript-adapter.mjs', root];
+  const ownFiles = (test: string) =>
+    withImports(root, test).filter((path) => path.startsWith('test/') && !LAUNCHERS.test(path));
+  const edited = await editedFiles(...new Set(candidates.flatMap(ownFiles)));
+  const selected = candidates.filter((test) => ownFiles(test).some((path) => edited.includes(path)));
+  const rerunsConformance = await conformanceNeedsRerun(ADAPTER);
   const [results, conformance] = await Promise.all([
     selected.length === 0 ? [] : runVitest(checkout, selected),
-    runConformance(checkout, 'GRPC', adapter),
+    rerunsConformance ? runConformance(checkout, 'GRPC', [process.execPath, ADAPTER, root]) : undefined,
   ]);
   expectCompatible('typescript', {
     ...Object.fromEntries(

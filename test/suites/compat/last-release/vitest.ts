@@ -1,11 +1,12 @@
 /** Runs Vitest files of the last release. */
 import { readFile, writeFile } from 'node:fs/promises';
-import { join, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { JsonTestResults } from 'vitest/reporters';
 import { Child } from '../../../support/processes/child.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
 import { FULL_TAG } from '../../../support/gate.js';
 import { type Checkout, CONFORMANCE, LIMIT_MS } from './checkout.js';
+import { editedFiles } from './edits.js';
 import type { TestResult } from './results.js';
 
 /** These tests patch private files of the build. */
@@ -53,6 +54,13 @@ export async function runVitest(
         detail: failureMessages?.join('\n') ?? '',
       })),
   );
+}
+
+/** Whether the scenarios or the `adapter`'s source have lost a line. */
+export async function conformanceNeedsRerun(adapter: string): Promise<boolean> {
+  const edited = await editedFiles(dirname(CONFORMANCE), adapter);
+  const isScenario = (path: string): boolean => dirname(path) === dirname(CONFORMANCE) && path.endsWith('.ts');
+  return edited.some((path) => isScenario(path) || path.startsWith(adapter));
 }
 
 /** Runs the release's conformance scenarios on the adapter that `command` starts. `name` appears in the results. */

@@ -8,10 +8,11 @@ import { executableIn } from '../../../support/processes/package.js';
 import { MARIADB } from '../../../support/third-party/mariadb.js';
 import { POSTGRES } from '../../../support/third-party/postgres.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
-import { checkOutLastRelease, filesUnder, LIMIT_MS } from './checkout.js';
+import { checkOutLastRelease, filesUnder, LIMIT_MS, releasedPaths } from './checkout.js';
+import { editedFiles } from './edits.js';
 import { prune, rewrite } from './prune.js';
 import { expectCompatible, type TestResult } from './results.js';
-import { runConformance } from './vitest.js';
+import { conformanceNeedsRerun, runConformance } from './vitest.js';
 
 const MODULE_PATH = 'fencepost.invalid/fencepost';
 /** This module and this program are outside of the client's packages already. */
@@ -65,6 +66,11 @@ test("the last release's Go tests pass", { timeout: LIMIT_MS }, async (context) 
   const checkout = await checkOutLastRelease(context);
   const home = temporaryFolder();
   const [released, module] = [join(checkout.root, 'clients/go'), join(home, 'go')];
+  // The files of a Go package share their helpers, so an edit of one file reruns its suite.
+  const edited = await editedFiles(...releasedPaths(checkout, 'clients/go', '_test.go'));
+  const rerunsGuards = edited.some((path) => path.includes(DRIVER_TESTS));
+  const rerunsClient = edited.some((path) => !path.includes(DRIVER_TESTS));
+  const rerunsConformance = await conformanceNeedsRerun(`clients/go/${ADAPTER}`);
   await selectTests(released);
   await cp(MODULE, module, { recursive: true });
   for (const folder of ['released', DRIVER_TESTS, ADAPTER]) {
@@ -82,9 +88,9 @@ test("the last release's Go tests pass", { timeout: LIMIT_MS }, async (context) 
   };
   // The suites mostly wait, so they run side by side.
   const [client, guards, conformance] = await Promise.all([
-    resultsOf(join(module, 'released'), variables),
-    resultsOf(join(module, DRIVER_TESTS), variables, '-tags=full'),
-    runConformance(checkout, 'HTTP', [adapter]),
+    rerunsClient ? resultsOf(join(module, 'released'), variables) : undefined,
+    rerunsGuards ? resultsOf(join(module, DRIVER_TESTS), variables, '-tags=full') : undefined,
+    rerunsConformance ? runConformance(checkout, 'HTTP', [adapter]) : undefined,
   ]);
   expectCompatible('go', { client, guards, conformance });
 });

@@ -1,0 +1,30 @@
+/**
+ * Finds the released tests that today's tests no longer contain. If a file has kept all its lines, today's copy already
+ * checks what the released one would, and a second run would only cost time.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execute } from '../../../support/processes/child.js';
+import { ROOT } from '../../../support/processes/package.js';
+import { releasedFiles } from '../history.js';
+import { LAST_RELEASE } from '../releases.js';
+import { hasLostLines } from './lost-lines.js';
+
+/** Returns the release's files under `paths` that are gone or have lost a line. A moved file is followed. */
+export async function editedFiles(...paths: string[]): Promise<string[]> {
+  const words = ['diff', '--find-renames', '-l0', '--diff-filter=R', '--name-status', LAST_RELEASE.commit];
+  const { stdout } = await execute('git', words, { cwd: ROOT });
+  const moves = new Map([...stdout.matchAll(/^R\d+\t(.+)\t(.+)$/gm)].map(([, from, to]) => [from, to]));
+  const released = await releasedFiles(LAST_RELEASE, ...paths);
+  if (released.size === 0) throw new Error(`${LAST_RELEASE.version} has no file under ${paths.join(', ')}`);
+  return [...released].flatMap(([path, text]) => {
+    const today = join(ROOT, moves.get(path) ?? path);
+    return !existsSync(today) || hasLostLines(text, readFileSync(today, 'utf8')) ? [path] : [];
+  });
+}
+
+/** Returns the edited ones of `tests`. After an edit of one of their `helpers`, it returns them all. */
+export async function testsToRerun(tests: readonly string[], helpers: readonly string[]): Promise<readonly string[]> {
+  const edited = await editedFiles(...tests, ...helpers);
+  return edited.some((path) => helpers.includes(path)) ? tests : edited;
+}
