@@ -13,6 +13,8 @@ import { CALLER_SCENARIOS, pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
 import { BATCH_SCENARIOS, commitsStatements, WRITE_SCENARIOS } from './write-scenarios.js';
 
+type Server = (typeof SERVERS)[number];
+
 export interface Language {
   /** Why the language cannot be tested on this machine. */
   readonly missing?: string | undefined;
@@ -26,6 +28,15 @@ export interface Language {
   readonly mysqlWriter?: string;
   /** Whether to test the errors of `enqueue` on MySQL and on an older schema. TypeScript needs no new function. */
   readonly outboxErrors?: boolean;
+}
+
+/**
+ * All pairs of library and server version would take too long. So only the first library runs on every version,
+ * and the others are dealt out among the versions that this machine has.
+ */
+function librariesOn(server: Server, servers: readonly Server[], libraries: readonly string[]): string[] {
+  const versions = servers.filter(({ dialect, missing }) => dialect === server.dialect && !missing);
+  return libraries.filter((_, at) => at === 0 || versions[at % versions.length] === server);
 }
 
 export function guardSuite(
@@ -62,7 +73,7 @@ export function guardSuite(
           return () => database[Symbol.asyncDispose]();
         });
 
-        describe.each(libraries[server.dialect])('%s', (library) => {
+        describe.each(librariesOn(server, servers, libraries[server.dialect]))('%s', (library) => {
           let adapter: Adapter;
           beforeAll(async () => {
             adapter = await start(library, database.url('app'));
