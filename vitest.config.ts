@@ -32,6 +32,7 @@ export default defineConfig({
     retry: 0,
     tags: [{ name: FULL_TAG, description: 'Left out of the gate. Only the full run has it.' }],
     reporters: ['default', './test/support/tally.ts'],
+    setupFiles: ['test/support/cpu-time.setup.ts'],
     projects: [
       // One worker runs many of these files, which saves their imports.
       tier('unit', 120_000, {
@@ -53,6 +54,8 @@ export default defineConfig({
         sequence: { groupOrder: 2 },
         globalSetup: [BUILD, 'test/support/containers.setup.ts'],
       }),
+      // These take an hour, so they exist only for `npm run soak`.
+      ...(process.argv.includes('--project=soak') ? [tier('soak', 600_000)] : []),
       // This tier needs a Kubernetes cluster, so it exists only for `npm run test:kubernetes`.
       ...(process.argv.includes('--project=kubernetes') ? [tier('kubernetes', 1_800_000, { globalSetup: [] })] : []),
     ],

@@ -32,31 +32,33 @@ start_docker() {
   stop "dockerd did not start: $(tail -n 20 "$logs/engine")"
 }
 
-# step NAME COMMAND… runs the command and records its output, exit code and duration.
+# step NAME COMMAND… runs the command and records its output, exit code, wall time and CPU time.
 step() {
-  local name=$1 start=$SECONDS
+  local name=$1 start=$SECONDS TIMEFORMAT=%0U+%0S
   shift
   echo "=== $name"
-  "$@" 2>&1 | tee "$logs/$name"
-  echo "$name ${PIPESTATUS[0]} $((SECONDS - start))" >>"$logs/steps"
+  { time "$@" 2>&1; } 2>"$logs/$name.cpu" | tee "$logs/$name"
+  echo "$name ${PIPESTATUS[0]} $((SECONDS - start)) $(($(tail -n 1 "$logs/$name.cpu")))" >>"$logs/steps"
 }
 
-# Like step, but returns at once. Only one such step may run at a time, and wait_for_background prints its output.
+# Like step, but returns at once. wait_for_background prints the output.
+background=()
 background_step() {
-  step "$@" >"$logs/background" &
-  background=$!
+  step "$@" >"$logs/$1.background" &
+  background+=($!)
 }
 
 wait_for_background() {
-  wait "$background"
-  cat "$logs/background"
+  [ ${#background[@]} -gt 0 ] || return 0
+  wait "${background[@]}"
+  cat "$logs"/*.background
 }
 
 # Ends with `N passed, N failed, N skipped`: the sum of the test runner's reports, plus one failure for each other step
 # that failed. Returns 0 only if nothing failed.
 summarize() {
-  local passed=0 failed=0 skipped=0 name code seconds step_passed step_failed step_skipped
-  while read -r name code seconds; do
+  local passed=0 failed=0 skipped=0 name code seconds cpu step_passed step_failed step_skipped
+  while read -r name code seconds cpu; do
     read -r step_passed _ step_failed _ step_skipped _ < <(
       grep -aE '^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$' "$logs/$name" | tail -n 1
     )
@@ -64,7 +66,7 @@ summarize() {
     passed=$((passed + ${step_passed:-0}))
     failed=$((failed + ${step_failed:-0}))
     skipped=$((skipped + ${step_skipped:-0}))
-    echo "$name: exit code $code after $seconds s"
+    echo "$name: exit code $code after $seconds s, with $cpu s of CPU"
     grep -aE '^(slowest|failed|skipped): ' "$logs/$name"
   done <"$logs/steps"
   echo "whole run: $SECONDS s"

@@ -41,7 +41,7 @@ describe('the summary line', { timeout: 120_000 }, () => {
     expect({ status, last }).toEqual({ status: 0, last: '3 passed, 0 failed, 0 skipped' });
     const seconds = lines.flatMap((line) => /^slowest: +([\d.]+) s [abc]\.test\.js$/.exec(line)?.[1] ?? []).map(Number);
     expect(seconds).toHaveLength(3);
-    expect(readFileSync(record, 'utf8')).toMatch(/^([\d.]+\t[abc]\.test\.js\n){3}$/);
+    expect(readFileSync(record, 'utf8')).toMatch(/^([\d.]+\t\?\t[abc]\.test\.js\n){3}$/);
     expect(seconds).toEqual([...seconds].sort((left, right) => right - left));
   });
 

@@ -5,7 +5,7 @@ import { FULL_TAG, IN_GATE } from './gate.js';
 
 /** If this variable is 1, as in `.ci/run`, a skipped test fails the run. */
 const FORBID_SKIPS = 'FENCEPOST_FORBID_SKIPS';
-/** If this variable names a file, as in `.ci/run`, the seconds and the path of every test file are appended to it. */
+/** If this variable names a file, as in `.ci/run`, it gets the wall seconds, CPU seconds and path of each test file. */
 const DURATIONS = 'FENCEPOST_DURATIONS';
 /** The number of files in the list of the slowest. */
 const SLOWEST = 20;
@@ -47,16 +47,19 @@ export default class Tally implements Reporter {
       process.stdout.write(`error in ${nameOf(test.module, test)}: ${firstLine(result.errors[0])}\n`);
   }
 
+  onTestModuleEnd(module: TestModule): void {
+    const record = process.env[DURATIONS];
+    const { file, wall, cpu } = secondsOf(module);
+    if (record !== undefined) appendFileSync(record, `${wall}\t${cpu}\t${file}\n`);
+  }
+
   onTestRunEnd(modules: readonly TestModule[], errors: readonly SerializedError[]): void {
     this.#passed = 0;
     this.#failed = errors.length;
     this.#failures = errors.map((error) => `failed: outside of a test: ${firstLine(error)}`);
     this.#skipped = [];
-    const durations = durationsOf(modules);
-    this.#slowest = durations.slice(0, SLOWEST).map(({ file, seconds }) => `slowest: ${seconds.padStart(6)} s ${file}`);
-    const record = process.env[DURATIONS];
-    if (record !== undefined)
-      appendFileSync(record, durations.map(({ file, seconds }) => `${seconds}\t${file}\n`).join(''));
+    const slowestFirst = modules.map(secondsOf).sort((left, right) => Number(right.wall) - Number(left.wall));
+    this.#slowest = slowestFirst.slice(0, SLOWEST).map(({ file, wall }) => `slowest: ${wall.padStart(6)} s ${file}`);
     for (const module of modules) {
       let failures = 0;
       for (const test of module.children.allTests()) {
@@ -86,15 +89,11 @@ export default class Tally implements Reporter {
   }
 }
 
-/** Returns the time of each file, slowest first. A file's time includes its imports and hooks. */
-function durationsOf(modules: readonly TestModule[]): { file: string; seconds: string }[] {
-  return modules
-    .map((module) => {
-      const { collectDuration, duration } = module.diagnostic();
-      return { file: module.relativeModuleId, ms: collectDuration + duration };
-    })
-    .sort((left, right) => right.ms - left.ms)
-    .map(({ file, ms }) => ({ file, seconds: (ms / 1_000).toFixed(1) }));
+/** A file's times include its imports and hooks. Its CPU time is `?` if `cpu-time.setup.ts` could not measure it. */
+function secondsOf(module: TestModule): { file: string; wall: string; cpu: string } {
+  const format = (ms: number | undefined): string => (ms === undefined ? '?' : (ms / 1_000).toFixed(1));
+  const { collectDuration, duration } = module.diagnostic();
+  return { file: module.relativeModuleId, wall: format(collectDuration + duration), cpu: format(module.meta().cpuMs) };
 }
 
 function nameOf(module: TestModule, test: TestCase): string {

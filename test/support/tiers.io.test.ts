@@ -26,9 +26,10 @@ function testFilesIn(folder: string): string[] {
 }
 
 // The full run filters no tags and fails on a skipped test, so it runs every test of these files.
-it('the full run has every test file in exactly one tier, except the test of real pods', () => {
+it('the full run has every test file in exactly one tier, except those of real pods and of leaks', () => {
   const pods = 'test/suites/deploy/pods/chart.kubernetes.test.ts';
-  expect([...listed.map(({ path }) => path), pods].sort()).toEqual(testFilesIn('test').sort());
+  const leaks = 'test/guard/outbox/endurance.soak.test.ts';
+  expect([...listed.map(({ path }) => path), pods, leaks].sort()).toEqual(testFilesIn('test').sort());
   expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain('npm run test:kubernetes');
 });
 

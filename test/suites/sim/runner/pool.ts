@@ -1,6 +1,7 @@
 /** The parent side of the worker processes. A worker runs seeds of one bundle, with a timeout for each seed. */
 import { type ChildProcess, fork } from 'node:child_process';
 import type { RunResult } from '../result.js';
+import { startHangTimer } from './hang-timer.js';
 import type { RunRequest, Reply, WireOptions } from './worker.js';
 
 /** A seed that takes longer than this counts as hung. The limit allows for a heavily loaded machine. */
@@ -55,7 +56,7 @@ export class Worker {
         stderrTail = (stderrTail + data.toString()).slice(-STDERR_TAIL_CHARS);
       };
       const end = (result: RunResult): void => {
-        clearTimeout(timer);
+        cancelTimer();
         child.off('message', onMessage);
         child.off('exit', died);
         child.stderr?.off('data', listen);
@@ -69,10 +70,10 @@ export class Worker {
         this.#child = undefined;
         end(brokenRun(seed, 'DIED', `the process ended with ${code ?? signal ?? 'no exit code'}\n${stderrTail}`));
       };
-      const timer = setTimeout(() => {
+      const cancelTimer = startHangTimer(child.pid, hungMs, () => {
         this.close();
         end(brokenRun(seed, 'HUNG', `no result within ${hungMs / 1_000} s`));
-      }, hungMs);
+      });
       child.on('message', onMessage);
       child.on('exit', died);
       child.stderr?.on('data', listen);

@@ -18,9 +18,8 @@ import { Producers } from './producers.js';
 import { type Route, startRoute, TTL_MS } from './route.js';
 import { diskMiB, REPORTS_HEAP, usageOf, usageWithHeap } from './usage.js';
 
-/** With 0, each fault strikes once, and growth is only reported. */
-const MINUTES = Number(process.env['FENCEPOST_ENDURANCE_MINUTES'] ?? 0);
-const ROUND_MS = MINUTES > 0 ? 30_000 : 0;
+const MINUTES = Number(process.env['FENCEPOST_ENDURANCE_MINUTES'] ?? 60);
+const ROUND_MS = 30_000;
 /** The pause between the steps of a lane, which keeps the whole test near half a core. */
 const PACE_MS = 500;
 const FOLDER = join(ROOT, '.cache/endurance');
@@ -101,9 +100,9 @@ it('no process keeps growing, and the payments stay exact', { timeout: (MINUTES 
   const route = await startRoute(context, 3, { config: { historyBytes: 2 ** 20 }, variables: REPORTS_HEAP });
   await route.migrate();
   // The memory of Go's race detector grows by itself.
-  const go = { race: MINUTES === 0 };
+  const go = { race: false };
   const producers = await Producers.start(route, go);
-  if (MINUTES > 0) await burst(route, 200_000);
+  await burst(route, 200_000);
   const named = await startClients(route, go);
   const clients = Object.values(named);
   const receivers = [await route.startReceiver()];
@@ -169,7 +168,6 @@ it('no process keeps growing, and the payments stay exact', { timeout: (MINUTES 
   }
 
   expect(totals.handoffs).toBeGreaterThan(0);
-  if (MINUTES === 0) return;
   process.stdout.write(report());
   expect(totals.failedHandoffs).toBeLessThan(totals.handoffs / 10);
   const leaks = trendsOf(samples).filter(

@@ -1,4 +1,4 @@
-/** The commands of the troubleshooting page explain five incidents, after a million other grants and a rolling restart. */
+/** The commands of the troubleshooting page explain five incidents, after many other grants and a rolling restart. */
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { type Client, connect } from '../../src/client/index.js';
@@ -7,7 +7,8 @@ import { until } from '../support/until.js';
 import { ProcessCluster } from '../support/processes/cluster.js';
 import { fencepost } from '../support/processes/package.js';
 
-const GRANTS = 1_000_000;
+/** `npm run soak` makes a million. */
+const GRANTS = Number(process.env['FENCEPOST_HISTORY_GRANTS'] ?? 100_000);
 const PAGE = readFileSync('docs/operations/troubleshooting.md', 'utf8');
 const LONG = { ttlMs: 120_000, waitMs: 3_600_000 };
 
@@ -23,7 +24,7 @@ async function flood(client: Client, from: number, to: number): Promise<void> {
 it('explains each incident with one command', { timeout: 1_500_000 }, async () => {
   // The history is too small for the flood, so the incidents must also survive its pruning.
   await using cluster = await ProcessCluster.started({
-    config: { historyBytes: '2MiB', monitoredDomains: ['app/nightly', 'app/report'] },
+    config: { historyBytes: 2 * GRANTS, monitoredDomains: ['app/nightly', 'app/report'] },
   });
   const env = { FENCEPOST_ENDPOINTS: cluster.endpoints.join(), TZ: 'UTC' };
   const run = async (...words: string[]) => (await fencepost(words, { env }).success()).stdout;

@@ -1,0 +1,5 @@
+/** Makes `dist` and the packages of `test/support/third-party` final, so that checks and tests can run side by side. */
+import { build, installServers } from './prepare.js';
+
+if (!installServers()) process.exit(1);
+build({ typeCheck: true });
