@@ -33,6 +33,11 @@ it('the full run has every test file in exactly one tier, except those of real p
   expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain('npm run test:kubernetes');
 });
 
+it('every folder of test mirrors one of src, except for the suites and their support', () => {
+  const sources = readdirSync('src');
+  expect(readdirSync('test').filter((name) => !sources.includes(name))).toEqual(['suites', 'support']);
+});
+
 it('.ci/run has a part for each slow tier, and the workflow has a job for each part', () => {
   const { status, stdout } = spawnSync('bash', ['.ci/run', '--all', 'misspelt'], { encoding: 'utf8' });
   expect(status).toBe(1);
