@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
 
-const SOURCES = ['clients/java', 'examples/java', 'proto'];
-/** The jar's SQL and Lua. A release before 0.4.0 lacks these folders. */
-const GUARD_FILES = ['clients/go/sqlfence/fencing', 'clients/go/redisfence/fencing'];
+const SOURCES = ['clients/java', 'proto'];
+/** The jar's SQL and Lua, and the example. An earlier release may lack these folders. */
+const NEWER_SOURCES = ['clients/go/sqlfence/fencing', 'clients/go/redisfence/fencing', 'examples/java'];
 
 function sourcesIn(root: string): string[] {
-  return [...SOURCES, ...GUARD_FILES.filter((folder) => existsSync(join(root, folder)))];
+  return [...SOURCES, ...NEWER_SOURCES.filter((folder) => existsSync(join(root, folder)))];
 }
 
 /** Why the tests that need Java must be skipped, or undefined if they can run. */
@@ -50,7 +50,8 @@ rm -rf java && mkdir java
 tar -c -C "$1" --exclude=target --exclude=build $3 | tar -x -C java
 cd java/clients/java
 # The example gets the same checks. The linter requires a package.
-sed '1s/^/package dev.fencepost.example; /' ../../examples/java/Worker.java >tests/src/test/java/Worker.java
+test ! -e ../../examples ||
+  sed '1s/^/package dev.fencepost.example; /' ../../examples/java/Worker.java >tests/src/test/java/Worker.java
 mvn --batch-mode --no-transfer-progress -Pcheck package -DskipTests
 touch "../../$2"`;
 
