@@ -89,12 +89,12 @@ export function floorProblem(floor: Revision | undefined, backup: InspectedBacku
 /** Loads the state as the first members will. Records that contradict each other would stop all of them at once. */
 function checkLoads(path: string, state: RestoredState): void {
   const { cluster, incarnation, revision, freezeMs, summary: saved } = state;
-  const history = { base: revision, start: 0 };
+  const numbering = { base: revision, start: 0 };
   const members: [] = [];
   const genesis = {
     cluster,
     incarnation,
-    history,
+    numbering,
     startTerm: 0,
     freezeMs,
     limits: saved.limits,
@@ -106,7 +106,7 @@ function checkLoads(path: string, state: RestoredState): void {
   try {
     replay({
       genesis,
-      snapshot: { ...position, configuration, configurationIndex: history.start },
+      snapshot: { ...position, configuration, configurationIndex: numbering.start },
       summary,
       records: records.map(({ key, value }) => decodeStateRecord(key, value)),
       entries: [],

@@ -12,7 +12,7 @@ export function revisionOfSnapshot(
   genesis: Genesis,
   { meta, summary }: Pick<StoredChunk, 'meta' | 'summary'>,
 ): Revision {
-  return revisionAt(genesis.history, meta.index, summary.skipped);
+  return revisionAt(genesis.numbering, meta.index, summary.skipped);
 }
 
 /** Builds the state of a snapshot and applies all of `entries` that follow it. */
@@ -20,7 +20,7 @@ export function replay(loaded: Pick<Loaded, 'genesis' | 'snapshot' | 'summary' |
   const { genesis, snapshot, summary, records, entries } = loaded;
   const state = createState(
     summary,
-    genesis.history,
+    genesis.numbering,
     revisionOfSnapshot(genesis, { meta: snapshot, summary }),
     records,
   );

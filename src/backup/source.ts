@@ -56,7 +56,7 @@ async function* openCurrent(
       assert(first !== undefined, 'a snapshot has no chunk');
       const revision = revisionOfSnapshot(genesis, first);
       // A member that was added to a restored cluster holds an empty state until its first snapshot arrives.
-      const isPlaceholder = genesis.stateDigest !== '' && first.meta.index === genesis.history.start;
+      const isPlaceholder = genesis.stateDigest !== '' && first.meta.index === genesis.numbering.start;
       isCurrent = revision >= (atLeast ?? 0) && !isPlaceholder;
       if (isCurrent) return { reader, first };
       if (waitedMs >= CATCH_UP_MS) {

@@ -45,7 +45,7 @@ async function saveSurvivor(survivor: string, file: string): Promise<VerifiedBac
   const owner = await withRecoveryAdvice(survivor, () => ownerOf(survivor, nodeFiles));
   const loaded = await withRecoveryAdvice(survivor, () => readMember(survivor, owner));
   const { genesis, snapshot } = loaded;
-  if (genesis.stateDigest !== '' && snapshot.index === genesis.history.start)
+  if (genesis.stateDigest !== '' && snapshot.index === genesis.numbering.start)
     throw new DirectoryRefused(survivor, "has not received the cluster's state yet", USE_ANOTHER_SOURCE);
   const { header, state } = await withRecoveryAdvice(survivor, () => survivorState(loaded, owner.node, Date.now()));
   return await writeBackup(file, pieces(header, state));

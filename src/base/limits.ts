@@ -106,7 +106,7 @@ export const MAX_UNCOMMITTED_BYTES = 16 * 1024 * 1024;
 export const ACQUIRE_FRACTION = 0.75;
 /** A new leader starts this many timers per tick for each of leases, waiters and cool-downs: a few ms of work. */
 export const TIMERS_PER_TICK = 5_000;
-/** The budget of each kind of paced work in one step, in approximate microseconds. See `replica/pacing.ts`. */
+/** The budget of each kind of deferrable work in one step, in approximate microseconds. See `replica/step-budget.ts`. */
 export const STEP_BUDGET = 15_000;
 /** A leader rejects client commands above this many committed but unapplied entries. */
 export const MAX_UNAPPLIED_ENTRIES = 50_000;

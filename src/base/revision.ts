@@ -11,7 +11,7 @@ export type Revision = Brand<number, 'Revision'>;
 export const ZERO_REVISION = 0 as Revision;
 
 /** Maps the Raft indexes of one incarnation to revisions. */
-export interface History {
+export interface Numbering {
   /** The wall clock at bootstrap, in microseconds since 1970, or more; see `bootstrap/base.ts`. */
   readonly base: Revision;
   /** The Raft index of the incarnation's initial snapshot. The first entry has index `start + 1`. */
@@ -22,9 +22,9 @@ export interface History {
  * Returns `base + (index − start) + skipped`. `skipped` is the number of revisions that leaders have skipped up to
  * `index`, to keep up with the wall clock. No other function converts an index to a revision.
  */
-export function revisionAt(history: History, index: number, skipped = 0): Revision {
-  const revision = history.base + (index - history.start) + skipped;
-  if (index < history.start) throw violation`index ${index} is before the incarnation's start ${history.start}`;
+export function revisionAt(numbering: Numbering, index: number, skipped = 0): Revision {
+  const revision = numbering.base + (index - numbering.start) + skipped;
+  if (index < numbering.start) throw violation`index ${index} is before the incarnation's start ${numbering.start}`;
   if (!Number.isSafeInteger(revision)) throw violation`revision ${revision} of index ${index} is not a safe integer`;
   return revision as Revision;
 }

@@ -64,7 +64,7 @@ export function decideGenesis(options: BootstrapOptions, time: Time, peers: read
     genesis: {
       incarnation: options.incarnation,
       cluster,
-      history: { base, start: 0 },
+      numbering: { base, start: 0 },
       startTerm: 0,
       freezeMs,
       limits: restored?.limits ?? options.limits,

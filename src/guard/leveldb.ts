@@ -13,7 +13,7 @@ import { Mutex } from './core/mutex.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
-import { openTenure, RUN } from './core/tenure.js';
+import { openHandle, RUN } from './core/open.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutError, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from './core/types.js';
 
@@ -197,7 +197,7 @@ export function levelFence<K, V>(
     fenced: (lease, work) =>
       calls.call(lease, (call) => (call.readOnly ? runReader(call, work) : run(lease, work, call))),
     run: (lease, work) => run(lease, work),
-    open: (lease) => openTenure<Tenure<K, V>['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+    open: (lease) => openHandle<Tenure<K, V>['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     fence: (domain) => mutex.run(() => read(domain)),
     allowIssuer: (domain, cluster) =>
       mutex.run(async () => {

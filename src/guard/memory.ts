@@ -17,7 +17,7 @@ import { type DomainState, stateOf, StoredFences } from './core/memory-fences.js
 import { type FencedCall, FencedCalls } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
-import { openTenure } from './core/tenure.js';
+import { openHandle } from './core/open.js';
 import {
   withTimeout,
   type WorkTimeOptions,
@@ -252,7 +252,7 @@ function createGuard<R>(
   return {
     fenced: (lease, work) => calls.call(lease, (call) => run(lease, work, call)),
     run: (lease, work) => run(lease, work),
-    open: (lease) => openTenure<MemoryTenure<R>['run']>(lease, (opened) => (work) => run(opened, work)),
+    open: (lease) => openHandle<MemoryTenure<R>['run']>(lease, (opened) => (work) => run(opened, work)),
     fence: (domain) => states.get(domain)?.fence,
   };
 }

@@ -90,10 +90,10 @@ export class LeaseHistory {
 
   /** A restored cluster certainly had a past. Any other may have had one, which matters if the call asks about it. */
   #beforeBootstrap({ token, sinceUnixMs, untilUnixMs }: GetHistoryCall): HistoryGap[] {
-    const { history, stateDigest } = this.#context.genesis;
+    const { numbering, stateDigest } = this.#context.genesis;
     // The base is the time of the bootstrap in microseconds, unless a floor or a restore has raised it.
-    const toUnixMs = Math.min(Math.floor(history.base / 1_000), this.local.earliestUnixMs);
-    if (token > history.base || sinceUnixMs > toUnixMs) return [];
+    const toUnixMs = Math.min(Math.floor(numbering.base / 1_000), this.local.earliestUnixMs);
+    if (token > numbering.base || sinceUnixMs > toUnixMs) return [];
     const asked = token > 0 || sinceUnixMs > 0 || (untilUnixMs > 0 && untilUnixMs <= toUnixMs);
     return asked || stateDigest !== '' ? [{ fromUnixMs: 0, toUnixMs, reason: 'before_bootstrap' }] : [];
   }

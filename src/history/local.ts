@@ -40,7 +40,7 @@ export class LocalHistory {
   constructor(context: Readonly<Context>, { dataDir, historyBytes }: HistorySettings, log: Pick<Log, 'warn'>) {
     this.#context = context;
     this.#maxBytes = historyBytes;
-    this.#store = new HistoryStore(dataDir, context.lease.history.base, (file, error) => {
+    this.#store = new HistoryStore(dataDir, context.lease.numbering.base, (file, error) => {
       this.#errors++;
       log.warn('skipped an unreadable file of the lease history; queries will ask the other members', {
         file,

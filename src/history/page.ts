@@ -33,7 +33,7 @@ export async function readPage(
   from: HistoryCursor,
 ): Promise<GetHistoryAnswer> {
   const endAt = performance.now() + PAGE_MS;
-  const { base } = state.history;
+  const { base } = state.numbering;
   const tenures: TenureView[] = [];
   const gaps: HistoryGap[] = [];
   let next = from.revision === LIVE ? addLive(state, call, from.after, tenures) : from;

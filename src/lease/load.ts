@@ -2,7 +2,7 @@
 import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { StringMap } from '../base/collections/string-map.js';
 import { leasedDomainProblem, MAX_SLOTS, nameOf, prefixProblem, slotOf } from '../base/domain.js';
-import { type History, type Revision, ZERO_REVISION } from '../base/revision.js';
+import { type Numbering, type Revision, ZERO_REVISION } from '../base/revision.js';
 import { createFifo, push } from '../base/collections/fifo.js';
 import { MIN_SLOTS } from '../base/semaphores.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
@@ -58,11 +58,11 @@ interface Sorted {
  */
 export function createState(
   summary: StateSummary,
-  history: History,
+  numbering: Numbering,
   appliedRevision: Revision,
   records: Iterable<StateRecord>,
 ): State {
-  const steps = loadInSteps(summary, history, appliedRevision, records);
+  const steps = loadInSteps(summary, numbering, appliedRevision, records);
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
@@ -72,15 +72,15 @@ export function createState(
 /** Does what {@link createState} does, in steps. Each step yields its cost, in about microseconds. */
 export function* loadInSteps(
   summary: StateSummary,
-  history: History,
+  numbering: Numbering,
   appliedRevision: Revision,
   records: Iterable<StateRecord>,
 ): Generator<number, State> {
   const { limits, forgotten, grantsFrozen, clusterVersion = FIRST_CLUSTER_VERSION, skipped = 0 } = summary;
   checkLimits(limits);
   check(
-    appliedRevision >= history.base,
-    () => `its revision ${appliedRevision} is below the incarnation's base ${history.base}`,
+    appliedRevision >= numbering.base,
+    () => `its revision ${appliedRevision} is below the incarnation's base ${numbering.base}`,
   );
   check(
     forgotten <= appliedRevision,
@@ -88,7 +88,7 @@ export function* loadInSteps(
   );
   const state: State = {
     revision: appliedRevision,
-    history,
+    numbering,
     skipped,
     clusterVersion,
     limits,
@@ -329,7 +329,7 @@ function* loadFinished(state: State, requests: FinishedRequest[]): Generator<num
 
 /** Checks that `revision` is above the base and not above the applied revision. `what` begins the error message. */
 function checkRevision(state: State, revision: Revision, what: () => string): void {
-  check(revision > state.history.base, () => `${what()}, not above the incarnation's base ${state.history.base}`);
+  check(revision > state.numbering.base, () => `${what()}, not above the incarnation's base ${state.numbering.base}`);
   check(revision <= state.revision, () => `${what()}, above the applied revision ${state.revision}`);
 }
 

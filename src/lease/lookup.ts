@@ -176,12 +176,12 @@ function sharedEnd(state: State, { domain, token }: LeaseKey): Pick<EndedView, '
   if (state.shared.get(domain)?.token === token)
     return { reason: 'never_granted', note: 'the lease is shared; renew or release the share that its grant names' };
   const first = finishedLease(state, { domain: slotDomain(domain, 0), token });
-  if (first === undefined || !heldShare(first) || token <= state.history.base) return undefined;
+  if (first === undefined || !heldShare(first) || token <= state.numbering.base) return undefined;
   return { reason: 'unspecified', note: 'the lease was shared, and all its shares have ended' };
 }
 
 function forgottenReason(state: State, token: Revision): EndReason {
-  if (token <= state.history.base) return 'earlier_history';
+  if (token <= state.numbering.base) return 'earlier_history';
   return token > state.requests.forgotten ? 'never_granted' : 'unspecified';
 }
 

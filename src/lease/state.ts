@@ -5,7 +5,7 @@
 import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import type { StringMap } from '../base/collections/string-map.js';
 import type { Domain } from '../base/ids.js';
-import type { History, Revision } from '../base/revision.js';
+import type { Numbering, Revision } from '../base/revision.js';
 import type { Fifo } from '../base/collections/fifo.js';
 import type { NameIndex } from './name-index.js';
 import type { Queue } from './queue.js';
@@ -16,7 +16,7 @@ import type { CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, StateSum
 export interface State {
   /** The revision of the last entry applied. */
   revision: Revision;
-  readonly history: History;
+  readonly numbering: Numbering;
   /** The number of revisions that the Advances of this incarnation have skipped. */
   skipped: number;
   /** See `base/cluster-version.ts`. */

@@ -89,7 +89,7 @@ class Trace {
     else if (effect.type === 'persist') this.#writes.set(effect.write.seq, nowMs);
     else if (effect.type === 'saveSnapshot') this.#snapshotStartedAt = nowMs;
     else if (effect.type === 'sendSnapshot')
-      this.#log.debug('a snapshot transfer started', { peer: effect.to.node, paced: effect.paced });
+      this.#log.debug('a snapshot transfer started', { peer: effect.to.node, paced: effect.throttled });
     else if (effect.type === 'forward') {
       const call = this.#calls.get(effect.id);
       if (call !== undefined) call.forwardedTo = effect.to;

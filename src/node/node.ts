@@ -22,7 +22,7 @@ import type { ApiOptions } from '../server/http/server.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
 import { DirectoryRefused } from '../storage/refused.js';
 import { retireDirectory, retirementOf } from '../storage/retired.js';
-import { isClientCall } from '../transport/snapshot-pace.js';
+import { isClientCall } from '../transport/snapshot-throttle.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
 import { checkForwarded } from '../credentials/access/forwarded.js';
@@ -382,7 +382,7 @@ export class Node {
     this.#watches.attach(dispatch);
     this.#timers.push(ticker.stop, watchDisk(this.#config.dataDir, this.#ports, this.#log, dispatch, this.#end));
     this.#timers.push(watchReplacement(replica.context, this.#transport.monitor, this.#retire.bind(this)));
-    const { base } = genesis.history;
+    const { base } = genesis.numbering;
     this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
   }
 

@@ -35,14 +35,14 @@ export function createContext(
   );
   const seed = nextUint32(createRandom(options.seed));
   const raft = createRaft(raftOptions(options, codec, seed), { hard, snapshot: meta, compactionPoint, entries });
-  const revision = snapshotRevision(genesis.history, meta.index, loaded.summary);
+  const revision = snapshotRevision(genesis.numbering, meta.index, loaded.summary);
   return {
     options,
     codec,
     meter,
     genesis,
     raft,
-    lease: createState(loaded.summary, genesis.history, revision, loaded.records),
+    lease: createState(loaded.summary, genesis.numbering, revision, loaded.records),
     applied: meta.index,
     appliedTerm: meta.term,
     time: { nowMs: 0, unixMs: 0 },

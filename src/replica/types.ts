@@ -6,7 +6,7 @@ import type { Answer, Call, ForwardableCall, Header } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
 import type * as stored from '../base/generated/internal.js';
 import type { DirectoryId, Incarnation, NodeId } from '../base/ids.js';
-import type { History, Revision } from '../base/revision.js';
+import type { Numbering, Revision } from '../base/revision.js';
 import type { WatchCall, WatchUpdate } from '../base/watch.js';
 import type { StateChanges, StateLimits, StateRecord, StateSummary } from '../lease/types.js';
 import type {
@@ -29,11 +29,11 @@ export interface Time {
 }
 
 /**
- * The bootstrap record, which starts an incarnation and serves as the snapshot at `history.start`. A data directory
+ * The bootstrap record, which starts an incarnation and serves as the snapshot at `numbering.start`. A data directory
  * accepts only one Genesis.
  */
-export interface Genesis extends Omit<stored.Genesis, keyof History> {
-  readonly history: History;
+export interface Genesis extends Omit<stored.Genesis, keyof Numbering> {
+  readonly numbering: Numbering;
 }
 
 /** A node's identity. It is part of every bootstrap message, and is the first frame of every peer stream. */
@@ -233,7 +233,7 @@ export type Effect =
       readonly term: number;
       readonly request: number;
       /** True for a learner's first snapshot, which is throttled to leave capacity for clients. */
-      readonly paced: boolean;
+      readonly throttled: boolean;
     }
   | { readonly type: 'abortSnapshot'; readonly to: Member }
   /** Write and sync this chunk under the staging prefix, and report `staged`. Sequence 0 clears the prefix first. */

@@ -16,7 +16,7 @@ export interface FirstState {
 /** Returns the state at the incarnation's start, which is empty. */
 export function emptyState(genesis: Genesis): FirstState {
   return {
-    position: { index: genesis.history.start, term: genesis.startTerm },
+    position: { index: genesis.numbering.start, term: genesis.startTerm },
     summary: { forgotten: ZERO_REVISION, grantsFrozen: genesis.freezeMs > 0, limits: genesis.limits },
     records: [],
   };
@@ -28,8 +28,8 @@ export function emptyState(genesis: Genesis): FirstState {
  * leader must send it a snapshot. If both states had the same index, that member would apply the log to the empty state.
  */
 export function restoredState(genesis: Genesis, restored: Pick<RestoredState, 'summary' | 'records'>): FirstState {
-  const position = { index: genesis.history.start + 1, term: genesis.startTerm + 1 };
-  const revision = revisionAt(genesis.history, position.index);
+  const position = { index: genesis.numbering.start + 1, term: genesis.startTerm + 1 };
+  const revision = revisionAt(genesis.numbering, position.index);
   return {
     position,
     summary: restoredSummary(restored.summary, genesis),

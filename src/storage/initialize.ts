@@ -52,7 +52,7 @@ export async function storeGenesis(
     hard: { term: position.term, vote: undefined },
     compactionPoint: position,
     entries: [],
-    snapshot: { ...position, configuration, configurationIndex: genesis.history.start },
+    snapshot: { ...position, configuration, configurationIndex: genesis.numbering.start },
     summary,
     records,
   };
@@ -113,12 +113,12 @@ export async function writeContents(
 /** Returns the end of the log. */
 async function writeDatabase(databases: Databases, location: string, contents: Contents): Promise<ChainPosition> {
   const { genesis, hard, entries, snapshot, summary, records } = contents;
-  const { incarnation, history } = genesis;
+  const { incarnation, numbering } = genesis;
   const table = new TableSum();
   for (const { key, value } of records) table.put(key, value);
   const compactionPoint = chainStart(genesis, contents.compactionPoint.index, contents.compactionPoint.term);
   const { count, sum } = table;
-  const meta = { prefix: FIRST_PREFIX, snapshot, incarnation, history, compactionPoint, count, sum, summary };
+  const meta = { prefix: FIRST_PREFIX, snapshot, incarnation, numbering, compactionPoint, count, sum, summary };
   const keyOf = tableKeys(FIRST_PREFIX);
   const operations: Operation[] = [
     { type: 'put', key: GENESIS_KEY, value: sealGenesis(genesis) },

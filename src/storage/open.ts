@@ -136,10 +136,10 @@ function checkHardState(hard: NumberedHardState, mark: NumberedMark): void {
   }
 }
 
-function checkTableMeta({ incarnation, history, snapshot, compactionPoint }: TableMeta, genesis: Genesis): void {
+function checkTableMeta({ incarnation, numbering, snapshot, compactionPoint }: TableMeta, genesis: Genesis): void {
   const what = 'the snapshot meta record';
-  const { base, start } = genesis.history;
-  if (incarnation !== genesis.incarnation || history.base !== base || history.start !== start) {
+  const { base, start } = genesis.numbering;
+  if (incarnation !== genesis.incarnation || numbering.base !== base || numbering.start !== start) {
     throw new CorruptBytes(what, 'has a different incarnation, base or start index than Genesis');
   }
   if (

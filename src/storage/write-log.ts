@@ -85,14 +85,14 @@ async function switchTable(disk: DiskState, meta: SnapshotMeta): Promise<readonl
     () => `snapshot ${meta.index} is below the compaction point ${disk.log.compactionPoint.index}`,
   );
   await disk.mark.lower(markAt(disk, lastRetained));
-  const { incarnation, history } = disk.genesis;
+  const { incarnation, numbering } = disk.genesis;
   const compactionPoint = chainStart(disk.genesis, meta.index, meta.term);
   const { prefix, sum, summary } = staged;
   const record = {
     prefix,
     snapshot: meta,
     incarnation,
-    history,
+    numbering,
     compactionPoint: compactionPoint,
     count: sum.count,
     sum: sum.sum,

@@ -57,13 +57,13 @@ export async function performSnapshotSave(disk: DiskState, encoded: EncodedSnaps
   for (const first of disk.log.compact(Math.min(encoded.keepFrom, snapshot.index + 1))) {
     operations.push({ type: 'del', key: blockKey(first) });
   }
-  const { incarnation, history } = disk.genesis;
+  const { incarnation, numbering } = disk.genesis;
   const { compactionPoint } = disk.log;
   const meta = {
     prefix,
     snapshot,
     incarnation,
-    history,
+    numbering,
     compactionPoint: compactionPoint,
     count: sum.count,
     sum: sum.sum,

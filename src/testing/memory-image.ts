@@ -51,8 +51,8 @@ export interface MemoryImage {
 
 /** Returns the disk contents of a member that has just stored `genesis`. */
 export function newImage(genesis: Genesis): MemoryImage {
-  const { history, startTerm, members, limits, freezeMs } = genesis;
-  const position = { index: history.start, term: startTerm };
+  const { numbering, startTerm, members, limits, freezeMs } = genesis;
+  const position = { index: numbering.start, term: startTerm };
   const configuration = { voters: members, outgoing: [], learners: [], addresses: [] };
   return {
     genesis,
@@ -61,7 +61,7 @@ export function newImage(genesis: Genesis): MemoryImage {
     entries: [],
     table: {
       records: new Map(),
-      snapshot: { ...position, configuration, configurationIndex: history.start },
+      snapshot: { ...position, configuration, configurationIndex: numbering.start },
       summary: { forgotten: ZERO_REVISION, grantsFrozen: freezeMs > 0, limits },
       count: 0,
       sum: ZERO_DIGEST,

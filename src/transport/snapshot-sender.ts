@@ -9,7 +9,7 @@ import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { asBuffer, CONNECT_TIMEOUT_MS, peerErrorMessage } from './channel.js';
 import { helloProblem } from './handshake.js';
 import type { Dial, Platform } from './platform.js';
-import { paceAfter, PACED_CHUNK_BYTES, QUIET_MS, speedUp } from './snapshot-pace.js';
+import { throttleAfter, THROTTLED_CHUNK_BYTES, QUIET_MS, speedUp } from './snapshot-throttle.js';
 
 /** The parameters of one snapshot transfer. */
 export interface SnapshotJob {
@@ -19,8 +19,8 @@ export interface SnapshotJob {
   readonly self: Hello;
   readonly term: number;
   readonly request: number;
-  /** Whether `snapshot-pace.ts` limits the rate while clients call. Otherwise only the follower's speed does. */
-  readonly paced: boolean;
+  /** Whether `snapshot-throttle.ts` limits the rate while clients call. Otherwise only the follower's speed does. */
+  readonly throttled: boolean;
   readonly lastCallAt: () => number;
   readonly open: () => SnapshotReader;
 }
@@ -98,11 +98,11 @@ export class SnapshotSender {
   }
 
   async #sendAll(): Promise<void> {
-    const { term, request, paced } = this.#job;
+    const { term, request, throttled } = this.#job;
     const reader = this.#job.open();
     try {
       let complete = false;
-      let chunkBytes = paced ? PACED_CHUNK_BYTES : SNAPSHOT_CHUNK_BYTES;
+      let chunkBytes = throttled ? THROTTLED_CHUNK_BYTES : SNAPSHOT_CHUNK_BYTES;
       for (let sequence = 0; this.#failure === undefined; sequence += 1) {
         const began = this.#platform.nowMs();
         const piece = await reader.next(chunkBytes);
@@ -110,12 +110,12 @@ export class SnapshotSender {
         this.#index = piece.meta.index;
         complete = piece.total !== undefined;
         await this.#write(asBuffer(partFrame(encodeChunk({ ...piece, term, request, sequence }))));
-        if (!paced || complete) continue;
+        if (!throttled || complete) continue;
         const now = this.#platform.nowMs();
         const hasClients = now - this.#job.lastCallAt() < QUIET_MS;
-        const pace = hasClients ? paceAfter(piece.records, chunkBytes, now - began) : speedUp(chunkBytes);
-        chunkBytes = pace.chunkBytes;
-        if (pace.delayMs > 0) await this.#sleep(pace.delayMs);
+        const throttle = hasClients ? throttleAfter(piece.records, chunkBytes, now - began) : speedUp(chunkBytes);
+        chunkBytes = throttle.chunkBytes;
+        if (throttle.delayMs > 0) await this.#sleep(throttle.delayMs);
       }
       if (!complete && this.#failure === undefined) throw new Error('the snapshot ended without its last chunk');
     } finally {

@@ -48,7 +48,7 @@ export interface TransportOptions {
   readonly lastPosition: () => Position | undefined;
   /** Opens the latest durable snapshot for a follower. */
   readonly openSnapshot: () => SnapshotReader;
-  /** Returns the monotonic time of this node's last client call. A paced snapshot yields only to recent calls. */
+  /** Returns the monotonic time of this node's last client call. A throttled snapshot yields only to recent calls. */
   readonly lastCallAt: () => number;
   readonly log: Log;
 }
@@ -184,7 +184,7 @@ export class PeerTransport implements Transport {
         this.#identify({ node: effect.node, peerAddress: effect.peerAddress });
         return;
       case 'sendSnapshot':
-        this.#sendSnapshot(effect.to, effect.term, effect.request, effect.paced);
+        this.#sendSnapshot(effect.to, effect.term, effect.request, effect.throttled);
         return;
       case 'abortSnapshot':
         this.#abortSnapshot(effect.to.node);
@@ -319,7 +319,7 @@ export class PeerTransport implements Transport {
     this.#probes.add(running);
   }
 
-  #sendSnapshot(to: Member, term: number, request: number, paced: boolean): void {
+  #sendSnapshot(to: Member, term: number, request: number, throttled: boolean): void {
     this.#abortSnapshot(to.node);
     const self = this.#self;
     const address = this.#peers.get(to.node)?.address;
@@ -328,7 +328,7 @@ export class PeerTransport implements Transport {
       return;
     }
     const { openSnapshot: open, lastCallAt } = this.#options;
-    const job = { to, address, self, term, request, paced, lastCallAt, open };
+    const job = { to, address, self, term, request, throttled, lastCallAt, open };
     const sender = new SnapshotSender(this.#platform, job, ({ type, index, reason }) => {
       this.#transfers.delete(sender);
       if (type === 'aborted') return;

@@ -19,8 +19,8 @@ describe('bootstrap', () => {
     expect(first).toBeDefined();
     expect(records(fixture)).toEqual([first, first, first]);
     const genesis = fixture.member('n2').formed;
-    expect(genesis?.history.base).toBeGreaterThanOrEqual((START_UNIX_MS + 4_000) * 1_000);
-    expect(genesis?.history.base).toBeLessThan((START_UNIX_MS + 7_000) * 1_000);
+    expect(genesis?.numbering.base).toBeGreaterThanOrEqual((START_UNIX_MS + 4_000) * 1_000);
+    expect(genesis?.numbering.base).toBeLessThan((START_UNIX_MS + 7_000) * 1_000);
     expect(genesis?.members.map(({ node }) => node)).toEqual(['n1', 'n2', 'n3']);
   });
 
@@ -109,7 +109,7 @@ describe('bootstrap', () => {
     const floor = ((START_UNIX_MS + 86_400_000) * 1_000) as Revision;
     const fixture = new BootstrapFixture(['n1'], { floor });
     fixture.run(1_000);
-    expect(fixture.member('n1').formed?.history.base).toBeGreaterThanOrEqual(floor + 86_400_000_000);
+    expect(fixture.member('n1').formed?.numbering.base).toBeGreaterThanOrEqual(floor + 86_400_000_000);
   });
 
   it('rejects a different cluster name and a different member list', () => {
@@ -216,7 +216,7 @@ describe('bootstrap', () => {
     fixture.run(2_000);
     const after = fixture.member('n1').formed;
     expect(after?.incarnation).not.toBe(before?.incarnation);
-    expect(after?.history.base ?? 0).toBeGreaterThan(before?.history.base ?? Infinity);
+    expect(after?.numbering.base ?? 0).toBeGreaterThan(before?.numbering.base ?? Infinity);
   });
 
   it('does not proceed beside a running cluster of the same name', () => {

@@ -60,7 +60,7 @@ describe('members that restored one backup', () => {
   it("begin at the clock, with the backup's digest, limits and freeze", () => {
     const genesis = outcome(cluster());
     expect(genesis).toMatchObject({ stateDigest: BACKUP.digest, limits: BACKUP.limits, freezeMs: 15_300 });
-    expect(genesis?.history.base).toBeGreaterThanOrEqual(START_UNIX_MS * 1_000);
+    expect(genesis?.numbering.base).toBeGreaterThanOrEqual(START_UNIX_MS * 1_000);
   });
 
   it('begin another incarnation with a higher base when they restore it again', () => {
@@ -68,7 +68,7 @@ describe('members that restored one backup', () => {
     second.start('n1');
     const [earlier, later] = [outcome(first), outcome(second)];
     expect(later?.incarnation).not.toBe(earlier?.incarnation);
-    expect(later?.history.base).toBe((earlier?.history.base ?? NaN) + 60_000_000);
+    expect(later?.numbering.base).toBe((earlier?.numbering.base ?? NaN) + 60_000_000);
   });
 
   it('use the highest floor and the longest freeze that any of them was given', () => {
@@ -77,35 +77,35 @@ describe('members that restored one backup', () => {
     const bySetting = cluster(BACKUP, { n3: { floor }, n2: { restored: { ...BACKUP, freezeMs: 20_000 } } });
     for (const genesis of [outcome(byRestore), outcome(bySetting)]) {
       expect(genesis?.freezeMs).toBe(20_000);
-      expect(genesis?.history.base).toBeGreaterThanOrEqual(floor + DAY_US);
+      expect(genesis?.numbering.base).toBeGreaterThanOrEqual(floor + DAY_US);
     }
   });
 
   it('add no margin to a floor that the clock has passed, so a rollback stays safe', () => {
     const floor = ((START_UNIX_MS - 1_000) * 1_000) as Revision;
-    expect(outcome(cluster({ ...BACKUP, floor }))?.history.base).toBe(outcome(cluster())?.history.base);
+    expect(outcome(cluster({ ...BACKUP, floor }))?.numbering.base).toBe(outcome(cluster())?.numbering.base);
   });
 
   it('get a higher base from a second attempt with the same floor', () => {
     const backup = { ...BACKUP, floor: ((START_UNIX_MS + HOUR_MS) * 1_000) as Revision };
     const [first, second] = [outcome(cluster(backup)), outcome(setClocks(cluster(backup), 60_000))];
-    expect(second?.history.base).toBe((first?.history.base ?? NaN) + 60_000_000);
+    expect(second?.numbering.base).toBe((first?.numbering.base ?? NaN) + 60_000_000);
   });
 
   it('add the margin if the cluster was ahead of the clock when an old backup was saved', () => {
     const genesis = outcome(cluster({ ...BACKUP, latestUnixMs: START_UNIX_MS - 3 * HOUR_MS }));
-    expect(genesis?.history.base).toBeGreaterThan((START_UNIX_MS + 2 * HOUR_MS) * 1_000 + DAY_US);
+    expect(genesis?.numbering.base).toBeGreaterThan((START_UNIX_MS + 2 * HOUR_MS) * 1_000 + DAY_US);
   });
 
   it.each([12, 20, 25])('begin above a backup that is %i years ahead of the clock', (years) => {
     const revision = (START_UNIX_MS * 1_000 + years * 366 * DAY_US) as Revision;
     for (const floor of [revision - 5, revision + 1_000] as Revision[])
-      expect(outcome(cluster({ ...BACKUP, revision, floor }))?.history.base).toBeGreaterThan(floor + DAY_US);
+      expect(outcome(cluster({ ...BACKUP, revision, floor }))?.numbering.base).toBeGreaterThan(floor + DAY_US);
   });
 
   it('do not follow the date that one wrong clock gave the backup', () => {
     const backup = { ...BACKUP, latestUnixMs: 2 * START_UNIX_MS, floor: BACKUP.revision };
-    expect(outcome(cluster(backup))?.history.base).toBeLessThan(START_UNIX_MS * 1_000 + 2 * DAY_US);
+    expect(outcome(cluster(backup))?.numbering.base).toBeLessThan(START_UNIX_MS * 1_000 + 2 * DAY_US);
   });
 
   it('wait for --form', () => {
@@ -127,7 +127,7 @@ describe('a restore with clocks that were set back', () => {
     expect(fixture.member('n1').refused).toContain(problem);
     expect(fixture.member('n1').refused).toContain('give --floor');
     const floored = setClocks(cluster(BACKUP, { n2: { floor: BACKUP.revision } }), aheadMs);
-    expect(outcome(floored)?.history.base).toBeGreaterThan((START_UNIX_MS + HOUR_MS) * 1_000);
+    expect(outcome(floored)?.numbering.base).toBeGreaterThan((START_UNIX_MS + HOUR_MS) * 1_000);
   });
 });
 

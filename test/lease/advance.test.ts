@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createState } from '../../src/lease/load.js';
 import { summaryOf } from '../../src/lease/state.js';
 import { hashState } from '../support/hash-state.js';
-import { emptyState, granted, HISTORY, next, rev } from './kit.js';
+import { emptyState, granted, NUMBERING, next, rev } from './kit.js';
 
 function atVersion2() {
   const state = emptyState();
@@ -34,7 +34,7 @@ describe('the cluster version', () => {
   it('never falls, and survives a snapshot', () => {
     const state = atVersion2();
     next(state, { type: 'raiseVersion', version: 1 });
-    expect(createState(summaryOf(state), HISTORY, state.revision, []).clusterVersion).toBe(2);
+    expect(createState(summaryOf(state), NUMBERING, state.revision, []).clusterVersion).toBe(2);
   });
 
   it('is absent from the summary at version 1, which the first release must read', () => {

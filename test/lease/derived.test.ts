@@ -7,7 +7,7 @@ import { createState } from '../../src/lease/load.js';
 import { allRecords } from '../../src/lease/records.js';
 import { type State, summaryOf } from '../../src/lease/state.js';
 import { hashState } from '../support/hash-state.js';
-import { acquire, emptyState, endCoolDown, endWait, expire, HISTORY, next, release } from './kit.js';
+import { acquire, emptyState, endCoolDown, endWait, expire, NUMBERING, next, release } from './kit.js';
 
 const SEEDS = [1, 2, 3];
 
@@ -51,7 +51,7 @@ function randomCommand(state: State, random: Random, request: number): Command {
 }
 
 function reloaded(state: State): State {
-  return createState(summaryOf(state), HISTORY, state.revision, allRecords(state));
+  return createState(summaryOf(state), NUMBERING, state.revision, allRecords(state));
 }
 
 it.each(SEEDS)('an incremental hash is that of its starting revision, despite later entries (seed %i)', (seed) => {

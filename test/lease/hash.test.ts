@@ -12,7 +12,7 @@ import type {
   Waiter,
 } from '../../src/lease/types.js';
 import { hashState } from '../support/hash-state.js';
-import { ASKED, domain, emptyState, expire, granted, HISTORY, id, next, queued, release, rev } from './kit.js';
+import { ASKED, domain, emptyState, expire, granted, NUMBERING, id, next, queued, release, rev } from './kit.js';
 
 /** One record of each kind. */
 function sample(): State {
@@ -62,7 +62,7 @@ describe('the hash of a state', () => {
     change: (record: StateRecord) => StateRecord = (record) => record,
     more: Partial<StateSummary> = {},
     revision = state.revision,
-  ): string => hashState(createState({ ...summaryOf(state), ...more }, HISTORY, revision, records.map(change)));
+  ): string => hashState(createState({ ...summaryOf(state), ...more }, NUMBERING, revision, records.map(change)));
 
   it('is 16 hex digits, and the same for the same state', () => {
     expect(hashState(state)).toMatch(/^[0-9a-f]{16}$/);
@@ -73,7 +73,7 @@ describe('the hash of a state', () => {
   it('does not depend on the order in which records are loaded', () => {
     const forward = [record('x', 8, rev(2)), record('y', 9, rev(3)), ...records];
     const build = (list: StateRecord[]): string =>
-      hashState(createState(summaryOf(state), HISTORY, state.revision, list));
+      hashState(createState(summaryOf(state), NUMBERING, state.revision, list));
     expect(build(forward)).toBe(build(forward.toReversed()));
   });
 
@@ -108,7 +108,7 @@ describe('the hash of a state', () => {
     const hashWith = (sharedToken: Lease['token']): string => {
       const lease = { ...granted(emptyState(), 'x', 8, { shared: true }), token: rev(3), sharedToken };
       const share = { type: 'domain', domain: lease.domain, lease } as const;
-      return hashState(createState(summaryOf(state), HISTORY, state.revision, [share]));
+      return hashState(createState(summaryOf(state), NUMBERING, state.revision, [share]));
     };
     expect(hashWith(rev(2))).not.toBe(hashWith(rev(3)));
   });
@@ -147,7 +147,7 @@ describe('the hash of a state', () => {
         domain: domain(name),
         semaphore: { name: domain(name), slots: 2, principal: 'client' },
       };
-      return hashState(createState(summaryOf(state), HISTORY, state.revision, [semaphore]));
+      return hashState(createState(summaryOf(state), NUMBERING, state.revision, [semaphore]));
     };
     expect(named('x')).not.toBe(named('y'));
   });
@@ -155,7 +155,7 @@ describe('the hash of a state', () => {
   it('differs between the five kinds of record', () => {
     const only = (type: StateRecord['type']): string => {
       const some = records.filter((one) => one.type === type || one.type === 'semaphore');
-      return hashState(createState(summaryOf(state), HISTORY, state.revision, some));
+      return hashState(createState(summaryOf(state), NUMBERING, state.revision, some));
     };
     const kinds = (['domain', 'waiter', 'coolDown', 'semaphore', 'finished'] as const).map(only);
     expect(new Set(kinds).size).toBe(5);

@@ -22,7 +22,7 @@ const self = { node: 'n1' as NodeId, directory: 'a'.repeat(32) as DirectoryId };
 const genesis: Genesis = {
   incarnation: 'b'.repeat(32) as Incarnation,
   cluster: 'heap',
-  history: { base: 1_796_000_000_000_000 as Revision, start: 0 },
+  numbering: { base: 1_796_000_000_000_000 as Revision, start: 0 },
   startTerm: 0,
   freezeMs: 0,
   limits: { ...STATE_LIMITS, finishedRequests: Number(finished) },

@@ -1,7 +1,7 @@
 /** Helpers that drive the lease state machine. They count revisions and fill in default fields. */
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import { STATE_LIMITS } from '../../src/base/limits.js';
-import { type History, type Revision, ZERO_REVISION } from '../../src/base/revision.js';
+import { type Numbering, type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { apply } from '../../src/lease/apply.js';
 import type { Command, CommandOf } from '../../src/lease/commands.js';
 import type { LeaseKey } from '../../src/base/generated/internal.js';
@@ -24,7 +24,7 @@ import type {
 } from '../../src/lease/types.js';
 
 export const BASE = 1_796_000_000_000_000 as Revision;
-export const HISTORY: History = { base: BASE, start: 0 };
+export const NUMBERING: Numbering = { base: BASE, start: 0 };
 /** The default terms of {@link acquire}. */
 export const ASKED = { ttlMs: 15_000, holder: 'worker', coolDownMs: 0, slots: 1 } as const;
 /** The leader's wall clock in commands that may free a domain. */
@@ -71,7 +71,7 @@ export function summary({
 
 /** An empty state at the start of an incarnation. */
 export function emptyState(more: SummaryOptions = {}): State {
-  return createState(summary(more), HISTORY, BASE, []);
+  return createState(summary(more), NUMBERING, BASE, []);
 }
 
 /** Applies `command` as the next entry. */
@@ -251,7 +251,7 @@ export function saveSnapshot(table: Table, state: State): StateChanges {
 /** Loads the state as a restart does, with the records in key order. */
 export function load(table: Table): State {
   const sorted = [...table.records].sort(([left], [right]) => byText(left, right)).map(([, record]) => record);
-  return createState(table.summary, HISTORY, table.revision, sorted);
+  return createState(table.summary, NUMBERING, table.revision, sorted);
 }
 
 export function keyText(key: RecordKey): string {

@@ -4,7 +4,7 @@ import type { Revision } from '../../src/base/revision.js';
 import { CorruptState, createState } from '../../src/lease/load.js';
 import type { State } from '../../src/lease/state.js';
 import type { FinishedRequest, Lease, StateLimits, StateRecord, Waiter } from '../../src/lease/types.js';
-import { ASKED, BASE, domain, HISTORY, id, rev, summary } from './kit.js';
+import { ASKED, BASE, domain, NUMBERING, id, rev, summary } from './kit.js';
 
 const SINCE = { requestId: id(0), ...ASKED, metadata: [], owner: '', principal: 'client' };
 
@@ -33,7 +33,7 @@ function over(request: number, finishedAt: Revision, more: Partial<FinishedReque
   return { type: 'finished', lastRevision: finishedAt, requests };
 }
 function stateOf(...records: StateRecord[]): State {
-  return createState(summary(), HISTORY, rev(9), records);
+  return createState(summary(), NUMBERING, rev(9), records);
 }
 
 describe('a state loaded from records', () => {
@@ -158,7 +158,7 @@ describe('a state loaded from records', () => {
     ['a fractional quota', /its limit of waiters for prefix a is 1.5/, { prefixes: [{ ...prefix, waiters: 1.5 }] }],
   ];
   it.each(limits)('rejects limits with %s', (_name, message, changed) => {
-    const build = (): unknown => createState(summary({ limits: changed }), HISTORY, rev(9), []);
+    const build = (): unknown => createState(summary({ limits: changed }), NUMBERING, rev(9), []);
     expect(build).toThrow(CorruptState);
     expect(build).toThrow(message);
   });
@@ -166,7 +166,7 @@ describe('a state loaded from records', () => {
   it('keeps the leases and waiters that exceed a limit that has since been lowered', () => {
     const limited = summary({ limits: { queue: 1, leasesPerPrincipal: 0, waitersPerPrincipal: 0, semaphores: 0 } });
     const records = [counts('gpu', 2), held('gpu#0', 1), waits('a', 2, rev(3)), waits('a', 3, rev(4))];
-    const state = createState(limited, HISTORY, rev(9), records);
+    const state = createState(limited, NUMBERING, rev(9), records);
     expect(state.counts.principals.get('client')).toEqual({ leases: 1, waiters: 2, coolDowns: 0 });
   });
 });

@@ -12,7 +12,7 @@ import {
   createTable,
   saveSnapshot,
   emptyState,
-  HISTORY,
+  NUMBERING,
   inOrder,
   load,
   next,
@@ -29,7 +29,7 @@ const operations = fc.array(operation, many);
 
 /** The same state, loaded from its records in reverse order. */
 function reloaded(state: State): State {
-  return createState(summaryOf(state), HISTORY, state.revision, [...allRecords(state)].reverse());
+  return createState(summaryOf(state), NUMBERING, state.revision, [...allRecords(state)].reverse());
 }
 
 describe('apply, over random commands with small limits', () => {

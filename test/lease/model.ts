@@ -63,11 +63,11 @@ export class LeaseModel {
   }
 
   /** Builds the model from the state that a process loaded from its disk. */
-  static load({ genesis: { history }, snapshot, summary, records }: Loaded): LeaseModel {
-    const model = Object.assign(new LeaseModel(summary, history.base), contents(records));
+  static load({ genesis: { numbering }, snapshot, summary, records }: Loaded): LeaseModel {
+    const model = Object.assign(new LeaseModel(summary, numbering.base), contents(records));
     model.finished = model.finished.filter(({ finishedAt }) => finishedAt > summary.forgotten);
     model.index = snapshot.index;
-    model.revision = (history.base + snapshot.index - history.start + (summary.skipped ?? 0)) as Revision;
+    model.revision = (numbering.base + snapshot.index - numbering.start + (summary.skipped ?? 0)) as Revision;
     return model;
   }
 

@@ -8,7 +8,7 @@ import type { FinishedRequest, Lease, StateRecord } from '../../src/lease/types.
 import {
   ASKED,
   BASE,
-  HISTORY,
+  NUMBERING,
   acquire,
   createTable,
   saveSnapshot,
@@ -166,33 +166,33 @@ describe('the records of finished requests', () => {
     const sizes = records.map((record) => (record.type === 'finished' ? record.requests.length : 0));
     expect(sizes).toEqual([2_199, 1_000, 500]);
     expect(new Set(records.map(keyText)).size).toBe(3);
-    expect(summaryOf(createState(summaryOf(state), HISTORY, state.revision, records))).toEqual(summaryOf(state));
+    expect(summaryOf(createState(summaryOf(state), NUMBERING, state.revision, records))).toEqual(summaryOf(state));
   });
 });
 
 describe('a state loaded from records', () => {
   it('discards evicted requests, also from a partly evicted record', () => {
     const records = [batch(over(1, rev(1)), over(2, rev(2)), over(3, rev(3)))];
-    const state = createState(summary({ forgotten: rev(2) }), HISTORY, rev(5), records);
+    const state = createState(summary({ forgotten: rev(2) }), NUMBERING, rev(5), records);
     expect([1, 2, 3].map((n) => findRequest(state, id(n)) !== undefined)).toEqual([false, false, true]);
   });
 
   it('accepts an id that was evicted and then recorded again', () => {
     const records = [batch(over(1, rev(1))), batch(over(1, rev(3)))];
-    const state = createState(summary({ forgotten: rev(1) }), HISTORY, rev(5), records);
+    const state = createState(summary({ forgotten: rev(1) }), NUMBERING, rev(5), records);
     expect(findRequest(state, id(1))).toMatchObject({ request: { finishedAt: rev(3) } });
     expect(takeChanges(state).remove).toEqual([{ type: 'finished', lastRevision: rev(1) }]);
   });
 
   it('keeps the finished requests of an earlier incarnation', () => {
     const old = over(1, BASE, { token: rev(-100), reason: 'earlier_history' });
-    const state = createState(summary(), HISTORY, BASE, [batch(old)]);
+    const state = createState(summary(), NUMBERING, BASE, [batch(old)]);
     const result = resultOf(state, acquire(state, 'a', 1));
     expect(result).toMatchObject({ type: 'ended', ended: { reason: 'earlier_history', lease: { token: rev(-100) } } });
   });
 
   it('continues from its revision', () => {
-    const state = createState(summary(), HISTORY, rev(5), [leaseRecord('a', 1, rev(4))]);
+    const state = createState(summary(), NUMBERING, rev(5), [leaseRecord('a', 1, rev(4))]);
     expect(liveCount(state)).toBe(1);
     expect(leaseOf(state, domain('a'))?.token).toBe(rev(4));
     expect(granted(state, 'b', 2).token).toBe(rev(6));
@@ -228,17 +228,17 @@ describe('a state loaded from records', () => {
     ['two records with one key', /two records of requests/, [batch(over(1, rev(4))), batch(over(2, rev(4)))]],
   ];
   it.each(wrong)('rejects %s', (_name, message, records) => {
-    const build = (): unknown => createState(summary(), HISTORY, rev(5), records);
+    const build = (): unknown => createState(summary(), NUMBERING, rev(5), records);
     expect(build).toThrow(CorruptState);
     expect(build).toThrow(message);
     expect(build).toThrow(/replace the member's data directory/);
   });
 
   it('rejects an impossible summary or revision', () => {
-    expect(() => createState(summary(), HISTORY, rev(-1), [])).toThrow(/below the incarnation's base/);
-    expect(() => createState(summary({ forgotten: rev(6) }), HISTORY, rev(5), [])).toThrow(
+    expect(() => createState(summary(), NUMBERING, rev(-1), [])).toThrow(/below the incarnation's base/);
+    expect(() => createState(summary({ forgotten: rev(6) }), NUMBERING, rev(5), [])).toThrow(
       /evicted up to revision \d+, above the applied revision/,
     );
-    expect(() => createState(summary({ keep: 0 }), HISTORY, rev(5), [])).toThrow(/the minimum is 1/);
+    expect(() => createState(summary({ keep: 0 }), NUMBERING, rev(5), [])).toThrow(/the minimum is 1/);
   });
 });

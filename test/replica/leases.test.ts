@@ -22,7 +22,7 @@ describe('leases on a healthy cluster', () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
     const lease = await granted(cluster, leader, acquireOf('orders/eu', { holder: 'a', metadata: [['host', 'x']] }));
-    expect(lease.token).toBeGreaterThan(cluster.genesis.history.base);
+    expect(lease.token).toBeGreaterThan(cluster.genesis.numbering.base);
     expect(lease.metadata).toEqual([['host', 'x']]);
     const second = await acquire(cluster, leader, acquireOf('orders/eu', { holder: 'b' }));
     expect(second).toMatchObject({ type: 'notGranted', reason: 'held', current: { holder: 'a', token: lease.token } });

@@ -84,7 +84,7 @@ describe('the on-disk format', () => {
       prefix: 2,
       snapshot: { ...meta(9, 3), configuration: joint, configurationIndex: 7 },
       incarnation: GENESIS.incarnation,
-      history: GENESIS.history,
+      numbering: GENESIS.numbering,
       compactionPoint: { index: 4, term: 2, chain: 99 },
       count: 3,
       sum: { high: 0xffffffff, low: 1 },

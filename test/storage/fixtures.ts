@@ -30,13 +30,13 @@ export const LIMITS: StateLimits = { ...STATE_LIMITS, finishedRequests: 16 };
 /** Genesis of a three-node cluster in which node a has the directory id `directory`. */
 export function genesisFor(
   directory: DirectoryId,
-  history: { base?: number; start?: number; startTerm?: number } = {},
+  numbering: { base?: number; start?: number; startTerm?: number } = {},
 ): Genesis {
   return {
     incarnation: '00112233445566778899aabbccddeeff' as Incarnation,
     cluster: EXPECTED.cluster,
-    history: { base: (history.base ?? 1_796_000_000_000_000) as Revision, start: history.start ?? 0 },
-    startTerm: history.startTerm ?? 0,
+    numbering: { base: (numbering.base ?? 1_796_000_000_000_000) as Revision, start: numbering.start ?? 0 },
+    startTerm: numbering.startTerm ?? 0,
     freezeMs: 0,
     limits: LIMITS,
     members: [{ node: EXPECTED.node, directory }, B, C],

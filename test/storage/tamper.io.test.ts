@@ -178,7 +178,7 @@ describe('a start', () => {
       /different incarnation, base or start index than Genesis/,
       async (raw) => {
         const meta = decodeTableMeta(await valueOf(raw, metaKey(1)));
-        await raw.put(metaKey(1), encodeTableMeta({ ...meta, history: { ...meta.history, start: 1 } }));
+        await raw.put(metaKey(1), encodeTableMeta({ ...meta, numbering: { ...meta.numbering, start: 1 } }));
       },
     ],
   ];

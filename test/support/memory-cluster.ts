@@ -84,7 +84,7 @@ export class MemoryCluster {
     this.genesis = {
       incarnation: hex(this.#random) as Incarnation,
       cluster: 'test',
-      history: { base: (START_UNIX_MS * 1_000) as Revision, start: 0 },
+      numbering: { base: (START_UNIX_MS * 1_000) as Revision, start: 0 },
       startTerm: 0,
       freezeMs: settings.freezeMs ?? 0,
       limits: { ...STATE_LIMITS, ...settings.limits },

@@ -56,7 +56,7 @@ test('closing with work in flight leaves no socket or timer, and emits no more e
   const raw = openRaw(n1.bind, 'control', { ...n1.hello, ...member('n5') });
   const mute = openRaw(n1.bind, 'append', undefined);
   await until('the stream is open', () => raw.responses.length === 1);
-  n1.transport.perform({ type: 'sendSnapshot', to: member('n4'), term: 1, request: 1, paced: false });
+  n1.transport.perform({ type: 'sendSnapshot', to: member('n4'), term: 1, request: 1, throttled: false });
   n1.transport.perform({ type: 'probe', node: member('n4').node });
   proxy.partition();
   const told = n1.events.length;

@@ -6,7 +6,7 @@ import { issue } from '../../src/cli/cert/authority.js';
 import type { SnapshotMeta } from '../../src/raft/types.js';
 import type { SnapshotReader, StoredChunk } from '../../src/replica/ports.js';
 import type { SnapshotChunk } from '../../src/replica/types.js';
-import { PACED_CHUNK_BYTES, QUIET_MS } from '../../src/transport/snapshot-pace.js';
+import { THROTTLED_CHUNK_BYTES, QUIET_MS } from '../../src/transport/snapshot-throttle.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
 import { asMember, TEST_CA, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
@@ -118,8 +118,8 @@ const staged = (node: TestNode, { request, sequence }: SnapshotChunk): void => {
     node.transport.chunkStaged(request, sequence);
   });
 };
-const send = (n1: TestNode, request: number, to = member('n2'), paced = false): void => {
-  n1.transport.perform({ type: 'sendSnapshot', to, term: 3, request, paced });
+const send = (n1: TestNode, request: number, to = member('n2'), throttled = false): void => {
+  n1.transport.perform({ type: 'sendSnapshot', to, term: 3, request, throttled });
 };
 const sent = (n1: TestNode) => until('the end is told', () => n1.all('snapshotSent')[0]);
 
@@ -148,12 +148,12 @@ test.each(['TCP', 'TLS'])(
 );
 
 test.each([
-  ['with small chunks if it is paced', true, PACED_CHUNK_BYTES],
+  ['with small chunks if it is throttled', true, THROTTLED_CHUNK_BYTES],
   ['with full ones if not', false, SNAPSHOT_CHUNK_BYTES],
-])('a transfer begins %s, and arrives intact', async (_, paced, bytes) => {
+])('a transfer begins %s, and arrives intact', async (_, throttled, bytes) => {
   const snapshot = new Snapshot(10);
   const { n1, n2, chunks } = await transfer(snapshot, staged);
-  send(n1, 1, member('n2'), paced);
+  send(n1, 1, member('n2'), throttled);
   await until('the last chunk has come', () => chunks().at(-1)?.total !== undefined);
   n2.transport.perform({ type: 'chunksDone', from: n1.self, request: 1 });
   expect(await sent(n1)).toMatchObject({ ok: true });
@@ -162,11 +162,11 @@ test.each([
 });
 
 test.each([
-  ['keeps small chunks while clients call', QUIET_MS - 1, PACED_CHUNK_BYTES],
+  ['keeps small chunks while clients call', QUIET_MS - 1, THROTTLED_CHUNK_BYTES],
   ['grows to full chunks without client calls', QUIET_MS + 1, SNAPSHOT_CHUNK_BYTES],
-])('a paced transfer %s', async (_, quietMs, bytes) => {
+])('a throttled transfer %s', async (_, quietMs, bytes) => {
   const snapshot = new Snapshot(4);
-  // A stopped clock keeps the transfer ahead of its pace on any machine.
+  // A stopped clock keeps the transfer ahead of its rate on any machine.
   const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   onTestFinished(() => {
     clock.mockRestore();

@@ -257,7 +257,7 @@ export const summary: fc.Arbitrary<StateSummary> = fc.oneof(
 export const genesis: fc.Arbitrary<Genesis> = fc.record({
   incarnation,
   cluster: name,
-  history: fc.record({ base: token, start: count }),
+  numbering: fc.record({ base: token, start: count }),
   startTerm: count,
   freezeMs: count,
   limits,
@@ -349,7 +349,7 @@ export const tableMeta: fc.Arbitrary<TableMeta> = fc.record({
   prefix: count,
   snapshot: meta,
   incarnation,
-  history: fc.record({ base: revision, start: count }),
+  numbering: fc.record({ base: revision, start: count }),
   compactionPoint: fc.record({ index: count, term: count, chain: uint32 }),
   count,
   sum: fc.record({ high: uint32, low: uint32 }),

@@ -178,7 +178,7 @@ describe('a Genesis record', () => {
   const genesis: Genesis = {
     incarnation: 'c'.repeat(32) as Incarnation,
     cluster: 'local',
-    history: { base: 1_796_000_000_000_000 as Revision, start: 0 },
+    numbering: { base: 1_796_000_000_000_000 as Revision, start: 0 },
     startTerm: 0,
     freezeMs: 0,
     limits: STATE_LIMITS,
@@ -196,7 +196,7 @@ describe('a Genesis record', () => {
     const wrong: readonly Partial<Genesis>[] = [
       { incarnation: 'C'.repeat(32) as Incarnation },
       { cluster: '' },
-      { history: { base: 0 as Revision, start: 0 } },
+      { numbering: { base: 0 as Revision, start: 0 } },
       { members: [member('n 1', 'a')] },
       { members: [member('n1', 'g')] },
     ];

@@ -152,8 +152,8 @@ export async function withoutLease(store: GuardedStore): Promise<void> {
   await attempt('after a guarded write');
   await actor.expectStale(leaseOf(5), 6n);
   await attempt('after a stale write');
-  const tenure = await actor.expectOpen(leaseOf(6));
+  const handle = await actor.expectOpen(leaseOf(6));
   await attempt('within a tenure');
-  assertApplied(await tenure.write('mine again'), 'a write of the tenure under token 6');
+  assertApplied(await handle.write('mine again'), 'a write of the tenure under token 6');
   await actor.expectValue('mine again');
 }

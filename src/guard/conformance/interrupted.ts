@@ -47,9 +47,9 @@ async function raiseDuringWrite(store: GuardedStore, before: string | undefined)
   const old = actor.write(leaseOf(5), 'old', ITEM, barrier.pass);
   await barrier.reached(old);
   const opened = { first: false };
-  const opening = actor.expectOpen(leaseOf(6)).then((tenure) => {
+  const opening = actor.expectOpen(leaseOf(6)).then((handle) => {
     opened.first = !barrier.isOpen;
-    return tenure;
+    return handle;
   });
   await waitBriefly(opening);
   barrier.open();

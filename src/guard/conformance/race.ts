@@ -44,14 +44,14 @@ async function raceOnce(actor: Actor, token: number, loserRandom: Random, winner
   const winner = async (): Promise<void> => {
     const pause = randomPause(winnerRandom);
     await pause();
-    const tenure = await actor.expectOpen(high);
+    const handle = await actor.expectOpen(high);
     opened = true;
     // After `open`, only this holder's own writes may change the value.
     const seen = await actor.store.read(high.domain, ITEM);
     await pause();
     await actor.expectValue(seen);
     for (const at of [1, 2]) {
-      assertApplied(await tenure.write(`${token + 1}:${at}`, pause), `a write of the tenure under token ${high.token}`);
+      assertApplied(await handle.write(`${token + 1}:${at}`, pause), `a write of the tenure under token ${high.token}`);
       await pause();
       await actor.expectValue(`${token + 1}:${at}`);
     }

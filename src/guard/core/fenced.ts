@@ -30,7 +30,7 @@ export class NotAppliedError extends Error {
   }
 }
 
-/** What `fenced` and a tenure require of an operation, beyond `run`. */
+/** What `fenced` and the handle of `open` require of an operation, beyond `run`. */
 export interface Rules {
   readonly reached: Reached;
   /** Whether the work must not write, because all its leases are shared. */

@@ -19,7 +19,7 @@ import { finished } from '../core/finished.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openTenure, RUN } from '../core/tenure.js';
+import { openHandle, RUN } from '../core/open.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import {
   checkClient,
@@ -222,7 +222,7 @@ export function dynamoFence<W extends DynamoWrite>(
     fenced: (lease, work) => calls.call(lease, (call) => run(call, work, call)),
     run: async (lease, work) => run(calls.begin(lease), work, RUN),
     open: (lease) =>
-      openTenure<DynamoTenure<W>['run']>(lease, (opened, rules) => async (work) => {
+      openHandle<DynamoTenure<W>['run']>(lease, (opened, rules) => async (work) => {
         const leases = leasesOf(opened);
         return observe(leases, await apply(leases, work, rules));
       }),

@@ -16,7 +16,7 @@ import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
-import { TENURE, withTenure } from '../core/tenure.js';
+import { AFTER_OPEN, withHandle } from '../core/open.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   checkFound,
@@ -80,8 +80,8 @@ export function mysqlTransactions<Tx>(
     run: (lease, work) => run(lease, work, false),
     async open(given) {
       const lease = copyLease(given);
-      const inTenure: TransactionTenure<Tx>['run'] = (work) => run(lease, work, true);
-      return withTenure(await run(lease, () => undefined, false), lease, inTenure);
+      const runAfterOpen: TransactionTenure<Tx>['run'] = (work) => run(lease, work, true);
+      return withHandle(await run(lease, () => undefined, false), lease, runAfterOpen);
     },
     async advance(tx, given) {
       const leases = leasesOf(given);
@@ -202,6 +202,6 @@ async function join<Tx>(
   const call = `call fencing_join(${limitMs}, ${raised}, ${leasesLiteral(leases)})`;
   const result = (await joinThrough(adapter, tx, call)) as EnterResult;
   if (result.status !== 'applied') return rejectionOutcome(result, leases);
-  if (raised) checkFound(result, leases, TENURE.reached);
+  if (raised) checkFound(result, leases, AFTER_OPEN.reached);
   return { status: 'applied', value: undefined, earlierIncarnation: decodeHex(result.earlier) ?? undefined };
 }

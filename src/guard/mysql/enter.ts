@@ -69,7 +69,7 @@ export function rejectionOutcome(
   throw new Error(`fencing_enter rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
 }
 
-/** Throws if the fence of the last lease has moved back. A tenure has only that lease. */
+/** Throws if the fence of the last lease has moved back. The handle of `open` has only that lease. */
 export function checkFound({ fence }: EnterResult, leases: readonly FencedLease[], reached: Reached): void {
   for (const lease of leases.slice(-1)) checkReached(lease, BigInt(fence), reached);
 }

@@ -25,7 +25,7 @@ import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { checkOptions, DEFAULT_LIMIT_MS, NoRowMatchedError, runWork, storedFence } from '../core/sql.js';
 import { WorkTimeoutError } from '../core/timeout.js';
-import { openTenure, RUN } from '../core/tenure.js';
+import { openHandle, RUN } from '../core/open.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { checkFound, type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
 import { poolDriver } from './fenced.js';
@@ -185,7 +185,7 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
   return {
     fenced: fencedSql(poolDriver(pool, isolation), options, calls),
     run: (lease, work) => run(lease, work),
-    open: (lease) => openTenure<MysqlTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+    open: (lease) => openHandle<MysqlTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;
@@ -199,8 +199,8 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
     async reset(given, note) {
       const lease = checkLease(given);
       const { domain, token, incarnation } = lease;
-      const [of, why, issuer, history] = [domain, note, issuerOf(lease), incarnation].map(literal);
-      await rowsOf(pool, `call fencing_reset(${of}, ${token}, ${why}, ${issuer}, ${history})`);
+      const [domainSql, noteSql, issuerSql, incarnationSql] = [domain, note, issuerOf(lease), incarnation].map(literal);
+      await rowsOf(pool, `call fencing_reset(${domainSql}, ${token}, ${noteSql}, ${issuerSql}, ${incarnationSql})`);
       calls.forget(domain);
     },
   };

@@ -20,7 +20,7 @@ import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
-import { openTenure, RUN } from '../core/tenure.js';
+import { openHandle, RUN } from '../core/open.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   checkFound,
@@ -98,7 +98,7 @@ export function postgresTransactions<Tx>(
     fenced: fencedSql(adapterDriver(adapter, transactions), options),
     run: (lease, work) => run(lease, work),
     open: (lease) =>
-      openTenure<TransactionTenure<Tx>['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+      openHandle<TransactionTenure<Tx>['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async advance(tx, given) {
       const leases = leasesOf(given);
       const outcome = observe(leases, await transactions.advance(tx, leases));

@@ -23,7 +23,7 @@ import { checkNotNested } from '../core/nesting.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { withRetries } from '../core/retry.js';
 import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
-import { openTenure, RUN } from '../core/tenure.js';
+import { openHandle, RUN } from '../core/open.js';
 import type { LeaseInput, Outcome } from '../core/types.js';
 import { runAttempt } from './attempt.js';
 import { MIN_LIMIT_MS } from './enter.js';
@@ -197,7 +197,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
       });
     },
     run: (lease, work) => run(lease, work),
-    open: (lease) => openTenure<PostgresTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+    open: (lease) => openHandle<PostgresTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     async fence(domain) {
       const sql =
         'select s.token::text as token, s.issuer, s.incarnation from fencing.show($1) s where s.token is not null';

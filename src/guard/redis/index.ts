@@ -21,7 +21,7 @@ import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError 
 import { FenceMovedBackError } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
-import { RUN, TENURE, withTenure } from '../core/tenure.js';
+import { RUN, AFTER_OPEN, withHandle } from '../core/open.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 import { checkClient } from './client-check.js';
 import { evaluatorOf, isClusterClient, type RedisArgument, type RedisClient, type Script } from './client.js';
@@ -367,7 +367,7 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     async open(lease) {
       const opened = copyLease(lease);
       const [raised] = await Promise.all([run(opened, []), checkSettings()]);
-      return withTenure(raised, opened, ((work: Work) => run(opened, work, TENURE)) as RedisClusterTenure['run']);
+      return withHandle(raised, opened, ((work: Work) => run(opened, work, AFTER_OPEN)) as RedisClusterTenure['run']);
     },
     async fence(domain) {
       const stored = (await operate(domain, READ, [], [])) as readonly unknown[];

@@ -22,7 +22,7 @@ import { FencedCalls, type Rules } from '../core/fenced.js';
 import { checkReached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openTenure, RUN } from '../core/tenure.js';
+import { openHandle, RUN } from '../core/open.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { Bucket, type NextManifest, type Version } from './bucket.js';
 import { checkClient, type S3Client } from './client.js';
@@ -269,7 +269,7 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
   return {
     fenced: (lease, work) => calls.call(lease, (call) => run(lease, work, call)),
     run: (lease, work) => run(lease, work),
-    open: (lease) => openTenure<S3Tenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+    open: (lease) => openHandle<S3Tenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
     read: (domain, objectName) => read(domain, objectName, (key) => bucket.object(key)),
     readStream: (domain, objectName) => read(domain, objectName, (key) => bucket.stream(key)),
     sweep: (domain) => bucket.sweep(domain),

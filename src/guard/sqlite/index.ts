@@ -15,7 +15,7 @@ import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIs
 import { finished } from '../core/finished.js';
 import { FencedCalls, type Rules, sharedLeaseError, valueOf } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
-import { RUN, TENURE, withTenure } from '../core/tenure.js';
+import { RUN, AFTER_OPEN, withHandle } from '../core/open.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { confine } from './confine.js';
 import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
@@ -210,7 +210,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     open(lease) {
       const raised = run(lease, () => undefined);
       const opened = copyLease(lease);
-      return withTenure(raised, opened, <T>(work: SqliteWork<D, T>) => run(opened, work, TENURE));
+      return withHandle(raised, opened, <T>(work: SqliteWork<D, T>) => run(opened, work, AFTER_OPEN));
     },
     fence: read,
     allowIssuer: (domain, cluster) => Number(update.run(namedIssuer(cluster), domain).changes) > 0,

@@ -58,7 +58,7 @@ export function reportRevisionAhead(context: Context, seenRevision: number, by: 
 }
 
 /** The alarms about lost log entries whose cause still holds. */
-export function historyAlarms(context: Context): string[] {
+export function lostEntryAlarms(context: Context): string[] {
   const { rolledBack, revisionAhead } = context.health;
   const members = listedMembers(context);
   const alarms = [...rolledBack.values()]

@@ -22,11 +22,20 @@ import { stateChange } from '../limits.js';
 import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
 import { overMemoryQuota } from '../memory/quota.js';
-import { bulkOf, callCost, charge, hasBudget, pace, type PacedQueue, type ReadAnswer, readCost } from '../pacing.js';
+import {
+  bulkOf,
+  callCost,
+  charge,
+  hasBudget,
+  runOrDefer,
+  type BudgetQueue,
+  type ReadAnswer,
+  readCost,
+} from '../step-budget.js';
 import { queryResponse } from '../reads/query.js';
 import { getResponse, listResponse, semaphoresResponse } from '../reads/responses.js';
 import { startScan, TOO_MANY_SCANS } from '../reads/scans.js';
-import { paceRead } from '../reads/state.js';
+import { runOrDeferRead } from '../reads/state.js';
 import { belongsToOther, grantView, renewedState, verifiedState } from '../reads/views.js';
 import { hasSeenMore, rejectAhead } from '../revisions/seen-revision.js';
 import { grantsBlocked } from '../revisions/state.js';
@@ -70,7 +79,7 @@ function start(context: Context, leadership: Leadership, request: LeaderRequest)
   const queue = queueFor(leadership, request);
   // Nearly every call starts at once, and then needs no closure.
   if (hasBudget(queue)) charge(queue, startUnlessDone(context, leadership, request));
-  else pace(queue, request.arrivedAt, () => startUnlessDone(context, leadership, request));
+  else runOrDefer(queue, request.arrivedAt, () => startUnlessDone(context, leadership, request));
 }
 
 /** Returns the cost. */
@@ -80,7 +89,7 @@ function startUnlessDone(context: Context, leadership: Leadership, request: Lead
   return callCost(request.call);
 }
 
-function queueFor(leadership: Leadership, { call }: LeaderRequest): PacedQueue {
+function queueFor(leadership: Leadership, { call }: LeaderRequest): BudgetQueue {
   // A new leader gets all witnesses at once, and they must not delay the renewals.
   if (call.type === 'lifeline' && call.step !== 'witness') return leadership.holderCalls;
   if (call.type !== 'renew' && call.type !== 'release') return leadership.otherCalls;
@@ -99,7 +108,7 @@ function read(context: Context, leadership: Leadership, request: LeaderRequest, 
     return readCost(response);
   };
   afterRound(context, leadership, () => {
-    paceRead(context.reads, request.arrivedAt, task);
+    runOrDeferRead(context.reads, request.arrivedAt, task);
   });
 }
 

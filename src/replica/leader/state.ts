@@ -3,7 +3,7 @@ import type { ForwardableCall } from '../../base/api.js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import type { Domain, NodeId } from '../../base/ids.js';
 import type { Command } from '../../lease/commands.js';
-import { createPacedQueue, type PacedQueue, waitingSince } from '../pacing.js';
+import { createBudgetQueue, type BudgetQueue, waitingSince } from '../step-budget.js';
 import type { CallId, Principal } from '../types.js';
 
 /** The node that accepted a call from its client, and the call's id there. */
@@ -103,9 +103,9 @@ export interface LeaderState {
   /** The requests that arrived before `ready`, or that wait for the first Advance, an EndFreeze or a transfer. */
   readonly waiting: LeaderRequest[];
   /** Calls deferred to a later step. Renewals and releases have their own queues, so other calls cannot delay them. */
-  readonly holderCalls: PacedQueue;
-  readonly largeRenewals: PacedQueue;
-  readonly otherCalls: PacedQueue;
+  readonly holderCalls: BudgetQueue;
+  readonly largeRenewals: BudgetQueue;
+  readonly otherCalls: BudgetQueue;
   /** The heap that the acquires in `pending` may add to the state, in bytes. */
   proposedFootprint: number;
 }
@@ -116,9 +116,9 @@ export function createLeaderState(stepBudget: number): LeaderState {
     pending: new IntegerMap(),
     rounds: [],
     waiting: [],
-    holderCalls: createPacedQueue(stepBudget),
-    largeRenewals: createPacedQueue(stepBudget),
-    otherCalls: createPacedQueue(stepBudget),
+    holderCalls: createBudgetQueue(stepBudget),
+    largeRenewals: createBudgetQueue(stepBudget),
+    otherCalls: createBudgetQueue(stepBudget),
     proposedFootprint: 0,
   };
 }

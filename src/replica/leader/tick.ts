@@ -1,13 +1,13 @@
 /** The leader's requests have no timers, but a deferred call needs a later step. */
-import { resumePaced, waitingSince } from '../pacing.js';
+import { resumeDeferred, waitingSince } from '../step-budget.js';
 import { type Context, EVERY_TICK, type Leadership } from '../state.js';
 import { holdersWaitingSince } from './state.js';
 
 /** Starts the calls for which earlier steps had no budget. */
 export function resumeCalls(leadership: Leadership): void {
-  resumePaced(leadership.holderCalls);
-  resumePaced(leadership.largeRenewals);
-  resumePaced(leadership.otherCalls);
+  resumeDeferred(leadership.holderCalls);
+  resumeDeferred(leadership.largeRenewals);
+  resumeDeferred(leadership.otherCalls);
 }
 
 export function dueAt({ leadership }: Context): number {

@@ -8,7 +8,7 @@ import { ACQUIRE_FRACTION, MIN_MEMORY_QUOTA_BYTES } from '../../base/limits.js';
 import { metadataFootprint, type RequestFields, requestFootprint } from '../../lease/footprint.js';
 import { findRequest } from '../../lease/lookup.js';
 import { listedMembers } from '../membership/current.js';
-import { bulkOf } from '../pacing.js';
+import { bulkOf } from '../step-budget.js';
 import { peerView } from '../peers/state.js';
 import type { ClientRequest } from '../routing/state.js';
 import type { Context } from '../state.js';

@@ -3,13 +3,13 @@ import type { Answer, Call, GetAnswer, ListAnswer, ListCall } from '../../base/a
 import { failure } from '../../base/errors.js';
 import type { Revision } from '../../base/revision.js';
 import { hashInSteps } from '../../lease/hash.js';
-import { readCost } from '../pacing.js';
+import { readCost } from '../step-budget.js';
 import { type Context, failed, sendResult } from '../state.js';
 import type { CallId } from '../types.js';
 import { queryResponse } from './query.js';
 import { getResponse, listResponse, statusResponse } from './responses.js';
 import { startScan, TOO_MANY_SCANS } from './scans.js';
-import { paceRead } from './state.js';
+import { runOrDeferRead } from './state.js';
 import { verifiedState } from './views.js';
 
 /** Accepts `call` if it needs no leader. Returns whether it did. */
@@ -28,7 +28,7 @@ export function takeLocalRead(context: Context, id: CallId, call: Call): boolean
 function read(context: Context, id: CallId, build: () => GetAnswer | ListAnswer): void {
   const { open } = context.reads;
   open.add(id);
-  paceRead(context.reads, context.time.nowMs, () => {
+  runOrDeferRead(context.reads, context.time.nowMs, () => {
     if (!open.has(id)) return 1;
     const answer = build();
     respond(context, id, answer, context.lease.revision);

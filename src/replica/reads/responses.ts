@@ -14,7 +14,7 @@ import { leaseOf, listNames, listSemaphores, queueOf } from '../../lease/lookup.
 import { asPresented, firstShare, sharesOf } from '../../lease/shares.js';
 import { commitIndex, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { grantFreezeAlarm, leaseLeftMs } from '../expiry/tracking.js';
-import { historyAlarms, raisedAlarms } from '../health/alarms.js';
+import { lostEntryAlarms, raisedAlarms } from '../health/alarms.js';
 import { slowDiskAlarm } from '../health/watchdog.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
 import { limitsAlarm, sharedLimits } from '../limits.js';
@@ -82,7 +82,7 @@ export function statusResponse(context: Context): GetStatusAnswer {
     leader: leaderOf(raft)?.node,
     role: roleName(raft),
     term: raft.hard.term,
-    base: genesis.history.base,
+    base: genesis.numbering.base,
     lastRevision: loggedRevisionOf(context, lastIndex(raft)),
     durableRevision: loggedRevisionOf(context, stableIndex(raft)),
     committedRevision: revisionOf(context, commitIndex(raft)),
@@ -91,7 +91,7 @@ export function statusResponse(context: Context): GetStatusAnswer {
     alarms: [
       ...raisedAlarms(context),
       slowDiskAlarm(context),
-      ...historyAlarms(context),
+      ...lostEntryAlarms(context),
       notMemberAlarm(context),
       ...directoryAlarms(context),
       grantFreezeAlarm(context),

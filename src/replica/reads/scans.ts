@@ -2,7 +2,7 @@
  * Schedules the Lists that have a query. They share one budget, which only a tick renews, so any number of them takes a
  * bounded part of a step and of the node's time. They take turns, so a short one does not wait for a long one to end.
  */
-import { readCost } from '../pacing.js';
+import { readCost } from '../step-budget.js';
 import type { Context } from '../state.js';
 import { recentDeadlocks } from './query.js';
 import type { Scan } from './state.js';

@@ -1,7 +1,7 @@
 /** The reads that wait for a later step, because they are too expensive to run all at once. */
 import type { ListAnswer } from '../../base/api.js';
 import type { Revision } from '../../base/revision.js';
-import { createPacedQueue, pace, type PacedQueue, type Steps, type Task } from '../pacing.js';
+import { createBudgetQueue, runOrDefer, type BudgetQueue, type Steps, type Task } from '../step-budget.js';
 import type { CallId } from '../types.js';
 import type { Deadlocks } from './deadlocks.js';
 
@@ -16,7 +16,7 @@ export interface Scan {
 /** The state of every member. */
 export interface ReadsState {
   /** Get and List calls whose responses wait for a later step. */
-  readonly deferred: PacedQueue;
+  readonly deferred: BudgetQueue;
   /** The local reads that have no response yet and are not cancelled. */
   readonly open: Set<CallId>;
   /** The hash being computed, and the calls that arrived at its revision. */
@@ -36,7 +36,7 @@ export interface ReadsState {
 
 export function createState(stepBudget: number): ReadsState {
   return {
-    deferred: createPacedQueue(stepBudget),
+    deferred: createBudgetQueue(stepBudget),
     open: new Set(),
     hash: undefined,
     nextHash: [],
@@ -49,8 +49,8 @@ export function createState(stepBudget: number): ReadsState {
 }
 
 /** Runs a read now if the budget allows it, and otherwise in a later step. */
-export function paceRead({ deferred }: ReadsState, arrivedAt: number, task: Task): void {
-  pace(deferred, arrivedAt, task);
+export function runOrDeferRead({ deferred }: ReadsState, arrivedAt: number, task: Task): void {
+  runOrDefer(deferred, arrivedAt, task);
 }
 
 /** Drops a local read without a response. */

@@ -1,5 +1,5 @@
 /** Continues the state hash, the scans and the deferred reads. */
-import { resumePaced, waitingSince } from '../pacing.js';
+import { resumeDeferred, waitingSince } from '../step-budget.js';
 import { type Context, EVERY_TICK } from '../state.js';
 import { advanceHash } from './local.js';
 import { resumeScans } from './scans.js';
@@ -17,5 +17,5 @@ export function dueAt({ reads }: Context): number {
 
 /** Runs the reads for which earlier steps had no budget. */
 export function resumeReads({ reads }: Context): void {
-  resumePaced(reads.deferred);
+  resumeDeferred(reads.deferred);
 }

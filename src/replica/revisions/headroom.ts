@@ -23,7 +23,7 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   if (revisions.grantsBlocked) return;
   const nowUs = context.time.unixMs * 1_000;
   const headroomUs = revisionHeadroomUs(context);
-  const sinceUs = nowUs - Math.max(context.genesis.history.base, revisions.advancedTo);
+  const sinceUs = nowUs - Math.max(context.genesis.numbering.base, revisions.advancedTo);
   // The revision was set from other members' clocks, which may be a little ahead of this one.
   const toleranceUs = MAX_BOOTSTRAP_CLOCK_SPREAD_MS * 1_000;
   const justSet = Math.abs(sinceUs) < toleranceUs && headroomUs > -toleranceUs;
@@ -46,8 +46,8 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
 }
 
 /** An operator who has restored the cluster, or whose `floor` has decided its base, has asked for the base's margin. */
-function acknowledgedRevision({ options, genesis: { history, stateDigest } }: Context): number {
+function acknowledgedRevision({ options, genesis: { numbering, stateDigest } }: Context): number {
   const floor = options.floor ?? 0;
-  const chosen = stateDigest !== '' || history.base <= floor + 2 * RECOVERY_MARGIN_US;
-  return chosen ? Math.max(floor, history.base) : floor;
+  const chosen = stateDigest !== '' || numbering.base <= floor + 2 * RECOVERY_MARGIN_US;
+  return chosen ? Math.max(floor, numbering.base) : floor;
 }

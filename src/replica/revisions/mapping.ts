@@ -1,5 +1,5 @@
 /** Converts log indexes to revisions. An Advance leaves a gap in the revisions, so the conversion needs the state. */
-import { type History, type Revision, revisionAt } from '../../base/revision.js';
+import { type Numbering, type Revision, revisionAt } from '../../base/revision.js';
 import type { StateSummary } from '../../lease/types.js';
 import { entriesBetween } from '../../raft/raft.js';
 import type { Context } from '../state.js';
@@ -8,13 +8,13 @@ import type { Context } from '../state.js';
 const ADVANCE_BYTES = 20;
 
 /** Returns the revision of the snapshot at `index` whose summary is given. */
-export function snapshotRevision(history: History, index: number, { skipped = 0 }: StateSummary): Revision {
-  return revisionAt(history, index, skipped);
+export function snapshotRevision(numbering: Numbering, index: number, { skipped = 0 }: StateSummary): Revision {
+  return revisionAt(numbering, index, skipped);
 }
 
 /** Returns the revision of `index`. It is exact unless an Advance lies between `index` and the applied index. */
 export function revisionOf({ genesis, lease }: Readonly<Context>, index: number): Revision {
-  return revisionAt(genesis.history, index, lease.skipped);
+  return revisionAt(genesis.numbering, index, lease.skipped);
 }
 
 /** Like {@link revisionOf}, but exact after the applied index too. It reads every entry from there up to `index`. */

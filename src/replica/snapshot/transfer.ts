@@ -28,11 +28,11 @@ export function sendSnapshot(context: Context, effect: Extract<RaftEffect, { typ
     since: context.time.nowMs,
     keepUntil: undefined,
   });
-  // Only a learner's first snapshot is paced. If it needs another, compaction may have outrun the paced transfer.
+  // Only a learner's first snapshot is throttled. If it needs another, compaction may have outrun the throttled transfer.
   const first = context.leadership?.snapshot.sentTo.has(key) === false;
   context.leadership?.snapshot.sentTo.add(key);
-  const paced = first && !isVoter(currentConfiguration(context.raft.configurations), key);
-  context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request, paced });
+  const throttled = first && !isVoter(currentConfiguration(context.raft.configurations), key);
+  context.out.push({ type: 'sendSnapshot', to, term: context.raft.hard.term, request, throttled });
 }
 
 /** Handles the end of a transfer to a follower. */
@@ -105,8 +105,8 @@ export function chunkStaged(context: Context, request: number, sequence: number)
   const { genesis } = context;
   const { incoming } = context.snapshot;
   if (incoming?.request !== request || incoming.last !== sequence) return [];
-  const revision = snapshotRevision(genesis.history, incoming.meta.index, incoming.summary);
-  incoming.loading = loadInSteps(incoming.summary, genesis.history, revision, incoming.records);
+  const revision = snapshotRevision(genesis.numbering, incoming.meta.index, incoming.summary);
+  incoming.loading = loadInSteps(incoming.summary, genesis.numbering, revision, incoming.records);
   return loadSnapshot(context);
 }
 

@@ -61,7 +61,7 @@ export class Admission {
    * Runs `decode` when a request of this size has its turn, unless the call has closed by then. Returns an error instead
    * if too many requests are waiting. `decode` must not throw.
    */
-  pace(call: IncomingCall, bytes: number, decode: () => void): Failure | undefined {
+  queueDecoding(call: IncomingCall, bytes: number, decode: () => void): Failure | undefined {
     const { peer } = call.caller;
     if (!this.intake.hasRoom(peer, bytes)) return INTAKE_FULL;
     this.intake.submit(peer, bytes, () => {

@@ -1,5 +1,5 @@
 /**
- * Handles SaveSnapshot calls at the pace at which the client reads. The next piece is read from the disk only after
+ * Handles SaveSnapshot calls as fast as the client reads. The next piece is read from the disk only after
  * HTTP/2 flow control has released the previous one, so a call holds one piece in memory.
  */
 import type { Call } from '../../base/api.js';

@@ -76,8 +76,8 @@ export interface UnaryMethod<Request = unknown, Response = unknown> {
   readonly kind: 'unary';
   readonly codec: Codec<Request, Response>;
   serve(call: UnaryCall<Response>, request: Request): void;
-  /** Present if a request can be slow to decode. A port that does not pace its own decoding must use it. */
-  servePaced?(call: UnaryCall<Response>, bytes: Buffer): void;
+  /** Present if a request can be slow to decode. A port that does not queue its own decoding must use it. */
+  serveEncoded?(call: UnaryCall<Response>, bytes: Buffer): void;
 }
 
 /** A method with a stream of responses. */
@@ -98,7 +98,7 @@ export interface Messages {
   end(): unknown;
 }
 
-/** A method that reads and writes encoded messages at its own pace. */
+/** A method that reads and writes encoded messages with its own flow control. */
 export interface DuplexMethod {
   readonly kind: 'bidi';
   readonly codec: Codec;

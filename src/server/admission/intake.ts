@@ -1,5 +1,5 @@
 /**
- * Paces the decoding of large requests. The event loop reads every ready socket before it runs a timer, so a burst of
+ * Queues the decoding of large requests. The event loop reads every ready socket before it runs a timer, so a burst of
  * large requests would otherwise delay heartbeats for seconds. Connections take turns, so a flood mostly delays its
  * sender.
  */

@@ -17,7 +17,7 @@ const MIN_POLL_MS = 100;
 const LAST_POLL_MS = 500;
 
 /** The methods whose requests can have many elements, and so can be slow to decode. */
-const PACED = ['Acquire', 'Renew'];
+const SLOW_TO_DECODE = ['Acquire', 'Renew'];
 
 /** Creates a unary method. Its handlers never throw: unexpected errors are reported and become INTERNAL. */
 export function unaryMethod(
@@ -29,14 +29,14 @@ export function unaryMethod(
   const serve = (incoming: UnaryCall<PublicResponse>, request: WireRequest): void => {
     new OpenCall(admission, incoming, meter).start(request);
   };
-  const servePaced = (incoming: UnaryCall<PublicResponse>, bytes: Buffer): void => {
+  const serveEncoded = (incoming: UnaryCall<PublicResponse>, bytes: Buffer): void => {
     const call = new OpenCall(admission, incoming, meter);
-    const full = admission.pace(incoming, bytes.length, () => {
+    const full = admission.queueDecoding(incoming, bytes.length, () => {
       call.start(codec.requestDeserialize(bytes));
     });
     if (full !== undefined) call.fail(full);
   };
-  return { kind: 'unary', codec, serve, ...(PACED.includes(name) && { servePaced }) };
+  return { kind: 'unary', codec, serve, ...(SLOW_TO_DECODE.includes(name) && { serveEncoded }) };
 }
 
 /** A unary call from its arrival until its response. */

@@ -1,5 +1,5 @@
 /**
- * Handles Watch calls at the pace at which the client reads. Only one message is in flight at a time, and the port
+ * Handles Watch calls as fast as the client reads. Only one message is in flight at a time, and the port
  * reports it as sent when flow control has released it. A client that does not read holds only one message.
  */
 import type { Failure } from '../../base/errors.js';

@@ -44,9 +44,9 @@ export class GrpcServer implements Port {
   /** Serves one more method. */
   add(method: Method): void {
     const { codec, kind } = method;
-    const paced = kind === 'unary' && method.servePaced !== undefined;
+    const staysEncoded = kind === 'unary' && method.serveEncoded !== undefined;
     const encode = (response: unknown): Buffer => codec.responseSerialize(response);
-    const decode = (bytes: Buffer): unknown => (paced ? bytes : codec.requestDeserialize(bytes));
+    const decode = (bytes: Buffer): unknown => (staysEncoded ? bytes : codec.requestDeserialize(bytes));
     this.#server.register(codec.path, this.#handlerOf(method), encode, decode, kind);
   }
 
@@ -65,8 +65,8 @@ export class GrpcServer implements Port {
       case 'unary':
         return (raw: ServerUnaryCall<unknown, unknown>, respond: sendUnaryData<unknown>) => {
           const call = new GrpcUnaryCall(raw, this.#accounts.of(raw), respond);
-          if (method.servePaced === undefined) method.serve(call, raw.request);
-          else method.servePaced(call, raw.request as Buffer);
+          if (method.serveEncoded === undefined) method.serve(call, raw.request);
+          else method.serveEncoded(call, raw.request as Buffer);
         };
       case 'serverStream':
         return (raw: ServerWritableStream<unknown, unknown>) => {

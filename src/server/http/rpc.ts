@@ -94,7 +94,7 @@ export class Rpc {
     };
     const received = (size: number): void => {
       endAtDeadline(call);
-      const full = this.#admission.pace(call, size, () => {
+      const full = this.#admission.queueDecoding(call, size, () => {
         call.whileOpen(run);
       });
       if (full !== undefined) call.fail(full);

@@ -1,7 +1,7 @@
 /** The database's singleton records: hard state, Genesis, the table pointer and the table's meta record. */
 import type { Digest } from '../../base/digest.js';
 import { isHexId, isNodeId, type DirectoryId, type Incarnation } from '../../base/ids.js';
-import type { History, Revision } from '../../base/revision.js';
+import type { Numbering, Revision } from '../../base/revision.js';
 import type { StateSummary } from '../../lease/types.js';
 import type { HardState, Member, SnapshotMeta } from '../../raft/types.js';
 import type { Genesis } from '../../replica/types.js';
@@ -40,7 +40,7 @@ export interface TableMeta {
   /** The table holds the state at exactly this applied position. */
   readonly snapshot: SnapshotMeta;
   readonly incarnation: Incarnation;
-  readonly history: History;
+  readonly numbering: Numbering;
   /** The last compacted entry. Blocks that begin at or below it are obsolete. */
   readonly compactionPoint: ChainPosition;
   /** The number of records in the table. With `sum`, the sum of their digests, it reveals a lost or stale record. */
@@ -116,8 +116,8 @@ export function encodeTableMeta(meta: TableMeta): Uint8Array {
     .bytes(encodeConfiguration(snapshot.configuration))
     .uint64(snapshot.configurationIndex)
     .text(meta.incarnation)
-    .uint64(meta.history.base)
-    .uint64(meta.history.start)
+    .uint64(meta.numbering.base)
+    .uint64(meta.numbering.start)
     .uint64(compactionPoint.index)
     .uint64(compactionPoint.term)
     .uint32(compactionPoint.chain)
@@ -136,7 +136,7 @@ export function decodeTableMeta(bytes: Uint8Array): TableMeta {
   const configuration = decodeConfiguration(reader.bytes());
   const configurationIndex = reader.uint64();
   const incarnation = reader.text() as Incarnation;
-  const history = { base: reader.uint64() as Revision, start: reader.uint64() };
+  const numbering = { base: reader.uint64() as Revision, start: reader.uint64() };
   const compactionPoint = { index: reader.uint64(), term: reader.uint64(), chain: reader.uint32() };
   const count = reader.uint64();
   const sum = { high: reader.uint32(), low: reader.uint32() };
@@ -147,7 +147,7 @@ export function decodeTableMeta(bytes: Uint8Array): TableMeta {
     prefix,
     snapshot: { index, term, configuration, configurationIndex },
     incarnation,
-    history,
+    numbering,
     compactionPoint,
     count,
     sum,

@@ -32,8 +32,8 @@ export function decodeGenesis(bytes: Uint8Array): Genesis {
 }
 
 /** Builds a Genesis message. */
-export function storedGenesis({ history, ...genesis }: Genesis): stored.Genesis {
-  return { ...genesis, ...history };
+export function storedGenesis({ numbering, ...genesis }: Genesis): stored.Genesis {
+  return { ...genesis, ...numbering };
 }
 
 /** Converts a Genesis message. The members must be non-empty, unique and sorted by node id. */
@@ -44,7 +44,7 @@ export function readGenesis({ base, start, ...genesis }: stored.Genesis): Genesi
     if (node <= before) throw new CorruptBytes('genesis', 'members are not sorted by node id');
     before = node;
   }
-  return { ...genesis, history: { base, start } };
+  return { ...genesis, numbering: { base, start } };
 }
 
 /** Encodes the global state that every snapshot includes. */

@@ -69,7 +69,7 @@ describe('the end reason', () => {
   it('is also returned for a token that was never granted or that predates this incarnation', async () => {
     const cluster = new MemoryCluster();
     const leader = await cluster.untilLeader();
-    const { base } = cluster.genesis.history;
+    const { base } = cluster.genesis.numbering;
     const tokens = [
       [base, 'earlier_history'],
       [base + 1_000_000, 'never_granted'],

@@ -67,7 +67,7 @@ describe('a cluster', () => {
     expect((await granted(cluster, 'n3', acquireOf('e'))).token).toBeGreaterThan(lease.token);
   });
 
-  it("paces a learner's first snapshot, but not its second or a voter's, which a majority may need", async () => {
+  it("throttles a learner's first snapshot, but not its second or a voter's, which a majority may need", async () => {
     using send = vi.spyOn(MemoryTransfers.prototype, 'send');
     const cluster = new MemoryCluster({ options: { snapshotAfterMs: 50, snapshotAfterBytes: 500, logKeepBytes: 500 } });
     await lead(cluster, 'n1');
@@ -82,9 +82,9 @@ describe('a cluster', () => {
     for (let at = 0; at < 30; at++) await granted(cluster, 'n1', acquireOf(`e${at}`, { ttlMs: 600_000 }));
     cluster.start('n4');
     await cluster.run(2_000);
-    const sent = send.mock.calls.map(([, , { to, paced }]) => `${to.node} ${paced ? 'paced' : 'at once'}`);
+    const sent = send.mock.calls.map(([, , { to, throttled }]) => `${to.node} ${throttled ? 'throttled' : 'at once'}`);
     expect(sent.filter((line) => line.startsWith('n3'))).toEqual(['n3 at once']);
-    expect(sent.filter((line) => line.startsWith('n4'))).toEqual(['n4 paced', 'n4 at once']);
+    expect(sent.filter((line) => line.startsWith('n4'))).toEqual(['n4 throttled', 'n4 at once']);
   });
 
   it("replaces each lost disk in turn, including the leader's", async () => {

@@ -16,13 +16,13 @@ export function historyOf(cluster: MemoryCluster, node: string, prefix = '', fro
   const { context } = cluster.replica(node);
   const state = createState(
     { ...summaryOf(context.lease), forgotten: 0 as Revision, grantsFrozen: genesis.freezeMs > 0, skipped: 0 },
-    genesis.history,
-    revisionAt(genesis.history, 0),
+    genesis.numbering,
+    revisionAt(genesis.numbering, 0),
     [],
   );
   const lines: string[] = [];
   for (const entry of entriesBetween(context.raft, 0, context.applied)) {
-    const revision = revisionAt(genesis.history, entry.index, state.skipped);
+    const revision = revisionAt(genesis.numbering, entry.index, state.skipped);
     const command = entry.kind === 'command' ? entryCodec.decode(entry.payload) : undefined;
     const before = new Map([...state.queues].map(([name, queue]) => [name, queue.length]));
     const { ended, granted } = apply(state, { revision, term: entry.term }, command);

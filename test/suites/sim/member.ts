@@ -9,7 +9,7 @@ import type { EntryCodec, Store } from '../../../src/replica/ports.js';
 import { createReplica, type Replica } from '../../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../../src/replica/types.js';
 import type { RestoredState } from '../../../src/storage/format/restore.js';
-import { isClientCall } from '../../../src/transport/snapshot-pace.js';
+import { isClientCall } from '../../../src/transport/snapshot-throttle.js';
 import type { Transport } from '../../../src/transport/transport.js';
 import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
 import { lifelineMeter } from './coverage.js';

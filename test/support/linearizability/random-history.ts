@@ -6,7 +6,7 @@ import type { Answer, LeaseRef } from '../../../src/base/api.js';
 import type { Domain, RequestId } from '../../../src/base/ids.js';
 import { STATE_LIMITS } from '../../../src/base/limits.js';
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
-import { type History, type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
+import { type Numbering, type Revision, ZERO_REVISION } from '../../../src/base/revision.js';
 import { apply } from '../../../src/lease/apply.js';
 import type { Command } from '../../../src/lease/commands.js';
 import { createState } from '../../../src/lease/load.js';
@@ -18,7 +18,7 @@ import { domainAnswer, notGranted, PLAIN } from '../answers.js';
 import type { CheckedCall, Operation, Outcome } from './operations.js';
 
 const BASE = 1_000_000 as Revision;
-const HISTORY: History = { base: BASE, start: 0 };
+const NUMBERING: Numbering = { base: BASE, start: 0 };
 /** These histories have no waiters, so no command has to skip one. */
 const ENDING = { skippedWaiters: [], atUnixMs: 0 } as const;
 
@@ -78,7 +78,7 @@ class HistoryGenerator {
       grantsFrozen: false,
       limits: { ...STATE_LIMITS, finishedRequests: shape.keep },
     };
-    this.#state = createState(summary, HISTORY, BASE, []);
+    this.#state = createState(summary, NUMBERING, BASE, []);
   }
 
   /** Advances the clock, expires the leases that are due, and performs one random call. */

@@ -35,7 +35,7 @@ export function genesisOf(
   return {
     incarnation: 'f'.repeat(32) as Incarnation,
     cluster: 'scenario',
-    history: { base: BASE as Revision, start: 0 },
+    numbering: { base: BASE as Revision, start: 0 },
     startTerm: 0,
     freezeMs: settings.freezeMs,
     limits: { ...STATE_LIMITS, finishedRequests: settings.finishedRequests },

@@ -103,7 +103,7 @@ export function withoutRestored(history: readonly Operation[], { genesis, record
   if (genesis.stateDigest === '') return history;
   const finished = records.flatMap((record) => (record.type === 'finished' ? record.requests : []));
   const requestIds = new Set(finished.map(({ requestId }) => requestId));
-  const isOld = (token: number): boolean => token <= genesis.history.base;
+  const isOld = (token: number): boolean => token <= genesis.numbering.base;
   return history.flatMap((operation): Operation[] => {
     const { call, outcome } = operation;
     switch (call.type) {

@@ -186,7 +186,7 @@ function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
     }
     return;
   }
-  const index = (lease.leases.get(now)?.token ?? 0) - lease.skipped - genesis.history.base + genesis.history.start;
+  const index = (lease.leases.get(now)?.token ?? 0) - lease.skipped - genesis.numbering.base + genesis.numbering.start;
   if (!wait.inherited && index > (wait.called?.end ?? 0))
     fail('FAIR', `${now} is handed to ${requestId}, whose last call had ended`);
   const entry = entryAt(raft.log, index);

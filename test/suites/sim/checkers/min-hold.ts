@@ -105,7 +105,7 @@ export class MinHoldChecker implements Observer, AttemptObserver {
     let known = this.#incarnations.get(genesis.incarnation);
     if (known === undefined) {
       const holds = new Map(this.#restored.map((hold) => [hold.domain, { ...hold, live: false }]));
-      known = { revision: genesis.history.base, holds };
+      known = { revision: genesis.numbering.base, holds };
       this.#incarnations.set(genesis.incarnation, known);
     }
     const before = known.revision;

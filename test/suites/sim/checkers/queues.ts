@@ -133,7 +133,7 @@ export class QueueChecker implements Observer {
       if (typeof place !== 'string') continue;
       this.#coverage.count('waiter granted');
       const token = lease.leases.get(place)?.token ?? 0;
-      const index = token - lease.skipped - genesis.history.base + genesis.history.start;
+      const index = token - lease.skipped - genesis.numbering.base + genesis.numbering.start;
       const proposed = seen.appended.find(({ end }) => end >= index)?.step;
       if (proposed === undefined) continue;
       if ((seen.gone.get(waiter.requestId) ?? Infinity) < proposed)

@@ -9,7 +9,7 @@ import { ReplayChecker } from './replay.js';
 
 /** An empty table; the first entry has revision 101. */
 const FIRST = {
-  genesis: { incarnation: INCARNATION, history: { base: 100, start: 0 } },
+  genesis: { incarnation: INCARNATION, numbering: { base: 100, start: 0 } },
   snapshot: { index: 0 },
   summary: { forgotten: 0, grantsFrozen: false, limits: STATE_LIMITS },
   records: [],

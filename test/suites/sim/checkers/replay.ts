@@ -29,7 +29,7 @@ export class ReplayChecker {
   constructor(first: Loaded) {
     this.#incarnation = first.genesis.incarnation;
     this.#table = LeaseModel.load(first);
-    this.#empty = new LeaseModel(emptyState(first.genesis).summary, first.genesis.history.base);
+    this.#empty = new LeaseModel(emptyState(first.genesis).summary, first.genesis.numbering.base);
   }
 
   /** Records a committed entry. */

@@ -131,7 +131,7 @@ export class RevisionChecker implements Observer {
       return;
     }
     const { voters, outgoing, learners } = configuration;
-    if (entry.index > context.genesis.history.start + 2) this.#coverage.count('version raised later');
+    if (entry.index > context.genesis.numbering.start + 2) this.#coverage.count('version raised later');
     for (const member of [...voters, ...outgoing, ...learners]) {
       if ((this.#allowed.get(member.node) ?? 0) >= command.version) continue;
       this.#report({ code: 'VERSION', text: `${node} raises the version, which ${member.node} does not allow` });

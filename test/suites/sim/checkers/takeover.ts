@@ -148,7 +148,7 @@ export class TakeoverChecker implements Observer {
         tracked: new Map(),
         known: new Set(),
         grants: new Map(),
-        applied: genesis.history.start,
+        applied: genesis.numbering.start,
         requests: new Map(),
         leaderships: new Set(),
         unplanned: 0,
@@ -240,7 +240,7 @@ export class TakeoverChecker implements Observer {
     if (fresh > 1) {
       for (const { requestId, domain, token } of requests.finished.slice(0)) {
         // A lower token was restored from a backup.
-        if (token !== undefined && token > process.genesis.history.base)
+        if (token !== undefined && token > process.genesis.numbering.base)
           history.grants?.set(requestId, { domain, token });
       }
     }

@@ -12,7 +12,7 @@ import { WatchChecker } from './watches.js';
 const PROCESS = {
   run: 1,
   member: { node: 'n1' },
-  genesis: { incarnation: INCARNATION, history: { base: 0, start: 0 } },
+  genesis: { incarnation: INCARNATION, numbering: { base: 0, start: 0 } },
 } as unknown as Process;
 const TICK_MS = 10;
 const ELECTION_MS = 1_000;

@@ -302,10 +302,10 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     area: 'lease',
     file: 'src/replica/leader/dispatch.ts',
     text: `  afterRound(context, leadership, () => {
-    paceRead(context.reads, request.arrivedAt, task);
+    runOrDeferRead(context.reads, request.arrivedAt, task);
   });`,
-    replacement: `  if (request.call.type === 'get') paceRead(context.reads, request.arrivedAt, task);
-  else afterRound(context, leadership, () => paceRead(context.reads, request.arrivedAt, task));`,
+    replacement: `  if (request.call.type === 'get') runOrDeferRead(context.reads, request.arrivedAt, task);
+  else afterRound(context, leadership, () => runOrDeferRead(context.reads, request.arrivedAt, task));`,
     rule: 'A linearizable read waits for a ReadIndex round.',
     source: 'Raft thesis §6.4; scenario RD2',
   },

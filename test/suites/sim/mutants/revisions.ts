@@ -36,7 +36,7 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
     area: 'lease',
     file: 'src/lease/advance.ts',
     text: 'if (to <= state.revision) return;',
-    replacement: 'if (to <= state.history.base) return;',
+    replacement: 'if (to <= state.numbering.base) return;',
     rule: 'An Advance never lowers the revision, whatever the clocks say.',
     source: SOURCE,
   },

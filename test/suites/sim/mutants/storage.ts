@@ -190,11 +190,11 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'cut-in-two-batches',
     area: 'storage',
     file: 'src/storage/write-table.ts',
-    text: `  const { incarnation, history } = disk.genesis;
+    text: `  const { incarnation, numbering } = disk.genesis;
   const { compactionPoint } = disk.log;
 `,
     replacement: `  await disk.database.batch(operations.splice(0), { sync: true });
-  const { incarnation, history } = disk.genesis;
+  const { incarnation, numbering } = disk.genesis;
   const { compactionPoint } = disk.log;
 `,
     rule: 'The log is compacted in the same batch as the snapshot that covers it, never earlier.',

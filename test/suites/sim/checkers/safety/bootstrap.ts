@@ -85,7 +85,7 @@ export class BootstrapChecker {
    * an incarnation, returns whether the new tokens are guaranteed to exceed all earlier ones.
    */
   replicaStarted({ member, genesis }: Process, issued: number): { readonly ahead: boolean } | undefined {
-    const { incarnation, history, members } = genesis;
+    const { incarnation, numbering, members } = genesis;
     if (!members.some(({ directory }) => directory === member.directory) && !this.#isAdmitted(member)) {
       this.#violation(`${member.node} runs with a directory that neither ${incarnation} nor any configuration lists`);
     }
@@ -102,19 +102,19 @@ export class BootstrapChecker {
     }
     const steady = starts.filter((start) => this.#isSteady(start));
     const highestUs = Math.max(0, ...steady.map(({ wallMs }) => Math.floor(wallMs) * 1_000));
-    if (history.base < highestUs) {
-      this.#violation(`base ${history.base} is below a member's clock, which was ${highestUs}`);
+    if (numbering.base < highestUs) {
+      this.#violation(`base ${numbering.base} is below a member's clock, which was ${highestUs}`);
     }
-    if (history.base <= this.#restoredRevision)
-      this.#violation(`base ${history.base} is not above revision ${this.#restoredRevision} of the backup`);
+    if (numbering.base <= this.#restoredRevision)
+      this.#violation(`base ${numbering.base} is not above revision ${this.#restoredRevision} of the backup`);
     const errors = starts.map(({ wallMs, at }) => wallMs - at);
     const apartMs = Math.max(...errors) - Math.min(...errors);
     if (steady.length === starts.length && apartMs > MAX_BOOTSTRAP_CLOCK_SPREAD_MS + CLOCK_TOLERANCE_MS) {
       this.#violation(`bootstrap succeeded although two clocks are ${apartMs.toFixed(0)} ms apart`);
     }
     const ahead = Math.max(highestUs, this.#evidence + DAY_US) > issued;
-    if (ahead && history.base <= issued)
-      this.#violation(`base ${history.base} is not above the earlier revision ${issued}`);
+    if (ahead && numbering.base <= issued)
+      this.#violation(`base ${numbering.base} is not above the earlier revision ${issued}`);
     return { ahead };
   }
 

@@ -180,7 +180,7 @@ export class SafetyChecker implements Observer {
       this.#members.committed(entry);
       this.#replacement.committed(entry);
       const command = entry.kind === 'command' ? context.codec.decode(entry.payload) : undefined;
-      const counted = revisionAt(genesis.history, entry.index, this.#skipped);
+      const counted = revisionAt(genesis.numbering, entry.index, this.#skipped);
       const revision = command?.type === 'advance' && command.to > counted ? command.to : counted;
       this.#skipped += revision - counted;
       this.#listener.entry(entry, command, revision);

@@ -5,22 +5,22 @@ import type { Revision } from '../../src/base/revision.js';
 import type { EncodedRecord, Event } from '../../src/replica/types.js';
 import {
   isClientCall,
-  paceAfter,
-  PACED_CHUNK_BYTES,
-  PACED_ITEMS_PER_SECOND,
-} from '../../src/transport/snapshot-pace.js';
+  throttleAfter,
+  THROTTLED_CHUNK_BYTES,
+  THROTTLED_ITEMS_PER_SECOND,
+} from '../../src/transport/snapshot-throttle.js';
 import { recordKey } from '../../src/wire/record/state.js';
 
-/** The number of items that a paced transfer sends in 10 ms. */
-const ITEMS = PACED_ITEMS_PER_SECOND / 100;
+/** The number of items that a throttled transfer sends in 10 ms. */
+const ITEMS = THROTTLED_ITEMS_PER_SECOND / 100;
 const leases = new Array<EncodedRecord>(ITEMS).fill({
   key: recordKey({ type: 'domain', domain: 'd' as Domain }),
   value: new Uint8Array(1_000),
 });
 
-describe('snapshot pacing', () => {
+describe('snapshot throttling', () => {
   it('waits for the rest of the time budget of a chunk', () => {
-    expect(paceAfter(leases, PACED_CHUNK_BYTES, 3)).toEqual({ delayMs: 7, chunkBytes: PACED_CHUNK_BYTES });
+    expect(throttleAfter(leases, THROTTLED_CHUNK_BYTES, 3)).toEqual({ delayMs: 7, chunkBytes: THROTTLED_CHUNK_BYTES });
   });
 
   it('counts each finished request, although one record holds many', () => {
@@ -28,7 +28,7 @@ describe('snapshot pacing', () => {
       key: recordKey({ type: 'finished', lastRevision: 1 as Revision }),
       value: new Uint8Array(100 * ITEMS),
     };
-    expect(paceAfter([record], PACED_CHUNK_BYTES, 3).delayMs).toBe(7);
+    expect(throttleAfter([record], THROTTLED_CHUNK_BYTES, 3).delayMs).toBe(7);
   });
 
   it('protects direct and forwarded calls, but not the calls that wait for the new member', () => {
@@ -38,10 +38,10 @@ describe('snapshot pacing', () => {
   });
 
   it('does not delay a transfer that is behind, and returns to small chunks when it keeps up', () => {
-    let pace = { delayMs: 0, chunkBytes: PACED_CHUNK_BYTES };
-    for (let chunk = 0; chunk < 10; chunk++) pace = paceAfter(leases, pace.chunkBytes, 50);
-    expect(pace).toEqual({ delayMs: 0, chunkBytes: SNAPSHOT_CHUNK_BYTES });
-    for (let chunk = 0; chunk < 10; chunk++) pace = paceAfter(leases, pace.chunkBytes, 1);
-    expect(pace).toEqual({ delayMs: 9, chunkBytes: PACED_CHUNK_BYTES });
+    let throttle = { delayMs: 0, chunkBytes: THROTTLED_CHUNK_BYTES };
+    for (let chunk = 0; chunk < 10; chunk++) throttle = throttleAfter(leases, throttle.chunkBytes, 50);
+    expect(throttle).toEqual({ delayMs: 0, chunkBytes: SNAPSHOT_CHUNK_BYTES });
+    for (let chunk = 0; chunk < 10; chunk++) throttle = throttleAfter(leases, throttle.chunkBytes, 1);
+    expect(throttle).toEqual({ delayMs: 9, chunkBytes: THROTTLED_CHUNK_BYTES });
   });
 });

@@ -23,7 +23,7 @@ export type Task = () => number;
 export type Steps<Result> = Generator<number, Result, undefined>;
 
 /** Tasks in the order of their arrival. */
-export interface PacedQueue {
+export interface BudgetQueue {
   readonly waiting: Fifo<{ readonly task: Task; readonly sinceMs: number }>;
   /** The cost that the queue may spend in a step. The task that exceeds it still finishes. */
   readonly budget: number;
@@ -32,28 +32,28 @@ export interface PacedQueue {
 }
 
 /** An empty queue with a full budget. */
-export function createPacedQueue(budget: number): PacedQueue {
+export function createBudgetQueue(budget: number): BudgetQueue {
   return { waiting: createFifo(), budget, left: budget };
 }
 
 /** Runs `task` now if the budget allows it, and otherwise in a later step. `sinceMs` is when its call arrived. */
-export function pace(queue: PacedQueue, sinceMs: number, task: Task): void {
+export function runOrDefer(queue: BudgetQueue, sinceMs: number, task: Task): void {
   if (hasBudget(queue)) charge(queue, task());
   else push(queue.waiting, { task, sinceMs });
 }
 
 /** Whether a new task may run in this step. */
-export function hasBudget(queue: PacedQueue): boolean {
+export function hasBudget(queue: BudgetQueue): boolean {
   return queue.left > 0 && queue.waiting.length === 0;
 }
 
 /** Subtracts the cost of a finished task from the budget. */
-export function charge(queue: PacedQueue, cost: number): void {
+export function charge(queue: BudgetQueue, cost: number): void {
   queue.left -= cost;
 }
 
 /** Renews the budget and runs waiting tasks. Called at the start of a step. */
-export function resumePaced(queue: PacedQueue): void {
+export function resumeDeferred(queue: BudgetQueue): void {
   // A task that overspent leaves a debt, so that Raft gets some short steps before the next such task.
   queue.left = Math.min(queue.budget, queue.left + queue.budget);
   while (queue.left > 0) {
@@ -64,7 +64,7 @@ export function resumePaced(queue: PacedQueue): void {
 }
 
 /** When the call of the first waiting task arrived; Infinity if none waits. */
-export function waitingSince(queue: PacedQueue): number {
+export function waitingSince(queue: BudgetQueue): number {
   return at(queue.waiting, 0)?.sinceMs ?? Infinity;
 }
 
