@@ -58,8 +58,9 @@ export class Ranking<Row> {
   add(page: readonly Row[], truncated: boolean): void {
     const merged = [...this.rows, ...page].sort((a, b) => this.#rank(a) - this.#rank(b));
     // An omitted match may belong directly after the last row of its page, so no later row is certain.
-    const ends = [...(this.truncated ? this.rows.slice(-1) : []), ...(truncated ? page.slice(-1) : [])];
-    this.rows = merged.slice(0, Math.min(this.#limit, ...ends.map((row) => merged.indexOf(row) + 1)));
+    const lastRows = [...(this.truncated ? this.rows.slice(-1) : []), ...(truncated ? page.slice(-1) : [])];
+    const certainCounts = lastRows.map((row) => merged.indexOf(row) + 1);
+    this.rows = merged.slice(0, Math.min(this.#limit, ...certainCounts));
     this.truncated ||= truncated || merged.length > this.rows.length;
   }
 }

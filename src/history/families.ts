@@ -15,15 +15,19 @@ const ID = /\b[\da-f]{4,}\b|\d+/gi;
 
 const masked = (name: string): string => name.replace(ID, '*');
 const parentOf = (name: string): string => masked(name.slice(0, name.lastIndexOf('/') + 1));
+const lastSegmentOf = (name: string): string => name.slice(name.lastIndexOf('/') + 1);
+const firstTwoFoldersOf = (name: string): string => /^(?:[^/]+\/){0,2}/.exec(name)?.[0] ?? '';
+const firstFolderOf = (name: string): string => /^[^/]+\//.exec(name)?.[0] ?? '';
 
 /** From narrow to wide. Blocks store the patterns that they have lost, so a change needs a new format. */
 const PATTERNS: readonly ((name: string) => string)[] = [
   (name) => name,
   masked,
   // Random ids of any alphabet usually have one length.
-  (name) => `${parentOf(name)}*{${name.length - name.lastIndexOf('/') - 1}}`,
+  (name) => `${parentOf(name)}*{${lastSegmentOf(name).length}}`,
   (name) => parentOf(name) + ANY_NAME,
-  ...[/^(?:[^/]+\/){0,2}/, /^[^/]+\//].map((start) => (name: string) => masked(start.exec(name)?.[0] ?? '') + ANY_NAME),
+  (name) => masked(firstTwoFoldersOf(name)) + ANY_NAME,
+  (name) => masked(firstFolderOf(name)) + ANY_NAME,
   () => ANY_NAME,
 ];
 
@@ -31,21 +35,26 @@ const PATTERNS: readonly ((name: string) => string)[] = [
 export function familiesOf(tenures: readonly TenureView[]): Map<string, TenureView[]> {
   const least = totalWeight(tenures) * MIN_SHARE;
   const families = new Map<string, TenureView[]>();
-  for (const long of [false, true]) {
-    let rest = tenures.filter((each) => each.endedAtUnixMs - each.grantedAtUnixMs >= LONG_MS === long);
+  for (const duration of ['short', 'long']) {
+    let rest = tenures.filter((each) => durationOf(each) === duration);
     for (const patternOf of PATTERNS) {
       const candidates = byPattern(rest, patternOf);
       rest = [];
       for (const [pattern, members] of candidates) {
         if (pattern !== ANY_NAME && totalWeight(members) < least) rest.push(...members);
         else {
-          const family = `${long ? 'long' : 'short'} ${pattern}`;
+          const family = `${duration} ${pattern}`;
           families.set(family, members.concat(families.get(family) ?? []));
         }
       }
     }
   }
   return families;
+}
+
+function durationOf({ grantedAtUnixMs, endedAtUnixMs }: TenureView): 'short' | 'long' {
+  const heldMs = endedAtUnixMs - grantedAtUnixMs;
+  return heldMs >= LONG_MS ? 'long' : 'short';
 }
 
 function byPattern(tenures: readonly TenureView[], patternOf: (name: string) => string): Map<string, TenureView[]> {
@@ -71,6 +80,9 @@ export function patternTest(domain: string, prefix: string): (pattern: string) =
     return (pattern) => patterns.has(pattern);
   }
   const start = withoutSlot(prefix);
-  return (pattern) =>
-    pattern.startsWith(start) || (pattern.includes('*') && start.startsWith(pattern.slice(0, pattern.indexOf('*'))));
+  return (pattern) => {
+    if (pattern.startsWith(start)) return true;
+    const wildcardAt = pattern.indexOf('*');
+    return wildcardAt >= 0 && start.startsWith(pattern.slice(0, wildcardAt));
+  };
 }

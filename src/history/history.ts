@@ -44,14 +44,15 @@ export class LeaseHistory {
 
   /** Reads one page. Rejects if the node is out of file descriptors. */
   async page(call: GetHistoryCall): Promise<GetHistoryAnswer> {
-    const behind = (this.#isBehind() || call.token > this.#context.lease.revision) && call.pageToken === '';
-    const latest = behind ? [{ fromUnixMs: this.local.latestUnixMs, toUnixMs: 0, reason: 'behind' }] : [];
+    const isBehind = this.#isBehind() || call.token > this.#context.lease.revision;
+    const isFirstPage = call.pageToken === '';
+    const latest =
+      isBehind && isFirstPage ? [{ fromUnixMs: this.local.latestUnixMs, toUnixMs: 0, reason: 'behind' }] : [];
     const peers = otherNodes(this.#context).map((peer) => this.#sourceOf(peer));
     const page = await readPage(this.#context.lease, this.local.read, peers, call, validCursor(call.pageToken));
-    return {
-      ...page,
-      gaps: [...latest, ...page.gaps, ...(page.nextPageToken === '' ? this.#beforeBootstrap(call) : [])],
-    };
+    const isLastPage = page.nextPageToken === '';
+    const earliest = isLastPage ? this.#beforeBootstrap(call) : [];
+    return { ...page, gaps: [...latest, ...page.gaps, ...earliest] };
   }
 
   /** Serves a client. It never rejects. */
@@ -71,19 +72,19 @@ export class LeaseHistory {
   }
 
   /** Serves a peer with one stretch of this node's own history. */
-  async servePeer(call: GetHistoryCall, floor: number): Promise<GetHistoryAnswer> {
+  async servePeer(call: GetHistoryCall, stopRevision: number): Promise<GetHistoryAnswer> {
     const from = validCursor(call.pageToken);
     // A read stays queued after its caller has given up.
     if (this.#openPeerCalls >= MAX_OPEN_PEER_CALLS)
       throw new Error(`it is already serving ${MAX_OPEN_PEER_CALLS} reads`);
     this.#openPeerCalls++;
-    const { tenures, gap, next } = await this.local.read(call, from, floor).finally(() => this.#openPeerCalls--);
+    const { tenures, gap, next } = await this.local.read(call, from, stopRevision).finally(() => this.#openPeerCalls--);
     return { type: 'getHistory', tenures, gaps: gap ? [gap] : [], nextPageToken: pageTokenOf(next) };
   }
 
   #sourceOf(peer: MemberAddress): Source {
-    return async (call, from, floor) => {
-      const page = await this.#peers.history(peer, { ...call, pageToken: pageTokenOf(from) }, floor);
+    return async (call, from, stopRevision) => {
+      const page = await this.#peers.history(peer, { ...call, pageToken: pageTokenOf(from) }, stopRevision);
       return { tenures: page.tenures, gap: page.gaps[0], next: validCursor(page.nextPageToken) };
     };
   }
@@ -95,7 +96,8 @@ export class LeaseHistory {
     const toUnixMs = Math.min(Math.floor(numbering.base / 1_000), this.local.earliestUnixMs);
     if (token > numbering.base || sinceUnixMs > toUnixMs) return [];
     const asked = token > 0 || sinceUnixMs > 0 || (untilUnixMs > 0 && untilUnixMs <= toUnixMs);
-    return asked || stateDigest !== '' ? [{ fromUnixMs: 0, toUnixMs, reason: 'before_bootstrap' }] : [];
+    const wasRestored = stateDigest !== '';
+    return asked || wasRestored ? [{ fromUnixMs: 0, toUnixMs, reason: 'before_bootstrap' }] : [];
   }
 }
 

@@ -17,7 +17,7 @@ import { readStretch } from './stretch.js';
 const FLUSH_MS = 1_000;
 /** A slow disk, or the pruning after a lowered bound, must not hold up a shutdown. */
 const CLOSE_MS = 10_000;
-/** Writes stop this far above the disk floor. It is much more than is written between two checks of the free space. */
+/** Writes stop this far above the free-disk limit. It is much more than is written between two checks of the free space. */
 const RESERVE_BYTES = 64 * 2 ** 20;
 
 /** The settings that history uses. */
@@ -55,7 +55,8 @@ export class LocalHistory {
 
   /** The time at which this node's history begins. */
   get earliestUnixMs(): number {
-    return (this.#store.blocks[0] ?? this.#recorder?.waiting[0] ?? this.#recorder?.open)?.span.fromUnixMs ?? Date.now();
+    const oldest = this.#store.blocks[0] ?? this.#recorder?.waiting[0] ?? this.#recorder?.open;
+    return oldest?.span.fromUnixMs ?? Date.now();
   }
 
   /** The latest time in an applied entry, or 0 if it is unknown. */
@@ -75,11 +76,11 @@ export class LocalHistory {
     if (this.#recorder.waiting.length > 0 && this.#problem === undefined) this.#flushSoon();
   }
 
-  readonly read: Source = (call, from, floor) =>
+  readonly read: Source = (call, from, stopRevision) =>
     this.#inTurn(() => {
       const recorder = this.#recorder;
       recorder?.skipTo(this.#context.applied, this.#context.lease.revision);
-      return readStretch(this.#store, recorder ? [...recorder.waiting, recorder.open] : [], call, from, floor);
+      return readStretch(this.#store, recorder ? [...recorder.waiting, recorder.open] : [], call, from, stopRevision);
     });
 
   /** Stores what is left, and stops. It never rejects. */
@@ -127,7 +128,9 @@ export class LocalHistory {
     const { health, options } = this.#context;
     const needed = options.diskFloorBytes + RESERVE_BYTES;
     const hasSpace = (): boolean => (health.diskFree ?? Infinity) >= needed;
-    while (!this.#closed && ((waiting.length > 0 && hasSpace()) || store.bytes > this.#maxBytes)) {
+    const canWrite = (): boolean => waiting.length > 0 && hasSpace();
+    const mustPrune = (): boolean => store.bytes > this.#maxBytes;
+    while (!this.#closed && (canWrite() || mustPrune())) {
       // One turn writes all blocks, so that neither queries nor a lowered bound make the buffer overflow.
       await this.#inTurn(async () => {
         const ceiling = Math.max(this.#maxBytes, store.bytes - 1);

@@ -31,7 +31,9 @@ export function filterTest(domain: string, prefix: string): (filter: Uint8Array)
   return (filter) => {
     for (let probe = 0; probe < PROBES; probe++) {
       const bit = bitOf(filter, hash, probe);
-      if (((filter[bit >> 3] ?? 0) & (1 << (bit & 7))) === 0) return false;
+      const byte = filter[bit >> 3] ?? 0;
+      const mask = 1 << (bit & 7);
+      if ((byte & mask) === 0) return false;
     }
     return true;
   };
@@ -49,5 +51,8 @@ function hashOf(text: string, prefixes?: Set<number>): number {
 }
 
 function bitOf(filter: Uint8Array, hash: number, probe: number): number {
-  return ((hash + Math.imul(probe, (hash >>> 17) | (hash << 15))) >>> 1) % (filter.length * 8);
+  // Double hashing: a rotation of the hash serves as the second one.
+  const stride = (hash >>> 17) | (hash << 15);
+  const position = (hash + Math.imul(probe, stride)) >>> 1;
+  return position % (filter.length * 8);
 }

@@ -22,7 +22,7 @@ const MAX_STRETCHES = 4;
 const PAGE_MS = 1_000;
 
 /** Reads a stretch of one member's history. */
-export type Source = (call: GetHistoryCall, from: HistoryCursor, floor: number) => Promise<Stretch>;
+export type Source = (call: GetHistoryCall, from: HistoryCursor, stopRevision: number) => Promise<Stretch>;
 
 /** Reads the page at `from`. */
 export async function readPage(
@@ -40,7 +40,8 @@ export async function readPage(
   for (let count = 0; count < MAX_STRETCHES && next.revision !== LIVE && next.revision > base; count++) {
     const rest = { ...call, pageSize: call.pageSize - tenures.length };
     if (rest.pageSize === 0 || totalWeight(tenures) >= PAGE_WEIGHT || performance.now() > endAt) break;
-    const stretch = await improved(await own(rest, next, base), peers, rest, next);
+    const ownStretch = await own(rest, next, base);
+    const stretch = await improved(ownStretch, peers, rest, next);
     tenures.push(...stretch.tenures);
     if (stretch.gap !== undefined) gaps.push(stretch.gap);
     ({ next } = stretch);
@@ -77,13 +78,14 @@ async function improved(
   from: HistoryCursor,
 ): Promise<Stretch> {
   if (own.gap === undefined) return own;
-  const floor = own.next.revision - (own.next.after === '' ? 0 : 1);
+  const endsInsideRevision = own.next.after !== '';
+  const stopRevision = endsInsideRevision ? own.next.revision - 1 : own.next.revision;
   const stretches = [own];
   let reason = 'not_recorded';
   const complete = await new Promise<Stretch | undefined>((resolve) => {
     const asked = peers.map(async (peer) => {
       try {
-        const stretch = await peer(call, from, floor);
+        const stretch = await peer(call, from, stopRevision);
         if (stretch.gap === undefined) resolve(stretch);
         else stretches.push(stretch);
       } catch (error) {

@@ -74,7 +74,9 @@ export class HistoryStore {
     const after = Math.max(span.after, this.through);
     if (span.through <= after) return;
     const last = this.blocks.at(-1);
-    const fromUnixMs = Math.max(span.fromUnixMs, after > span.after ? (last?.span.toUnixMs ?? 0) : 0);
+    const isPartlyStored = after > span.after;
+    const storedUntilUnixMs = isPartlyStored ? (last?.span.toUnixMs ?? 0) : 0;
+    const fromUnixMs = Math.max(span.fromUnixMs, storedUntilUnixMs);
     const block = {
       span: { ...span, after, fromUnixMs },
       tenures: tenures.filter((each) => each.endedRevision > after),
@@ -108,7 +110,7 @@ export class HistoryStore {
     const merges =
       previous?.span.through === block.span.after &&
       previous.weight + totalWeight(block.tenures) <= MERGED_WEIGHT &&
-      previous.span.pruned.length > 0 === block.span.pruned.length > 0;
+      isPruned(previous) === isPruned(block);
     if (!merges) return this.#write(at, count, block);
     const first = await this.read(previous);
     return first === undefined
@@ -163,6 +165,10 @@ export class HistoryStore {
   #fileOf({ span }: Summary): string {
     return join(this.#folder, `${String(span.after).padStart(16, '0')}.block`);
   }
+}
+
+function isPruned({ span }: Block | Summary): boolean {
+  return span.pruned.length > 0;
 }
 
 function weightsOf({ families }: Summary): Summary['families'] {

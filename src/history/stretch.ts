@@ -17,13 +17,13 @@ export interface Stretch {
   readonly next: HistoryCursor;
 }
 
-/** Reads from `from` towards the revision `floor`, which it excludes. */
+/** Reads from `from` towards the revision `stopRevision`, which it excludes. */
 export async function readStretch(
   store: HistoryStore,
   unstored: readonly Block[],
   call: GetHistoryCall,
   from: HistoryCursor,
-  floor: number,
+  stopRevision: number,
 ): Promise<Stretch> {
   const blocks = [...store.blocks, ...unstored.filter(({ span }) => span.through > store.through)];
   const mayHave = filterTest(call.domain, call.prefix);
@@ -31,19 +31,21 @@ export async function readStretch(
   const tenures: TenureView[] = [];
   let gap: HistoryGap | undefined;
   let next = from;
-  let [reads, weight] = [0, 0];
-  const downTo = (revision: number): HistoryCursor => ({ revision: Math.max(revision, floor), after: '' });
+  let reads = 0;
+  let weight = 0;
+  const downTo = (revision: number): HistoryCursor => ({ revision: Math.max(revision, stopRevision), after: '' });
 
-  for (
-    let at = blocks.findLastIndex(({ span }) => span.after < from.revision);
-    next.revision > floor && reads < MAX_READS;
-  ) {
+  let at = blocks.findLastIndex(({ span }) => span.after < from.revision);
+  while (next.revision > stopRevision && reads < MAX_READS) {
+    const hasAdvanced = next !== from;
     const block = blocks[at];
     if (block === undefined || block.span.through < next.revision) {
       const toUnixMs = blocks[at + 1]?.span.fromUnixMs ?? 0;
       const below = downTo(block?.span.through ?? 0);
-      if (next.revision > call.token && (toUnixMs === 0 || toUnixMs >= call.sinceUnixMs)) {
-        if (next !== from) break;
+      const mayHideToken = next.revision > call.token;
+      const reachesPeriod = toUnixMs === 0 || toUnixMs >= call.sinceUnixMs;
+      if (mayHideToken && reachesPeriod) {
+        if (hasAdvanced) break;
         return {
           tenures,
           gap: { fromUnixMs: block?.span.toUnixMs ?? 0, toUnixMs, reason: 'not_recorded' },
@@ -56,22 +58,25 @@ export async function readStretch(
     const { span } = block;
     if (overlaps(span, call)) {
       const pruned = span.pruned.some(concerns);
-      if (next !== from && pruned !== (gap !== undefined)) break;
+      const prunedSoFar = gap !== undefined;
+      if (hasAdvanced && pruned !== prunedSoFar) break;
       let found = 'tenures' in block ? block.tenures : [];
       if ('filter' in block && mayHave(block.filter)) {
         reads++;
         const stored = await store.read(block);
         if (stored === undefined) {
-          blocks.splice(at--, 1);
+          blocks.splice(at, 1);
+          at--;
           continue;
         }
         found = stored.tenures;
       }
       if (pruned) gap = { fromUnixMs: span.fromUnixMs, toUnixMs: gap?.toUnixMs ?? span.toUnixMs, reason: 'pruned' };
       for (const tenure of found.toReversed()) {
-        if (!follows(tenure, next) || tenure.endedRevision <= floor || !matches(call, tenure)) continue;
+        if (!follows(tenure, next) || tenure.endedRevision <= stopRevision || !matches(call, tenure)) continue;
         weight += weightOf(tenure);
-        if (tenures.push(tenure) === call.pageSize || weight >= PAGE_WEIGHT)
+        tenures.push(tenure);
+        if (tenures.length === call.pageSize || weight >= PAGE_WEIGHT)
           return { tenures, gap, next: { revision: tenure.endedRevision, after: tenure.domain } };
       }
     }

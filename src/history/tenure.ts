@@ -45,12 +45,12 @@ export function matches(
   { domain, prefix, token, sinceUnixMs, untilUnixMs }: GetHistoryCall,
   tenure: TenureView,
 ): boolean {
-  return (
-    (domain === ''
+  const hasName =
+    domain === ''
       ? tenure.domain.startsWith(prefix)
-      : tenure.domain === domain || withoutSlot(tenure.domain) === domain) &&
-    (token === 0 || tenure.token === token || tenure.sharedToken === token) &&
-    (untilUnixMs === 0 || tenure.grantedAtUnixMs <= untilUnixMs) &&
-    (tenure.endedRevision === 0 || tenure.endedAtUnixMs >= sinceUnixMs)
-  );
+      : tenure.domain === domain || withoutSlot(tenure.domain) === domain;
+  const hasToken = token === 0 || tenure.token === token || tenure.sharedToken === token;
+  const beganInTime = untilUnixMs === 0 || tenure.grantedAtUnixMs <= untilUnixMs;
+  const lastedIntoPeriod = tenure.endedRevision === 0 || tenure.endedAtUnixMs >= sinceUnixMs;
+  return hasName && hasToken && beganInTime && lastedIntoPeriod;
 }

@@ -30,15 +30,21 @@ export class AcceptQueue<Socket extends Accepted> {
 
   add(socket: Socket): void {
     this.#acceptedInTurn = true;
-    if (this.#waiting.push({ socket, sinceMs: this.#nowMs() }) === 1) setImmediate(this.#turn);
+    this.#waiting.push({ socket, sinceMs: this.#nowMs() });
+    if (this.#waiting.length === 1) setImmediate(this.#turn);
   }
 
   readonly #turn = (): void => {
-    const starts = !this.#acceptedInTurn || ++this.#turnsWithoutStart >= ACCEPTS_PER_START;
+    this.#turnsWithoutStart++;
+    const starts = !this.#acceptedInTurn || this.#turnsWithoutStart >= ACCEPTS_PER_START;
     this.#acceptedInTurn = false;
     if (starts) this.#turnsWithoutStart = 0;
     const oldestWaitedMs = (): number => this.#nowMs() - (this.#waiting[0]?.sinceMs ?? Infinity);
-    const [next] = starts ? this.#waiting.splice(oldestWaitedMs() > BEHIND_MS ? -1 : 0, 1) : [];
+    let next;
+    if (starts) {
+      const isBehind = oldestWaitedMs() > BEHIND_MS;
+      next = isBehind ? this.#waiting.pop() : this.#waiting.shift();
+    }
     while (oldestWaitedMs() > NODE_ACCEPT_WAIT_MS) this.#waiting.shift()?.socket.destroy();
     if (this.#waiting.length > 0) setImmediate(this.#turn);
     if (next?.socket.destroyed === false) this.#start(next.socket);

@@ -20,7 +20,8 @@ export function lostFileCheck(path: string): () => Promise<string | undefined> {
     const { size } = await stat(file);
     if (size !== readBytes) of.read(await buffer(createReadStream(file, { start: of.offset })));
     readBytes = size;
-    return ['CURRENT', fileName(of.firstLog, 'log'), ...[...of.tables.keys()].map((number) => fileName(number, 'ldb'))];
+    const tables = [...of.tables.keys()].map((number) => fileName(number, 'ldb'));
+    return ['CURRENT', fileName(of.firstLog, 'log'), ...tables];
   };
 
   const check = async (): Promise<string | undefined> => {
@@ -31,7 +32,8 @@ export function lostFileCheck(path: string): () => Promise<string | undefined> {
     for (const file of [join(path, MARK_FILE), manifestPath]) {
       const { dev, ino } = await stat(file, { bigint: true });
       const inode = `${dev} ${ino}`;
-      if ((inodes.get(file) ?? inode) !== inode) return `${file} was replaced by another file`;
+      const earlier = inodes.get(file);
+      if (earlier !== undefined && earlier !== inode) return `${file} was replaced by another file`;
       inodes.set(file, inode);
     }
     // LevelDB creates a file before it lists it, and deletes it only after it has unlisted it. A file that is listed

@@ -47,20 +47,22 @@ function calendarTime(typed: string, now: number): Period | undefined {
   if (day === undefined && hour === undefined) return undefined;
   if (Number(hour) > (half === undefined ? 23 : 12)) return undefined;
   const local = utc === undefined && sign === undefined;
-  const offsetMs = local
-    ? localOffsetMs(now)
-    : (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * MINUTE_MS;
+  const zoneMinutes = Number(hours) * 60 + Number(minutes);
+  const zoneOffsetMs = (sign === '-' ? -1 : 1) * zoneMinutes * MINUTE_MS;
+  const offsetMs = local ? localOffsetMs(now) : zoneOffsetMs;
   const written = /^\d/.test(day ?? '') ? day?.replaceAll('/', '-') : undefined;
   const date = new Date(written ?? now + offsetMs);
   // Date would read 30 February as a day in March.
   if (written !== undefined && date.getUTCDate() !== Number(written.slice(-2))) return undefined;
   const hour24 = half === undefined ? Number(hour ?? 0) : (Number(hour) % 12) + (half === 'pm' ? 12 : 0);
-  const clock = [hour24, Number(minute), Number(second ?? 0), Number((part ?? '').padEnd(3, '0').slice(0, 3))] as const;
+  const millisecond = Number((part ?? '').padEnd(3, '0').slice(0, 3));
+  const clock = [hour24, Number(minute), Number(second ?? 0), millisecond] as const;
   const onDay = (shift: number): number => {
     const parts = [date.getUTCFullYear(), date.getUTCMonth(), date.getUTCDate() + shift, ...clock] as const;
     return local ? new Date(...parts).getTime() : Date.UTC(...parts) - offsetMs;
   };
-  const shift = day === 'yesterday' || (day === undefined && onDay(0) > now) ? -1 : 0;
+  const isYesterday = day === 'yesterday' || (day === undefined && onDay(0) > now);
+  const shift = isYesterday ? -1 : 0;
   if (hour === undefined) return { from: onDay(shift), to: onDay(shift + 1) - 1 };
   if (second === undefined) return lasting(onDay(shift), MINUTE_MS);
   return lasting(onDay(shift), part === undefined ? 1_000 : 1);

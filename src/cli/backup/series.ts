@@ -23,9 +23,6 @@ export async function pruneSeries(series: string, saved: string, keep: number): 
       const stamp = path.match(/\d{8}T\d{6}\.\d{3}Z/g)?.at(-1);
       return stamp !== undefined && path === pathInSeries(series, stamp) && path !== saved;
     });
-  for (const path of others
-    .sort()
-    .reverse()
-    .slice(keep - 1))
-    await rm(path, { force: true });
+  const newestFirst = others.sort().reverse();
+  for (const path of newestFirst.slice(keep - 1)) await rm(path, { force: true });
 }

@@ -99,7 +99,8 @@ export class Faults {
   async #makeUpForHolds(needsMore: () => boolean): Promise<void> {
     const { overtaken, minHoldMs } = this.holders;
     if (!this.#schedule.forceRelease || minHoldMs === 0 || overtaken === 0 || overtaken >= MIN_OVERTAKEN) return;
-    const limitMs = Math.min((1 + SERIES.length - overtaken) * HOLDS_PER_FAULT * minHoldMs, MAX_HOLD_OVERTIME_MS);
+    const faultsLeft = 1 + SERIES.length - overtaken;
+    const limitMs = Math.min(faultsLeft * HOLDS_PER_FAULT * minHoldMs, MAX_HOLD_OVERTIME_MS);
     this.#stage.timeline.say(
       `the minimum hold of ${minHoldMs} ms allows few grants, so faults follow for up to ${Math.ceil(limitMs / 1_000)} s more; ` +
         'a shorter hold makes the drill faster',

@@ -45,10 +45,9 @@ export function writeAccess(changes: Changes, { before, after, clients }: Plan, 
 function conflictIn(current: ParsedPolicy, { added, tokens }: ClientChanges): string | undefined {
   for (const name of tokens.keys()) {
     const isNew = added.some((client) => client.name === name);
-    if (isNew !== listsTokenName(current, name)) continue;
-    return isNew
-      ? `already lists ${name}: remove that entry, or choose another name`
-      : `no longer lists ${name}: give --revoke ${name}, and then add it again`;
+    const isListed = listsTokenName(current, name);
+    if (isNew && isListed) return `already lists ${name}: remove that entry, or choose another name`;
+    if (!isNew && !isListed) return `no longer lists ${name}: give --revoke ${name}, and then add it again`;
   }
   return undefined;
 }

@@ -64,7 +64,8 @@ export function readClients(input: Input, before: Deployment | undefined): Clien
     else kept.set(client.name, client.rotatedTo);
     client.rotatedTo = undefined;
   }
-  const backup = readSchedule(input, revoked.some(({ role }) => role === 'backup') ? undefined : before?.backup);
+  const revokesBackup = revoked.some(({ role }) => role === 'backup');
+  const backup = readSchedule(input, revokesBackup ? undefined : before?.backup);
   return { all: [...rotated, ...added], given, added, revoked, tokens, kept, backup };
 }
 
@@ -90,7 +91,8 @@ function readSchedule(input: Input, before: Schedule | undefined): Schedule | un
   const everyMs = input.integer('backup-every-ms', MINUTE_MS, 7 * 24 * 60 * MINUTE_MS);
   const keep = input.integer('backup-keep', 1, MAX_KEPT);
   if (host === undefined) {
-    if ((everyMs ?? keep) !== undefined) input.addProblem('--backup is missing: give the host that saves the backups');
+    if (everyMs !== undefined || keep !== undefined)
+      input.addProblem('--backup is missing: give the host that saves the backups');
     return undefined;
   }
   if (!isHost(host) || /^[*-]/.test(host))

@@ -37,7 +37,8 @@ export function readNodes(input: Input, before: Deployment | undefined, repeats:
     input.addProblem('--remove names every node: keep one, and remove it after its successors have joined');
   else checkNodes(input, all);
   const former = all.flatMap(({ name, hosts: [host] }) => {
-    const earlier = [...known, ...(repeats && given.includes(name) ? (before?.former ?? []) : [])];
+    const isRepeated = repeats && given.includes(name);
+    const earlier = isRepeated ? [...known, ...(before?.former ?? [])] : known;
     return earlier.find((node) => node.name === name && node.hosts[0] !== host) ?? [];
   });
   const added = all.filter(({ name }) => !known.some((node) => node.name === name));
@@ -82,7 +83,11 @@ function checkNodes(input: Input, nodes: readonly Node[]): void {
     input.addProblem(`a cluster has at most ${MAX_MEMBERS} nodes, not ${nodes.length}: use three or five`);
   for (const { name, hosts } of nodes) {
     const [host] = hosts;
-    if (/^[*-]|^[0.:]+$|%/.test(host) || (/^[\d.]+$/.test(host) && isIP(host) === 0))
+    const isPatternOrFlag = /^[*-]/.test(host);
+    const isUnspecified = /^[0.:]+$/.test(host);
+    const hasZone = host.includes('%');
+    const isMistypedIp = /^[\d.]+$/.test(host) && isIP(host) === 0;
+    if (isPatternOrFlag || isUnspecified || hasZone || isMistypedIp)
       input.addProblem(
         `--node ${name}: the other nodes cannot dial ${JSON.stringify(host)}; give the host's own address`,
       );

@@ -55,7 +55,8 @@ export async function readPlan(input: Input, directory: Directory | undefined): 
     former: nodes.former,
   };
   const schedules = SCHEDULE.some(has);
-  const renews = nodes.changed.length + clients.added.length === 0 && !AFTER_FIRST_RUN.some(has) && !schedules;
+  const addsOrChanges = nodes.changed.length > 0 || clients.added.length > 0;
+  const renews = !addsOrChanges && !AFTER_FIRST_RUN.some(has) && !schedules;
   const certified = renews || task?.type === 'switch-ca' ? nodes.all : nodes.changed;
   const overruled = [
     ...(isRebuild(task) ? ['members', 'form', 'floor'] : []),

@@ -53,7 +53,8 @@ export async function readTask(input: Input, directory: Directory, nodes: NodeCh
   if (type === undefined) return undefined;
   const moves = type === 'move' || type === 'readdress';
   if (moves && nodes.former.length === 0) input.addProblem(`--${type} needs the new addresses: give --node ID=HOST`);
-  if ([...nodes.added, ...nodes.removed, ...nodes.emptied, ...(moves ? [] : nodes.former)].length > 0)
+  const replaced = moves ? nodes.emptied : [...nodes.emptied, ...nodes.former];
+  if (nodes.added.length > 0 || nodes.removed.length > 0 || replaced.length > 0)
     input.addProblem(`--${type} cannot also change the members: finish one task, and then run init again`);
   return { type };
 }

@@ -163,7 +163,10 @@ function during(from: number, to: number): string {
 function asRow(tenure: TenureView): readonly Cell[] {
   const { domain, token, sharedToken, holder, principal, grantedAtUnixMs, endedAtUnixMs, reason, by, note } = tenure;
   const live = tenure.endedRevision === 0;
-  const text = `${reason.replace('force_', 'force-').replace('_', ' ')}${by && ` by ${by}`}${note && `: ${note}`}`;
+  const ending = reason.replace('force_', 'force-').replace('_', ' ');
+  const byWhom = by === '' ? '' : ` by ${by}`;
+  const text = note === '' ? ending + byWhom : `${ending}${byWhom}: ${note}`;
+  const heldMs = (live ? Date.now() : endedAtUnixMs) - grantedAtUnixMs;
   const lost = reason === 'expired' || reason === 'force_released';
   return [
     domain,
@@ -172,7 +175,7 @@ function asRow(tenure: TenureView): readonly Cell[] {
     principal,
     formatTime(grantedAtUnixMs),
     live ? '' : formatTime(endedAtUnixMs),
-    roughDuration(Math.max(0, (live ? Date.now() : endedAtUnixMs) - grantedAtUnixMs)),
+    roughDuration(Math.max(0, heldMs)),
     live ? { text: 'still held', tone: 'good' } : { text, tone: lost ? 'bad' : 'plain' },
   ];
 }

@@ -69,7 +69,8 @@ export const spec: CommandSpec = {
       const rows: (readonly Cell[])[] = [];
       const pages = pagesOf(cluster, { type: 'list', prefix, pageSize, after: '', freshness, ...(query && { query }) });
       let shownOfMore: number | undefined;
-      for await (const { domains, scan } of query?.sort === undefined ? pages : merged(pages, query.sort)) {
+      const shownPages = query?.sort === undefined ? pages : merged(pages, query.sort);
+      for await (const { domains, scan } of shownPages) {
         if (input.has('json')) {
           const lines = domains.map((view) =>
             printableJson({ ...asJson(view), ...(scan && detailsOf(view, scan.nowUnixMs)) }),

@@ -94,8 +94,8 @@ export function readChange(input: Input, action: Change['action']): Change {
   }
   const allowed = action === 'retry' ? (['all'] as const) : (['parked', 'cancelled'] as const);
   const groups = allowed.filter((flag) => input.has(flag));
-  if (groups.length + Math.sign(ids.length) !== 1)
-    input.addProblem(`after the queue, give either ids of messages or --${allowed.join(' or --')}`);
+  const selections = groups.length + (ids.length > 0 ? 1 : 0);
+  if (selections !== 1) input.addProblem(`after the queue, give either ids of messages or --${allowed.join(' or --')}`);
   return { action, queue, selection: groups[0] ?? ids };
 }
 

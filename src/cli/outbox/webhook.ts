@@ -35,9 +35,7 @@ export interface Webhook {
 
 export function readWebhook(input: Input, io: Io): Webhook {
   const secret = readSecret(input, io, SECRET);
-  const keys = (secret?.text.split(/\s+/) ?? []).map((word) =>
-    Buffer.from(/^(?:whsec_)?([A-Za-z0-9+/]+={0,2})$/.exec(word)?.[1] ?? '', 'base64'),
-  );
+  const keys = secret?.text.split(/\s+/).map(keyOf) ?? [];
   if (secret !== undefined && keys.some(({ length }) => length < KEY_BYTES.min || length > KEY_BYTES.max))
     input.addProblem(
       `${secret.source} must hold whsec_ and ${KEY_BYTES.min} to ${KEY_BYTES.max} bytes in base64; ` +
@@ -48,6 +46,12 @@ export function readWebhook(input: Input, io: Io): Webhook {
   if (header !== undefined && !/^[ -~]+$/.test(header.text))
     input.addProblem(`${header.source} must hold one line of ASCII, such as Bearer TOKEN`);
   return { url: readUrl(input, io), keys, authorization: header?.text };
+}
+
+/** A malformed secret gives an empty key. */
+function keyOf(secret: string): Buffer {
+  const [, base64 = ''] = /^(?:whsec_)?([A-Za-z0-9+/]+={0,2})$/.exec(secret) ?? [];
+  return Buffer.from(base64, 'base64');
 }
 
 function readUrl(input: Input, io: Io): string {
@@ -106,5 +110,6 @@ export async function post(webhook: Webhook, { id, json }: StoredMessage, signal
 function retryAfterMs(headers: Headers): number {
   const value = headers.get('retry-after') ?? '0';
   if (/^\d+(\.\d+)?$/.test(value)) return Number(value) * 1_000;
-  return Date.parse(value) - (Date.parse(headers.get('date') ?? '') || Date.now());
+  const receiverUnixMs = Date.parse(headers.get('date') ?? '') || Date.now();
+  return Date.parse(value) - receiverUnixMs;
 }

@@ -1,10 +1,11 @@
 /** Formats milliseconds in the largest one or two units, such as `3h12m`. */
 export function roughDuration(ms: number): string {
-  const whole = (unitMs: number): number => Math.floor(ms / unitMs);
-  if (ms < 1_000) return `${ms}ms`;
-  if (ms < 60_000) return `${whole(1_000)}s`;
-  if (ms < 3_600_000) return `${whole(60_000)}m${whole(1_000) % 60}s`;
-  return ms < 86_400_000
-    ? `${whole(3_600_000)}h${whole(60_000) % 60}m`
-    : `${whole(86_400_000)}d${whole(3_600_000) % 24}h`;
+  const seconds = Math.floor(ms / 1_000);
+  const minutes = Math.floor(seconds / 60);
+  const hours = Math.floor(minutes / 60);
+  if (seconds < 1) return `${ms}ms`;
+  if (minutes < 1) return `${seconds}s`;
+  if (hours < 1) return `${minutes}m${seconds % 60}s`;
+  if (hours < 24) return `${hours}h${minutes % 60}m`;
+  return `${Math.floor(hours / 24)}d${hours % 24}h`;
 }

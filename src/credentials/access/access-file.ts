@@ -163,7 +163,8 @@ function digestOf({ roles, prefixRoles, tokens, issuers }: Policy, spiffeIds: bo
   const grants = new Set<string>(spiffeIds ? ['spiffeIds'] : []);
   // Each member may have its own way to the keys.
   for (const { name, issuer, audience } of issuers) grants.add(JSON.stringify({ name, issuer, audience }));
-  const entries = [...roles, ...[...(prefixRoles ?? [])].map(([prefix, granted]) => [{ prefix }, granted] as const)];
+  const prefixEntries = [...(prefixRoles ?? [])].map(([prefix, granted]) => [{ prefix }, granted] as const);
+  const entries = [...roles, ...prefixEntries];
   // An entry without roles takes those of a prefix away. A file without prefixes keeps the digest of older versions.
   if (prefixRoles !== undefined) for (const [principal] of entries) grants.add(JSON.stringify([principal]));
   for (const [principal, granted] of entries)

@@ -113,7 +113,9 @@ const COMMON_START = /^(\w+:\/\/[^/]*|system:serviceaccount:|[^:/]*)/;
 /** Anyone can get a token from a public issuer such as GitHub, so a prefix must name a whole owner. */
 function isSubjectPrefix(value: string): boolean {
   const start = isSpiffeId(`${value}x`) ? value : JWT_PRINCIPAL.exec(value)?.[2];
-  return isJwtSubject(start) && !start.includes('*') && /[^:/][:/]$/.test(start.replace(COMMON_START, ''));
+  if (!isJwtSubject(start) || start.includes('*')) return false;
+  const ownerWithSeparator = start.replace(COMMON_START, '');
+  return /[^:/][:/]$/.test(ownerWithSeparator);
 }
 
 const principal = object({
@@ -231,7 +233,8 @@ function policyOf({ principals, issuers }: Contents, reject: Report): Policy {
   for (const [at, { subject, subjectPrefix, name, tokenHashes, ...granted }] of principals.entries()) {
     const key = name === undefined ? (subject ?? subjectPrefix) : tokenPrincipal(name);
     const names = [subject, subjectPrefix, name].filter((each) => each !== undefined);
-    if (key === undefined || names.length > 1 || (name === undefined) !== (tokenHashes === undefined)) {
+    const lacksNameOrHashes = (name === undefined) !== (tokenHashes === undefined);
+    if (key === undefined || names.length > 1 || lacksNameOrHashes) {
       reject(['principals', at], 'must have either subject, or name and tokenHashes, or subjectPrefix');
       continue;
     }

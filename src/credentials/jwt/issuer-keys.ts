@@ -110,8 +110,11 @@ export class IssuerKeys {
   async #load(dataDir: string): Promise<void> {
     const reading = readKeySet(this.issuer).then(parseKeySet);
     // The copy may have a withdrawn key, so the source comes first, unless it fails or is slow.
-    if (this.#readAt === -Infinity && !(await endsWithin(PATIENCE_MS, reading).catch(() => false)))
-      this.#use(this.#former ?? (await this.#readCopy(dataDir)));
+    const isFirstRead = this.#readAt === -Infinity;
+    if (isFirstRead) {
+      const wasReadInTime = await endsWithin(PATIENCE_MS, reading).catch(() => false);
+      if (!wasReadInTime) this.#use(this.#former ?? (await this.#readCopy(dataDir)));
+    }
     let keys: readonly PublicKey[];
     try {
       keys = await reading;

@@ -53,9 +53,11 @@ export class ClientExpiries {
     const recent = [...this.#recent.values()].flatMap(({ due, until }) => (now < until ? due : []));
     const earliest = new Map<string, ClientExpiry>();
     for (const expiries of [recent, ...this.#connected])
-      for (const each of expiries)
-        if (isDue(each) && now < each.at && each.at < (earliest.get(each.what)?.at ?? Infinity))
-          earliest.set(each.what, each);
+      for (const each of expiries) {
+        const expiresSoon = isDue(each) && now < each.at;
+        const earliestAt = earliest.get(each.what)?.at ?? Infinity;
+        if (expiresSoon && each.at < earliestAt) earliest.set(each.what, each);
+      }
     const shown = [...earliest.values()]
       .sort((left, right) => left.at - right.at)
       .slice(0, MAX_WARNINGS)

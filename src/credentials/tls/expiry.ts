@@ -51,7 +51,11 @@ export function authorityExpiries(
   // A CA that was renewed with its old key signs the same certificates, so the later one is preferred.
   const latestFirst = authorities.toSorted((left, right) => Date.parse(right.validTo) - Date.parse(left.validTo));
   const needed = new Set([...chain, ...latestFirst.slice(0, 1)]);
-  for (const each of needed) needed.add(latestFirst.find((issuer) => signs(issuer, each)) ?? each);
+  // The loop also visits what it adds, and so follows each chain to its root.
+  for (const each of needed) {
+    const issuer = latestFirst.find((candidate) => signs(candidate, each));
+    if (issuer !== undefined) needed.add(issuer);
+  }
   return authorities
     .filter((each) => needed.has(each))
     .map((each) => expiryOf(each, `the CA certificate ${nameOf(each)} in ${file}`, CHANGE_CA));

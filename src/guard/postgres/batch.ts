@@ -60,10 +60,9 @@ export function sendBatch(
 function withOwnMethods(query: Query): Query {
   const members = query as unknown as Record<string, unknown>;
   const names = ['emit', 'listeners', ...Object.getOwnPropertyNames(Object.getPrototypeOf(query))];
-  return Object.assign(
-    query,
-    Object.fromEntries(names.filter((name) => hasMethod(query, name)).map((name) => [name, members[name]])),
-  );
+  const methods = names.filter((name) => hasMethod(query, name));
+  for (const name of methods) Object.assign(query, { [name]: members[name] });
+  return query;
 }
 
 /** `pg-native` lacks `prepare`. `queryMode` rules out the old versions of `pg` that send a Sync after each result. */

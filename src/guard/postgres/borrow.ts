@@ -12,8 +12,9 @@ const ignore = (): undefined => undefined;
 export async function borrow(pool: PostgresPool): Promise<PostgresConnection> {
   const connection: PostgresConnection & { getTransactionStatus?(): unknown } = await pool.connect();
   // An older `pg` has no status, but its own pool lends a connection to one user at a time.
-  if (connection.getTransactionStatus ? connection.getTransactionStatus() === 'I' : 'idleCount' in pool)
-    return connection;
+  const isPoolOfPg = 'idleCount' in pool;
+  const isIdle = connection.getTransactionStatus ? connection.getTransactionStatus() === 'I' : isPoolOfPg;
+  if (isIdle) return connection;
   connection.on('error', ignore);
   // After an error the guard's first statement fails too, and the guard then cleans up.
   const held = await connection.query(HOLDS_ANYTHING).catch(ignore);

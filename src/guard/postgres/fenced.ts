@@ -65,9 +65,8 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
         await body({
           tx: handle.tx,
           async start(limitMs, leases, raise) {
-            const starts = [...(raise === undefined ? [] : [raise]), leases].map(
-              (json) => `select ${startCall(limitMs, json)} as report`,
-            );
+            const leaseLists = raise === undefined ? [leases] : [raise, leases];
+            const starts = leaseLists.map((json) => `select ${startCall(limitMs, json)} as report`);
             const sql = `begin isolation level ${isolation}; ${starts.join('; commit and chain; ')}`;
             // The driver returns an array of results for a multi-statement query.
             const results = (await withSetupAdvice(connection.query(sql))) as unknown as readonly PostgresResult[];

@@ -37,8 +37,10 @@ export class Sweep {
       const input = { Bucket: this.#bucket, Prefix: this.#folder, ...from };
       const page = await resending(() => this.#client.listObjectsV2(input));
       const orphans = await this.#orphansAmong(page.Contents);
-      while (orphans.length > 0)
-        await Promise.all(orphans.splice(0, CONCURRENT_DELETES).map((each) => this.#delete(each.Key, each.Size)));
+      while (orphans.length > 0) {
+        const batch = orphans.splice(0, CONCURRENT_DELETES);
+        await Promise.all(batch.map((each) => this.#delete(each.Key, each.Size)));
+      }
       if (page.IsTruncated !== true) return this.#removed;
       from = { ContinuationToken: page.NextContinuationToken };
     }

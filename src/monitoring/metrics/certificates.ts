@@ -26,9 +26,10 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
     registers: [registry],
     collect() {
       for (const { port, expiries } of ports)
-        for (const [file, listed] of Object.entries(expiries))
-          if (listed.length > 0)
-            this.set({ port, file }, Math.min(...listed.map(({ at, noticeMs }) => at - noticeMs)) / 1_000);
+        for (const [file, listed] of Object.entries(expiries)) {
+          const warningTimes = listed.map(({ at, noticeMs }) => at - noticeMs);
+          if (warningTimes.length > 0) this.set({ port, file }, Math.min(...warningTimes) / 1_000);
+        }
     },
   });
   scraped(registry).gaugeBy(

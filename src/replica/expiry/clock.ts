@@ -152,8 +152,10 @@ export function startTimer(clock: ExpiryClock, lease: Lease, from: number, leftM
     position: NOT_QUEUED,
   };
   clock.timers.set(lease.domain, timer);
-  if (lifeline !== undefined)
-    clock.byLifeline.set(lifeline, (clock.byLifeline.get(lifeline) ?? new Set<LeaseTimer>()).add(timer));
+  if (lifeline !== undefined) {
+    const siblings = clock.byLifeline.get(lifeline) ?? new Set<LeaseTimer>();
+    clock.byLifeline.set(lifeline, siblings.add(timer));
+  }
   enqueue(clock, timer, from + Math.min(leftMs, checkpointIntervalMs(lease.ttlMs)));
   return timer;
 }

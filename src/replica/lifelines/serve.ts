@@ -45,7 +45,8 @@ export function noteSignOfLife(context: Context, leadership: Leadership, request
   const { call, arrivedAt } = request;
   const { troubled, byKey } = leadership.lifelines;
   if (troubled.size === 0 || (call.type !== 'renew' && call.type !== 'acquire')) return;
-  for (const each of call.type === 'renew' ? call.leases.map((ref) => liveLease(context.lease, ref)) : [call]) {
+  const named = call.type === 'renew' ? call.leases.map((ref) => liveLease(context.lease, ref)) : [call];
+  for (const each of named) {
     const lifeline = each?.lifelineId && byKey.get(lifelineKey(each.lifelineId, ownerOf(request)));
     if (lifeline && isAfterClose(lifeline, arrivedAt)) acquit(context, leadership, lifeline);
   }

@@ -75,7 +75,8 @@ function* waitGraph(state: State, unixMs: number): Steps<Vertex[]> {
       const holder = holderOf(waiter);
       if (takingTurns.has(holder) || isGroupWorker(waiter)) continue;
       const own = waits.get(holder) ?? [];
-      own.splice(own.findLastIndex(({ queuedAt }) => queuedAt < waiter.queuedAt) + 1, 0, waiter);
+      const lastOlder = own.findLastIndex(({ queuedAt }) => queuedAt < waiter.queuedAt);
+      own.splice(lastOlder + 1, 0, waiter);
       if (own.length > MAX_WAITS_PER_HOLDER) own.pop();
       waits.set(holder, own);
       if (!names.has(name)) names.set(name, add(name));

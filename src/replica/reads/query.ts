@@ -30,21 +30,20 @@ export function* queryResponse(context: Context, call: ListCall, query: ListQuer
   const range = needsWaiters(query) ? undefined : listNames(state, prefix, after, limit);
   yield (range?.length ?? 0) / 10;
   const best: Match[] = [];
-  for (const name of range ?? (query.possibleDeadlock ? deadlocks.keys() : queuedNames(state))) {
+  const candidates = range ?? (query.possibleDeadlock ? deadlocks.keys() : queuedNames(state));
+  for (const name of candidates) {
     const match = name > after && name.startsWith(prefix) ? matchOf(state, name, query) : undefined;
     if (match !== undefined) keepBest(best, match, pageSize + 1);
     if (range !== undefined && query.sort === undefined && best.length > pageSize) break;
-    yield 1 + (state.slots.get(name)?.count ?? state.shared.get(name)?.numbers.size ?? 0);
+    const slotsOrShares = state.slots.get(name)?.count ?? state.shared.get(name)?.numbers.size ?? 0;
+    yield 1 + slotsOrShares;
   }
 
   // A domain may have changed since its turn, so the page is filtered and sorted again in the step that builds it.
   const chosen = best.slice(0, pageSize);
   // A semaphore's row shows no principal, and the slots of a whole page are too many for one step.
-  const current = chosen
-    .flatMap(
-      ({ name }) => matchOf(context.lease, name, state.slots.has(name) ? { ...query, principal: '' } : query) ?? [],
-    )
-    .sort(compare);
+  const queryFor = (name: Domain): ListQuery => (state.slots.has(name) ? { ...query, principal: '' } : query);
+  const current = chosen.flatMap(({ name }) => matchOf(context.lease, name, queryFor(name)) ?? []).sort(compare);
   const domains: DomainView[] = [];
   let bytes = 0;
   for (const { name } of current) {
@@ -66,10 +65,8 @@ export function* recentDeadlocks(context: Context): Steps<Deadlocks> {
   const { reads } = context;
   while (context.time.nowMs >= reads.deadlocks.validUntil) {
     const { nowMs, unixMs } = context.time;
-    const { steps, startedAt } = (reads.deadlockSearch ??= {
-      steps: findDeadlocks(context.lease, unixMs),
-      startedAt: nowMs,
-    });
+    reads.deadlockSearch ??= { steps: findDeadlocks(context.lease, unixMs), startedAt: nowMs };
+    const { steps, startedAt } = reads.deadlockSearch;
     const step = steps.next();
     if (step.done !== true) yield step.value;
     else {
@@ -94,8 +91,8 @@ function shownLease(state: State, name: Domain): Lease | undefined {
 function matchOf(state: State, name: Domain, query: ListQuery): Match | undefined {
   const lease = shownLease(state, name);
   const queue = queueOf(state, name);
-  if (queue.length === 0 && (needsWaiters(query) || (lease === undefined && !state.coolDowns.has(name))))
-    return undefined;
+  const isFree = lease === undefined && !state.coolDowns.has(name);
+  if (queue.length === 0 && (needsWaiters(query) || isFree)) return undefined;
   if (query.principal !== '') {
     // Slots and shares have rows of their own, but their queue belongs to the name.
     const leases = needsWaiters(query) ? blockingLeases(state, name) : [leaseOf(state, name)];

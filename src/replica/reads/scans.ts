@@ -35,12 +35,19 @@ function advanceScans(context: Context): void {
     if (scan === undefined) {
       // The search outlives its callers. One that takes longer than their deadlines would otherwise never finish.
       if (reads.deadlockSearch === undefined) return;
-      for (const cost of recentDeadlocks(context)) if ((reads.scanBudget -= cost) <= 0) break;
+      for (const cost of recentDeadlocks(context)) {
+        reads.scanBudget -= cost;
+        if (reads.scanBudget <= 0) break;
+      }
       return;
     }
     if (!scan.isOpen()) continue;
     let step = scan.steps.next();
-    while (step.done !== true && (reads.scanBudget -= step.value) > 0) step = scan.steps.next();
+    while (step.done !== true) {
+      reads.scanBudget -= step.value;
+      if (reads.scanBudget <= 0) break;
+      step = scan.steps.next();
+    }
     if (step.done !== true) reads.scans.push(scan);
     else {
       reads.scanBudget -= readCost(step.value);

@@ -61,13 +61,16 @@ export class FleetPace {
     const nowMs = this.#clock.nowMs();
     const turnAtMs = Math.max(this.#usedUntilMs, nowMs - BURST_MS);
     this.#usedUntilMs = Math.min(turnAtMs + this.#msPerCheck / HEADROOM, nowMs + NODE_CHECK_DELAY_MS);
-    return turnAtMs <= nowMs || this.ms === 0 ? 0 : Math.ceil(turnAtMs / BATCH_MS) * BATCH_MS - nowMs;
+    if (turnAtMs <= nowMs || this.ms === 0) return 0;
+    const batchAtMs = Math.ceil(turnAtMs / BATCH_MS) * BATCH_MS;
+    return batchAtMs - nowMs;
   }
 
   /** Records a call of `connection`, and returns whether it should start through {@link gather}. */
   gathers({ type }: Call, connection: object | undefined): boolean {
     if (type !== 'renew' || connection === undefined || this.ms < GATHER_FROM_PACE_MS) return false;
-    const [nowMs, lastMs = -Infinity] = [this.#clock.nowMs(), this.#renewedAtMs.get(connection)];
+    const nowMs = this.#clock.nowMs();
+    const lastMs = this.#renewedAtMs.get(connection) ?? -Infinity;
     this.#renewedAtMs.set(connection, nowMs);
     return nowMs - lastMs >= SERIES_MS;
   }

@@ -37,7 +37,8 @@ export function clientSteps(plan: Plan, path: Path): string[] {
 }
 
 function backupSteps({ before, after, clients, task, schedules }: Plan, path: Path, changed: boolean): string[] {
-  const [old, { backup }] = [before?.backup, after];
+  const old = before?.backup;
+  const { backup } = after;
   const stop = old === undefined || old.host === backup?.host ? [] : stopBackups(old);
   const program = schedules || task?.type === 'upgrade';
   if (backup === undefined || !(changed || program)) return stop;

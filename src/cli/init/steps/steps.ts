@@ -76,13 +76,14 @@ function laterRuns({ after, clients, task }: Plan, init: string): string[] {
   const pending = rotations.map(({ name }) => ({ flag: `--drop-old ${name}`, own: clients.tokens.has(name) }));
   if (after.caChange !== undefined)
     pending.push({ flag: `--${flagAfter(after.caChange)}`, own: task?.type === after.caChange });
-  const flags = (own: boolean): string[] => pending.filter((each) => each.own === own).map(({ flag }) => flag);
+  const ownFlags = pending.filter(({ own }) => own).map(({ flag }) => flag);
+  const earlierFlags = pending.filter(({ own }) => !own).map(({ flag }) => flag);
   const bootstraps = after.started !== true || after.freezeMs !== undefined;
-  const next = [...flags(true), ...(bootstraps ? ['--started'] : [])];
+  const next = [...ownFlags, ...(bootstraps ? ['--started'] : [])];
   return [
-    ...flags(false).map((flag) => `An earlier task is unfinished. Once its steps are done, run: ${init} ${flag}`),
+    ...earlierFlags.map((flag) => `An earlier task is unfinished. Once its steps are done, run: ${init} ${flag}`),
     ...step(
-      flags(true).length > 0
+      ownFlags.length > 0
         ? 'Once every node and client has its new files, go on with:'
         : 'Record that the cluster runs. Until then, the loss of all disks starts a new one, which grants held leases again:',
       next.length === 0 ? [] : [[init, ...next].join(' ')],

@@ -18,11 +18,12 @@ const UNLOCK = 'unlock tables; drop view if exists fencing_locked';
 
 /** Returns the names of the tables, views and procedures that a file installs. */
 export function objectsOf(sql: string): readonly string[] {
-  return (
-    sql.match(
-      /(?<=^create (?:table if not exists |or replace (?:sql security invoker )?view |.* procedure .*\n))\w+/gm,
-    ) ?? []
-  );
+  const table = 'table if not exists ';
+  const view = 'or replace (?:sql security invoker )?view ';
+  // A procedure's name is on the next line.
+  const procedure = '.* procedure .*\n';
+  const createdName = new RegExp(`(?<=^create (?:${table}|${view}|${procedure}))\\w+`, 'gm');
+  return sql.match(createdName) ?? [];
 }
 
 /**

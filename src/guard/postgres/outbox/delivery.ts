@@ -78,13 +78,18 @@ function messageOf({ id, domain, token, json, attempt }: Claimed, onRead: () => 
 }
 
 function losesDigits(json: string): boolean {
-  const digitsOf = (number: string): string => number.replace(/\.|e.*/g, '').replace(/^0+|0+$/g, '');
-  const numbers =
-    json
-      .replace(/\\./g, '')
-      .replace(/"[^"]*"/g, '')
-      .match(/[\d.]{16,}/g) ?? [];
-  return numbers.some((number) => digitsOf(number) !== digitsOf(String(Number(number))));
+  const withoutEscapes = json.replace(/\\./g, '');
+  const withoutStrings = withoutEscapes.replace(/"[^"]*"/g, '');
+  const longNumbers = withoutStrings.match(/[\d.]{16,}/g) ?? [];
+  return longNumbers.some((written) => {
+    const parsed = String(Number(written));
+    return significantDigits(written) !== significantDigits(parsed);
+  });
+}
+
+function significantDigits(number: string): string {
+  const digits = number.replace(/\.|e.*/g, '');
+  return digits.replace(/^0+|0+$/g, '');
 }
 
 /** Converts any thrown value and its causes to a string that PostgreSQL can store, which excludes U+0000. */

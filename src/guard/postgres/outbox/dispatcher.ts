@@ -54,9 +54,10 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     if (done.status !== 'applied') return done;
     // Wait for the whole batch even if one message fails, so that no query is in flight when this function returns.
     const ends = await Promise.allSettled(
-      done.value.claimed.map(async (message) =>
-        reported(await transact(lease, { results: [await send(message, stop)], wanted: 0, busy: [] })),
-      ),
+      done.value.claimed.map(async (message) => {
+        const result = await send(message, stop);
+        return reported(await transact(lease, { results: [result], wanted: 0, busy: [] }));
+      }),
     );
     for (const end of ends) {
       if (end.status === 'rejected') throw end.reason;
@@ -72,7 +73,8 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
       return observe([lease], await withTimeout(transact(lease, request, abandon.signal), SILENCE_MS, silence));
     } catch (cause) {
       abandon.abort();
-      if (!mayPass(cause) || ('ending' in pool && pool.ending === true)) throw cause;
+      const isPoolClosed = 'ending' in pool && pool.ending === true;
+      if (!mayPass(cause) || isPoolClosed) throw cause;
       return { status: 'retry', attempts: 1, cause };
     }
   };

@@ -81,7 +81,10 @@ function setOptions(options: object): string {
 /** Whether a database error can end by itself. The driver's errors for a lost connection have no SQLSTATE. */
 export function mayPass(error: unknown): boolean {
   if (error instanceof SetupError || error instanceof TypeError) return false;
-  if (codeOf(error)?.match(TLS_CODES) ?? SETUP_TEXTS.exec(errorMessage(error))) return false;
-  const sqlClass = /^([^E].)...$/.exec(codeOf(error) ?? '')?.[1];
-  return sqlClass === undefined || PASSING_CLASSES.includes(sqlClass);
+  const code = codeOf(error) ?? '';
+  if (TLS_CODES.test(code) || SETUP_TEXTS.test(errorMessage(error))) return false;
+  // A system error such as EPIPE can have five characters too.
+  const isSqlState = code.length === 5 && !code.startsWith('E');
+  const sqlClass = code.slice(0, 2);
+  return !isSqlState || PASSING_CLASSES.includes(sqlClass);
 }
