@@ -1,5 +1,5 @@
 /** Tests how the fencing schema gets onto MariaDB and MySQL: clients, TLS, grants, upgrades and old servers. */
-import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -13,10 +13,11 @@ import { D, lease } from '../../guard/lease.js';
 import { MIGRATION } from '../../guard/mysql/database.js';
 import { MARIADB, MARIADB_AND_MYSQL, MariadbServer, MYSQL } from '../../support/third-party/mariadb.js';
 import { filesIn, SERVER, TEST_CA, UNTRUSTED_CA, writeCertificateFiles } from '../../support/certificates.js';
+import { readCompressed } from '../../suites/compat/compressed.js';
 import { doctor, fence, FOLDER } from './support.js';
 
 /** A database with version 1 of the procedures, and the protected table `stock`. */
-const RELEASED = 'test/suites/compat/fixtures/format-1/fences/mariadb/dump.sql';
+const RELEASED = 'test/suites/compat/fixtures/format-1/fences/mariadb/dump.sql.gz';
 
 describe('without a server', () => {
   it.each([
@@ -205,7 +206,7 @@ describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
     // Version 1 ran only on MariaDB.
     if (kind.product === 'MariaDB')
       it('works with version 1, and an upgrade keeps fences, protected tables and grants', async () => {
-        server.apply(await readFile(RELEASED, 'utf8'));
+        server.apply(readCompressed(RELEASED));
         server.apply(`create user app; grant insert on stock to app;
           grant execute on procedure fencing_enter to app; grant execute on procedure fencing_leave to app;
           start transaction; call fencing_advance('bare', 5, 'prod', null); commit`);

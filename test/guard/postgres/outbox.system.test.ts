@@ -23,6 +23,7 @@ import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { D } from '../lease.js';
+import { readCompressed } from '../../suites/compat/compressed.js';
 import { FencedDatabase, refused } from './database.js';
 
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
@@ -446,7 +447,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       it('runs on the schema of 0.4.0 and through its migration, but rejects the new options there', async () => {
         await db.pool.query('create database old');
         const pool = db.server.pool({ database: 'old' });
-        await pool.query(readFileSync('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql', 'utf8'));
+        await pool.query(readCompressed('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql.gz'));
         await pool.query("delete from fencing.fence where domain = 'outbox/mail'");
         const receiver = new Receiver();
         const strict = mailWith({ deliver: receiver.deliver, keepOrder: true }, pool);

@@ -6,6 +6,7 @@ import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { type PoolClient, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
+import { readCompressed } from '../../suites/compat/compressed.js';
 import { FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
 
 describe.each(POSTGRES)('$name', (kind) => {
@@ -51,7 +52,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     it('keeps the grants of version 5, and upgrades a table beside its reader and holder', async () => {
       await db.pool.query('create database five');
       const connect = (user = 'postgres') => db.server.pool({ database: 'five', user, max: 1 });
-      await connect().query(readFileSync('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql', 'utf8'));
+      await connect().query(readCompressed('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql.gz'));
       await connect()
         .query(`create role shop login; alter table stock owner to shop; select fencing.grant_access('shop');
         grant execute on function fencing.protect, fencing.tables_of, fencing.check_statement, fencing.check_row to shop`);
@@ -72,7 +73,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query(`create database ${name} owner ${name}`);
       const connect = (user: string) => db.server.pool({ database: name, user });
       await connect(name).query(
-        readFileSync(`test/suites/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'),
+        readCompressed(`test/suites/compat/fixtures/format-${format}/fences/postgres/dump.sql.gz`),
       );
       await connect('postgres').query(postgres.migration().sql);
       const owner = connect(name);
@@ -90,7 +91,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query(`create database ${name}`);
       const connect = (user: string) => db.server.pool({ database: name, user });
       const [owner, operator] = [connect('postgres'), connect(name)];
-      await owner.query(readFileSync(`test/suites/compat/fixtures/format-${format}/fences/postgres/dump.sql`, 'utf8'));
+      await owner.query(readCompressed(`test/suites/compat/fixtures/format-${format}/fences/postgres/dump.sql.gz`));
       const id = '4d2b4f0e-8a35-4c5e-9d0b-0c1a7f3b2e61';
       await owner.query(`
         grant usage on schema fencing to ${name};

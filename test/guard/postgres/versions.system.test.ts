@@ -1,13 +1,13 @@
 /** Tests the upgrade from version 7 of the schema, and `migrate` beside a newer version. */
-import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { addressOf, doctor } from '../../cli/fence/support.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
+import { readCompressed } from '../../suites/compat/compressed.js';
 import { refused } from './database.js';
 
 const { sql: MIGRATION, version: VERSION } = postgres.migration();
-const VERSION_7 = readFileSync('test/suites/compat/fixtures/format-10/fences/postgres/dump.sql', 'utf8');
+const VERSION_7 = readCompressed('test/suites/compat/fixtures/format-10/fences/postgres/dump.sql.gz');
 const INSERT = "insert into stock values ('new')";
 const TRIGGERS = "select tgname from pg_trigger where tgrelid = 'stock'::regclass order by 1";
 

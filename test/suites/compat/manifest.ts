@@ -1,6 +1,7 @@
 /** The manifest of a fixture says what a later build must find in it. Fixtures are frozen, so fields are only added. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { readCompressed } from './compressed.js';
 import type { AcquireRequest, Domain, Ended, Status } from './api-client.js';
 
 /** Holds one folder for each format. */
@@ -49,7 +50,7 @@ export interface StoreManifest {
   readonly probe: object;
 }
 
-/** The contents of `manifest.json`. */
+/** The contents of `manifest.json.gz`. */
 export interface Manifest {
   readonly format: number;
   /** The commit that wrote the fixture. */
@@ -71,7 +72,7 @@ export function readFixtures(): Fixture[] {
   return names
     .map((name) => {
       const folder = join(FIXTURES, name);
-      return { ...(JSON.parse(readFileSync(join(folder, 'manifest.json'), 'utf8')) as Manifest), folder };
+      return { ...(JSON.parse(readCompressed(join(folder, 'manifest.json.gz'))) as Manifest), folder };
     })
     .sort((left, right) => left.format - right.format);
 }

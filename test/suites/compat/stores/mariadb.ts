@@ -1,12 +1,13 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/mysql';
 import { execute } from '../../../support/processes/child.js';
 import { MARIADB, MariadbServer } from '../../../support/third-party/mariadb.js';
 import { through } from '../../../guard/calls.js';
+import { readCompressed, writeCompressed } from '../compressed.js';
 import type { StoreKind } from './store.js';
 
-const FILE = 'dump.sql';
+const FILE = 'dump.sql.gz';
 const PRUNED = 'pruned/1';
 const [KIND = { name: 'MariaDB', product: 'MariaDB', program: undefined } as const] = MARIADB;
 
@@ -47,10 +48,11 @@ export const mariadb: StoreKind = {
         const connection = ['--no-defaults', `--host=${host}`, `--port=${port}`, `--user=${user}`, '--protocol=tcp'];
         const { stdout } = await execute('mariadb-dump', [...connection, '--routines', '--skip-comments', database]);
         // Older clients reject the line that enables the sandbox mode.
-        await writeFile(join(folder, FILE), stdout.replace(/^.*enable the sandbox mode.*\n/, ''));
+        writeCompressed(join(folder, FILE), stdout.replace(/^.*enable the sandbox mode.*\n/, ''));
       },
-      async restore(folder) {
-        server.apply(await readFile(join(folder, FILE), 'utf8'));
+      restore(folder) {
+        server.apply(readCompressed(join(folder, FILE)));
+        return Promise.resolve();
       },
       guards() {
         const rows = mysqlRows(pool, { table: 'account', key: 'domain' });

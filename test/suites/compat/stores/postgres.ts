@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as outbox from 'fencepost/guard/outbox';
 import type * as guard from 'fencepost/guard/postgres';
@@ -8,9 +8,10 @@ import { execute } from '../../../support/processes/child.js';
 import { type Pool, type PostgresKind, PostgresServer } from '../../../support/third-party/postgres.js';
 import type { Build } from '../build.js';
 import { type Call, through } from '../../../guard/calls.js';
+import { readCompressed, writeCompressed } from '../compressed.js';
 import type { Guard, Store, StoreKind } from './store.js';
 
-const FILE = 'dump.sql';
+const FILE = 'dump.sql.gz';
 const PRUNED = 'pruned/1';
 
 /** One table for each kind of protection, and `account` for the row layout. */
@@ -66,12 +67,12 @@ class PostgresStore implements Store {
   async save(folder: string): Promise<void> {
     const { stdout } = await execute(join(this.#bin, 'pg_dump'), ['--no-owner', '--column-inserts', this.address]);
     // The driver loads the dump, and only psql understands these two commands.
-    await writeFile(join(folder, FILE), stdout.replace(/^\\(un)?restrict .*\n/gm, ''));
+    writeCompressed(join(folder, FILE), stdout.replace(/^\\(un)?restrict .*\n/gm, ''));
   }
 
   async restore(folder: string): Promise<void> {
     // A dump changes the settings of its session, so it gets a pool that nothing else uses.
-    await this.#server.pool().query(await readFile(join(folder, FILE), 'utf8'));
+    await this.#server.pool().query(readCompressed(join(folder, FILE)));
   }
 
   guards(): Promise<Guard[]> {

@@ -1,12 +1,13 @@
 /** Writes the fixture of one format with the build of one commit. `scripts/write-fixture.js` runs it. */
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../../../support/processes/package.js';
 import { buildCommit, findCommit } from '../history.js';
 import { FIXTURES, type Manifest, type StoreManifest } from '../manifest.js';
 import { STORES } from '../stores/index.js';
+import { writeCompressed } from '../compressed.js';
 import { writeDirectories } from './directories.js';
 import { FENCES, formatWithSameSchema, writeFences } from './fences.js';
 
@@ -46,7 +47,7 @@ export async function main(args: readonly string[], say: (line: string) => void)
       stores[kind.name] = await writeFences(kind, build, join(folder, 'fences', kind.name));
     }
     const manifest: Manifest = { format, commit, cluster, fences: FENCES, stores };
-    await writeFile(join(folder, 'manifest.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
+    writeCompressed(join(folder, 'manifest.json.gz'), `${JSON.stringify(manifest, undefined, 2)}\n`);
     await mkdir(FIXTURES, { recursive: true });
     await rename(folder, target);
   } finally {
