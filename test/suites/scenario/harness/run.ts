@@ -70,6 +70,9 @@ function replicaWorld(carry: Carry): World {
 /** The world for each folder of scenario files. */
 export const WORLDS: Readonly<Record<string, (carry: Carry) => World>> = { raft: raftWorld, lease: replicaWorld };
 
+/** These commands cause routine elections and heartbeats, whose traces would bury the subject of a scenario. */
+const UNRECORDED = ['A*', 'tick', 'elect', 'run'];
+
 function runStep(
   world: World,
   step: Step,
@@ -91,12 +94,13 @@ export function runScenario(text: string, world: World): Report {
   if (!steps.some((step) => step.words[0] === 'expect')) failures.push('the scenario has no expect line');
   const traces = new Map<number, readonly string[]>();
   for (const step of steps) {
-    if (step.words.length === 0) continue;
+    const [command] = step.words;
+    if (command === undefined) continue;
     const { failure, trace } = runStep(world, step);
-    traces.set(step.line, trace);
+    if (!UNRECORDED.includes(command)) traces.set(step.line, trace);
     if (failure === undefined) continue;
     failures.push(`line ${step.line} "${step.source}": ${failure}`);
-    if (step.words[0] !== 'expect') break;
+    if (command !== 'expect') break;
   }
   return { failures, rewritten: formatScript(steps, traces) };
 }
