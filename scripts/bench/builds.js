@@ -21,17 +21,12 @@ export async function findBuild(name) {
   return /** @type {string} */ ((await history.buildCommit(commit)).root);
 }
 
-/** @param {string} build the directory of a built package */
-export function clientUrl(build) {
-  return pathToFileURL(join(build, 'dist/client/index.js')).href;
-}
-
 /**
  * @param {string} build the directory of a built package
  * @returns {Promise<typeof import('../../dist/client/index.js')>}
  */
 export function importClient(build) {
-  return import(clientUrl(build));
+  return import(pathToFileURL(join(build, 'dist/client/index.js')).href);
 }
 
 /**

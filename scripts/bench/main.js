@@ -9,20 +9,14 @@ import { cleanUp } from './processes.js';
 import { markdown } from './results.js';
 import { Session } from './session.js';
 import { findSystems } from './systems/index.js';
-import { catchUp } from './workloads/catch-up.js';
-import { cold } from './workloads/cold.js';
 import { expiry } from './workloads/expiry.js';
-import { failover } from './workloads/failover.js';
 import { fleet, fleetLifelines, fleetWatch } from './workloads/fleet.js';
 import { follower } from './workloads/follower.js';
 import { outage } from './workloads/outage.js';
 import { deadHolder } from './workloads/dead-holder.js';
 import { group } from './workloads/group.js';
 import { growth } from './workloads/growth.js';
-import { idle } from './workloads/idle.js';
 import { million } from './workloads/million.js';
-import { renewals } from './workloads/renewals.js';
-import { startup } from './workloads/startup.js';
 import { steady } from './workloads/steady.js';
 import { watchers } from './workloads/watchers.js';
 
@@ -31,21 +25,14 @@ let guardRows = [];
 
 /** @type {Readonly<Record<string, (session: Session) => Promise<void>>>} */
 const WORKLOADS = {
-  machine: async () => printRows('machine', await (await import('./machine.js')).benchMachine()),
   jobs: steady,
   cycles: steady,
   'open-loop': steady,
   contended: steady,
   follower,
-  failover,
   outage,
   'dead-holder': deadHolder,
-  cold,
-  idle,
-  startup,
-  renewals,
   group,
-  catchup: catchUp,
   expiry,
   million,
   'million-memory': million,
@@ -58,14 +45,13 @@ const WORKLOADS = {
     guardRows = await (await import('./guards.js')).benchGuards();
     printRows('guards', guardRows);
   },
-  heap: async () => printRows('heap', await (await import('./heap.js')).benchHeap()),
 };
 
 const LEGEND = `Each figure is the median of alternating runs, and each ratio is the median of the ratios within a run.
 Expensive workloads have fewer runs unless --runs is given; see the column "runs". Latencies are those of acquires.
 A job is a cycle with a transaction that reads and updates one row. etcd and go-column check a token column by hand,
 and advisory is PostgreSQL's own lock, from Go.
-Columns in µs are the CPU time of all threads per cycle (per renewal in renewals, per lease in expiry).
+Columns in µs are the CPU time of all threads per cycle (per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
 The workloads group, million and growth measure one build only.`;
 

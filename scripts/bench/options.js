@@ -3,20 +3,13 @@ import { parseArgs } from 'node:util';
 import { SIZES } from './sizes.js';
 
 const DEFAULT_WORKLOADS = [
-  'machine',
   'jobs',
   'cycles',
   'open-loop',
   'contended',
   'follower',
-  'failover',
   'outage',
-  'cold',
-  'idle',
-  'startup',
-  'renewals',
   'group',
-  'catchup',
   'expiry',
   'million',
   'watchers',
@@ -30,20 +23,9 @@ const WORKLOADS = [
   'fleet-lifelines',
   'dead-holder',
   'guards',
-  'heap',
 ];
 
-/** Earlier names, each with the nearest workload. */
-const ALIASES = new Map([
-  ['client', 'cycles'],
-  ['pipeline', 'cycles'],
-  ['leases', 'million'],
-  ['handover', 'contended'],
-  ['memory', 'growth'],
-  ['takeover', 'failover'],
-]);
-
-const PEERS = ['etcd', 'zookeeper', 'redis'];
+const PEERS = ['etcd', 'zookeeper'];
 /** Each client of this build, with the name of the same client of the build to compare with. */
 const TWINS = new Map([
   ['fencepost', 'against'],
@@ -60,7 +42,7 @@ const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
 
 Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default, and growth includes watchers. These run only when they are named: million-memory, guards,
-heap, dead-holder (with a crash grace), and the fleets of idle clients: fleet (holders and waiters), fleet-watch
+dead-holder (with a crash grace), and the fleets of idle clients: fleet (holders and waiters), fleet-watch
 (watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind nginx).
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
@@ -120,7 +102,7 @@ export function parseOptions(args) {
     },
   });
   const { against, help } = values;
-  const named = positionals.map((name) => ALIASES.get(name) ?? name);
+  const named = [...positionals];
   if (named.includes('growth')) named.push('watchers');
   choose('size', [values.size], Object.keys(SIZES));
   return {

@@ -7,19 +7,16 @@ const FULL = {
   wideWarmUp: 70_000,
   /** Each load then runs unmeasured, because a wide warm-up leaves the code that runs once per message uncompiled. */
   loadWarmUpMs: 4_000,
-  /** Scales the warm-ups of `failover` and of the waiters, which have few cycles in flight. */
+  /** Scales the warm-ups of the workloads that have few cycles in flight. */
   loneWarmUp: 4_000,
   /** The length of one measurement. Figures that vary more take a multiple of it. */
   windowMs: 2_000,
   /** The wait for the work that a start, a fill or an election leaves behind. */
   settleMs: 1_000,
-  coldCycles: 50,
-  renewals: { leases: 100_000, ttlMs: 15_000 },
   /** `shards` is a multiple of `workers` and of 2, so the fewest moves do not depend on ranks. */
   group: { shards: 1_000, workers: 50, ttlMs: 15_000 },
   /** The recovery after a fault exceeds the TTL, so a lost lease counts for the fault that caused it. */
   fleet: { clients: 3_000, ttlMs: 15_000, idleMs: 15_000, recoveryMs: 17_000 },
-  catchUpLeases: 200_000,
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
     { leases: 50_000, ttlMs: 15_000 },
@@ -43,10 +40,8 @@ export const SIZES = {
     loadWarmUpMs: 2_000,
     loneWarmUp: 1_500,
     windowMs: 1_500,
-    renewals: { leases: 20_000, ttlMs: 6_000 },
     group: { ...FULL.group, ttlMs: 3_000 },
     fleet: { ...FULL.fleet, clients: 300, idleMs: 5_000 },
-    catchUpLeases: 50_000,
     storms: [{ leases: 50_000, ttlMs: 15_000 }],
     liveLeases: { few: 1_000, many: 100_000 },
   },
@@ -58,11 +53,8 @@ export const SIZES = {
     loneWarmUp: 5,
     windowMs: 50,
     settleMs: 50,
-    coldCycles: 5,
-    renewals: { leases: 200, ttlMs: 3_000 },
     group: { shards: 12, workers: 3, ttlMs: 3_000 },
     fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000 },
-    catchUpLeases: 200,
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },
     watchers: [0, 2],

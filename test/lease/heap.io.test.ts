@@ -1,6 +1,6 @@
 /**
- * Finished requests must not leak memory. This test is `npm run bench heap` at a tenth of the size. The request table
- * and the log are also scaled to a tenth, so that both are full before the first measurement.
+ * Finished requests must not leak memory. The request table and the log have a tenth of their real size,
+ * so that both are full before the first measurement.
  */
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';

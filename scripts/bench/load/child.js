@@ -7,7 +7,7 @@ import { importClient } from '../builds.js';
 import { runMember, tally } from './fleet.js';
 import { settleGroup } from './group.js';
 import { openJob } from './job.js';
-import { closedLoop, failover, openLoop } from './loops.js';
+import { closedLoop, openLoop } from './loops.js';
 
 const FILL_IN_FLIGHT = 1_024;
 
@@ -53,9 +53,6 @@ const COMMANDS = {
   },
 
   stopOpenLoop: async () => stop.abort(),
-
-  /** @param {{ leaderPid: number }} target */
-  failover: ({ leaderPid }) => failover(firstClient(), leaderPid),
 
   /**
    * Acquires the domains `held/<n % 100>/<n>`, which the client then renews. A prefix thus selects an even sample.

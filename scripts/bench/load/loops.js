@@ -6,11 +6,8 @@ import { quantile } from '../stats.js';
 
 /**
  * The number of cycles, their total time, and the latencies of their acquires in milliseconds.
- * @typedef {{ cycles: number, ms: number, first: number, p50: number, p99: number, max: number }} Outcome
+ * @typedef {{ cycles: number, ms: number, p50: number, p99: number, max: number }} Outcome
  */
-
-/** The interval between two acquires during a failover. */
-const PROBE_MS = 5;
 
 /**
  * Keeps `inFlight` cycles of each client in flight, until `count` have started or `ms` have passed. Each has a domain
@@ -61,28 +58,6 @@ export async function openLoop(client, { perSecond, ms = Infinity }, stop) {
 }
 
 /**
- * Kills the leader, and returns the milliseconds until an acquire succeeds. A new acquire starts every few
- * milliseconds, so a call that was lost with the leader does not add its timeout to the result.
- * @param {Client} client
- * @param {number} leaderPid
- */
-export async function failover(client, leaderPid) {
-  let grantedAt = Infinity;
-  process.kill(leaderPid, 'SIGKILL');
-  const start = performance.now();
-  for (let probe = 0; grantedAt === Infinity; probe++) {
-    client.acquire(`failover/${leaderPid}/${probe}`).then(
-      () => (grantedAt = Math.min(grantedAt, performance.now())),
-      // Calls are expected to fail until there is a new leader.
-      () => {},
-    );
-    await sleep(PROBE_MS);
-    if (performance.now() > start + 60_000) throw new Error('no acquire succeeded within 60 s of the kill');
-  }
-  return grantedAt - start;
-}
-
-/**
  * @param {ReturnType<Client['acquire']>} acquiring
  * @param {number} since
  * @param {number[]} latencies
@@ -103,5 +78,5 @@ async function cycle(acquiring, since, latencies, job) {
 function outcomeOf(latencies, start) {
   const ms = performance.now() - start;
   const [p50 = NaN, p99 = NaN, max = NaN] = [0.5, 0.99, 1].map((share) => quantile(latencies, share));
-  return { cycles: latencies.length, ms, first: latencies[0] ?? NaN, p50, p99, max };
+  return { cycles: latencies.length, ms, p50, p99, max };
 }

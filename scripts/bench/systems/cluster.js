@@ -98,8 +98,8 @@ export class Cluster {
   }
 
   /**
-   * Keeps the cluster from disturbing the measurement of another one. By default it keeps running: idle etcd, ZooKeeper
-   * and Redis servers use little CPU, and a pause would end their sessions.
+   * Keeps the cluster from disturbing the measurement of another one. By default it keeps running: idle etcd and
+   * ZooKeeper servers use little CPU, and a pause would end their sessions.
    */
   pause() {}
 

@@ -67,20 +67,6 @@ export class Fencepost {
   }
 
   /**
-   * Starts a node that is not a member yet.
-   * @param {Cluster} cluster
-   * @param {string} name
-   */
-  async startNonMember({ home }, name) {
-    const [place] = await placeNodes(home, 1);
-    if (place === undefined) throw new Error(`${name} was not placed`);
-    const node = { ...place, name, dataDir: join(home, name) };
-    const server = this.#startNode(node, configText(node, [node], { ...SETTINGS, form: false }), []);
-    await server.untilListening();
-    return { server, peerAddress: node.peerAddress };
-  }
-
-  /**
    * The IPC channel serves `memory-report.js`.
    * @param {import('../../../dist/testing/processes/config.js').NodePlace} node
    * @param {string} config

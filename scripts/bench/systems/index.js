@@ -4,7 +4,6 @@ import { findBuild } from '../builds.js';
 import { buildGo, goDriver, javaDriver, pythonDriver } from '../load/drivers.js';
 import { etcd } from './etcd.js';
 import { Fencepost } from './fencepost.js';
-import { redis } from './redis.js';
 import { zookeeper } from './zookeeper.js';
 
 /** @typedef {import('./cluster.js').System} System */
@@ -14,22 +13,12 @@ import { zookeeper } from './zookeeper.js';
  * @property {Fencepost[]} builds this build and the one to compare with, through their TypeScript clients
  * @property {System[]} clients the same builds through their other clients, and ZooKeeper through kazoo
  * @property {System[]} fleets the client libraries of both builds, each with the nodes of this build
- * @property {System[]} peers the installed ones of etcd, ZooKeeper and Redis
+ * @property {System[]} peers the installed ones of etcd and ZooKeeper
  * @property {import('../options.js').Options['settings']} settings those that this machine can provide
  */
 
 const FLEETS = ['fleet', 'fleet-watch', 'fleet-lifelines'];
-const WORKLOADS_WITH_PEERS = [
-  'jobs',
-  'cycles',
-  'open-loop',
-  'contended',
-  'failover',
-  'outage',
-  'cold',
-  'idle',
-  ...FLEETS,
-];
+const WORKLOADS_WITH_PEERS = ['jobs', 'cycles', 'open-loop', 'contended', 'outage', ...FLEETS];
 
 const DRIVERS = {
   go: (/** @type {string} */ build) => goDriver('go', build),
@@ -82,7 +71,7 @@ export async function findSystems({ systems, against, workloads, settings }) {
     }
   }
 
-  const peers = runs(WORKLOADS_WITH_PEERS) ? [etcd, zookeeper, redis] : [];
+  const peers = runs(WORKLOADS_WITH_PEERS) ? [etcd, zookeeper] : [];
   for (const { name, version, start } of peers.filter((peer) => systems.includes(peer.name))) {
     const peer = await orSkip(name, () => ({ version: version(), driver: goDriver(name) }));
     if (peer === undefined) continue;

@@ -6,7 +6,6 @@ import { expect, test, vi } from 'vitest';
 import { ETCD } from '../../support/third-party/etcd.js';
 import { nginxMissing } from '../../support/third-party/nginx.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
-import { REDIS_MISSING } from '../../support/third-party/redis.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { goMissing, run } from '../clients/go/toolchain.js';
 import { execute } from '../../support/processes/child.js';
@@ -32,33 +31,31 @@ test('with only Node, the benchmark measures the TypeScript client and names all
   const output = await bench('cycles watchers --loads 1x1', { PATH: temporaryFolder() });
 
   expect(countRows(output, 'fencepost'), output).toBe(1);
-  expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe(
-    'network go python unary java etcd zookeeper redis watchers',
-  );
+  expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe('network go python unary java etcd zookeeper watchers');
 });
 
-test('the benchmark measures each change of a group, and its idle load', async () => {
-  const output = await bench('group', {});
-
-  expect(countRows(output, 'fencepost'), output).toBe(8);
-});
-
-test('the benchmark measures an outage for each fault', async () => {
-  const output = await bench('outage --systems fencepost', {});
-
-  expect(countRows(output, 'fencepost'), output).toBe(3);
-});
-
-test('the benchmark measures a takeover, and a fleet with lifelines keeps its leases', async (context) => {
-  context.skip(nginxMissing !== undefined, nginxMissing);
-  const output = await bench('dead-holder fleet-lifelines --systems fencepost --settings local', {});
-
-  expect(output).toMatch(/TTL 5 min +\| fencepost /);
-  expect(output.match(/\| fencepost +\| 1 +\| 0 /g), output).toHaveLength(9);
-});
-
-// The other clients and systems take minutes to compile and start, so only `npm run soak` has them.
+// The other workloads, clients and systems take minutes, so only `npm run soak` has them.
 if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
+  test('the benchmark measures each change of a group, and its idle load', async () => {
+    const output = await bench('group', {});
+
+    expect(countRows(output, 'fencepost'), output).toBe(8);
+  });
+
+  test('the benchmark measures an outage for each fault', async () => {
+    const output = await bench('outage --systems fencepost', {});
+
+    expect(countRows(output, 'fencepost'), output).toBe(3);
+  });
+
+  test('the benchmark measures a takeover, and a fleet with lifelines keeps its leases', async (context) => {
+    context.skip(nginxMissing !== undefined, nginxMissing);
+    const output = await bench('dead-holder fleet-lifelines --systems fencepost --settings local', {});
+
+    expect(output).toMatch(/TTL 5 min +\| fencepost /);
+    expect(output.match(/\| fencepost +\| 1 +\| 0 /g), output).toHaveLength(9);
+  });
+
   test('the Go driver passes go vet', async (context) => {
     if (goMissing !== undefined) context.skip(goMissing);
     await expect(run(['go', 'vet', './...'], join(ROOT, 'scripts/bench/load/go'))).resolves.not.toContain('.go:');
@@ -75,7 +72,6 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
       python: pythonMissing === undefined ? 6 : 0,
       etcd: ETCD.isHere ? 8 : 0,
       zookeeper: existsSync('/usr/share/java/zookeeper.jar') ? 8 : 0,
-      redis: REDIS_MISSING === undefined ? 8 : 0,
     };
 
     const output = await bench('cycles open-loop contended follower watchers --loads 1x4,3x1', { TMPDIR: home });

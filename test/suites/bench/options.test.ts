@@ -14,7 +14,7 @@ const parse = (line: string): Options => parseOptions(line.split(' '));
 
 test('a run without arguments measures every system but another build', () => {
   expect(parseOptions([])).toMatchObject({
-    systems: ['fencepost', 'go', 'python', 'unary', 'java', 'etcd', 'zookeeper', 'redis'],
+    systems: ['fencepost', 'go', 'python', 'unary', 'java', 'etcd', 'zookeeper'],
     loads: [
       { clients: 1, inFlight: 1 },
       { clients: 64, inFlight: 1 },
@@ -36,15 +36,12 @@ test('flags choose the systems, the runs, the load and the size', () => {
   });
 });
 
-test('every earlier name is accepted, and each workload runs once', () => {
-  const earlier = 'machine client cycles pipeline failover leases heap handover memory takeover catchup expiry guards';
-  expect(parse(earlier).workloads.join(' ')).toBe(
-    'machine cycles contended failover catchup expiry million watchers growth guards heap',
-  );
+test('each workload runs once, and growth includes watchers', () => {
+  expect(parse('growth cycles cycles').workloads).toEqual(['cycles', 'watchers', 'growth']);
 });
 
 test.each([
-  ['cycle', 'unknown workload "cycle"; choose from machine, jobs'],
+  ['cycle', 'unknown workload "cycle"; choose from jobs, cycles'],
   ['--systems consul', 'unknown system "consul"'],
   ['--settings wan', 'unknown setting "wan"; choose from local, network'],
   ['--systems against', 'needs --against'],

@@ -4,17 +4,13 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
-
-const probeInterval = 5 * time.Millisecond
 
 type outcome map[string]float64
 
@@ -52,31 +48,6 @@ func openLoop(client recipe, load argument) (outcome, error) {
 	return m.outcome(), cmp.Or(errs...)
 }
 
-func failover(client recipe, leaderPid int) (float64, error) {
-	if leaderPid <= 0 {
-		// Such an id would name a whole group of processes.
-		return 0, errors.New("the leader's process id is missing")
-	}
-	if err := syscall.Kill(leaderPid, syscall.SIGKILL); err != nil {
-		return 0, err
-	}
-	start, granted := time.Now(), make(chan float64)
-	for probe := 0; time.Since(start) < time.Minute; probe++ {
-		go func() {
-			// Calls are expected to fail until there is a new leader.
-			if _, err := client.acquire(fmt.Sprintf("failover/%d/%d", leaderPid, probe)); err == nil {
-				granted <- msSince(start)
-			}
-		}()
-		select {
-		case ms := <-granted:
-			return ms, nil
-		case <-time.After(probeInterval):
-		}
-	}
-	return 0, errors.New("no acquire succeeded within 60 s of the kill")
-}
-
 // A meter collects the latencies of acquires.
 type meter struct {
 	start     time.Time
@@ -102,7 +73,6 @@ func (m *meter) outcome() outcome {
 	if cycles == 0 {
 		return result
 	}
-	result["first"] = m.latencies[0]
 	slices.Sort(m.latencies)
 	for name, share := range map[string]float64{"p50": 0.5, "p99": 0.99, "max": 1} {
 		result[name] = m.latencies[int(math.Ceil(cycles*share))-1]

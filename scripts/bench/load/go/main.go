@@ -49,7 +49,6 @@ var recipes = map[string]func(endpoints []string, secure *tls.Config) (recipe, e
 	"unary":     openUnary,
 	"etcd":      openEtcd,
 	"zookeeper": openZooKeeper,
-	"redis":     openRedis,
 }
 
 // argument has the fields of all commands.
@@ -64,7 +63,6 @@ type argument struct {
 	Database  string
 	Variant   string
 	PerSecond float64
-	LeaderPid int
 	Address   string
 	Watchers  int
 	Events    int64
@@ -120,8 +118,6 @@ func (p *process) run(command string, arg argument) (result any, err error) {
 		return closedLoop(clients, arg)
 	case "openLoop":
 		return openLoop(p.clients[0], arg)
-	case "failover":
-		return failover(p.clients[0], arg.LeaderPid)
 	case "join":
 		return nil, p.fleet.join(arg)
 	case "tally":

@@ -47,7 +47,7 @@ export class UsageError extends Error {
 export function simOptions(args: readonly string[]): SimOptions {
   const { values } = parsed(() =>
     parseArgs({
-      args: args.map(currentSpelling),
+      args: [...args],
       options: {
         seeds: { type: 'string', default: '200' },
         from: { type: 'string', default: '1' },
@@ -79,7 +79,7 @@ export function simOptions(args: readonly string[]): SimOptions {
 export function mutationOptions(args: readonly string[]): MutationOptions {
   const { values } = parsed(() =>
     parseArgs({
-      args: args.map(currentSpelling),
+      args: [...args],
       options: {
         quick: { type: 'boolean', default: false },
         'known-seeds': { type: 'boolean', default: false },
@@ -103,11 +103,6 @@ export function mutationOptions(args: readonly string[]): MutationOptions {
     checkers: checkers(values.checkers),
     jobs: jobs(values.jobs),
   };
-}
-
-/** The flags of earlier releases keep working. */
-function currentSpelling(word: string): string {
-  return word.replace(/^--judges(?==|$)/, '--checkers').replace(/^--witnesses$/, '--known-seeds');
 }
 
 function parsed<T>(parse: () => T): T {
