@@ -146,6 +146,9 @@ function buildArtefacts(from, to) {
   run(from, process.execPath, 'scripts/postprepare.js');
   run(from, 'npm', 'pack', '--ignore-scripts', '--dry-run=false', '--loglevel=error', '--pack-destination', to);
 
+  console.log('Building the client package …');
+  run(from, process.execPath, 'scripts/release/client-package.js', to);
+
   console.log('Building the Go proxy folder …');
   buildGoProxy(from, to);
 

@@ -34,6 +34,7 @@ const COPIES = {
   'docs/guides/spring.md': MAVEN,
   'docs/operations/deploy.md': /fencepost-/,
   'docs/operations/kubernetes.md': /fencepost:/,
+  'docs/start/install.md': /fencepost-client-/,
   'docs/start/java.md': MAVEN,
   'src/opentelemetry/index.ts': /VERSION = '/,
   'test/suites/clients/conformance/telemetry/go.mod': /\/fencepost v/,

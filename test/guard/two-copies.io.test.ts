@@ -1,7 +1,8 @@
-/** A bundler or Jest may load the package twice. The guards of one database must still exclude each other. */
+/** A process may load both packages, or both builds of one. The copies of a guard must still know of each other. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { Level } from 'level';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
@@ -23,4 +24,24 @@ it('two copies of the LevelDB guard never lower a fence that they raise at the s
     other.levelFence(db).open({ ...lease, token: 1n }),
   ]);
   expect(opened.map(({ status }) => status)).toEqual(['applied', 'stale']);
+});
+
+it("one copy rejects a call inside the other's work on the same pool", async () => {
+  const one = await import('../../src/guard/core/nesting.js');
+  vi.resetModules();
+  const other = await import('../../src/guard/core/nesting.js');
+  const pool = {};
+  const nested = one.holding(pool, () => {
+    other.checkNotNested(pool);
+  });
+  await expect(nested).rejects.toThrow('inside the work of another fenced');
+});
+
+it('one copy of the S3 guard rejects a stream that the other has consumed', async () => {
+  const one = await import('../../src/guard/s3/source.js');
+  vi.resetModules();
+  const other = await import('../../src/guard/s3/source.js');
+  const stream = Readable.from(['text'])[Symbol.asyncIterator]();
+  await new one.Source('first', stream).read(10);
+  expect(() => new other.Source('second', stream)).toThrow('has already been read');
 });

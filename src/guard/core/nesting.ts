@@ -3,6 +3,7 @@
  * connection or rows until the limit, and then commit although the outer one has reported a rollback.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { sharedState } from './shared-state.js';
 
 interface Work {
   readonly source: object;
@@ -10,7 +11,7 @@ interface Work {
   running: boolean;
 }
 
-const enclosing = new AsyncLocalStorage<readonly Work[]>();
+const enclosing = sharedState('enclosingWork', () => new AsyncLocalStorage<readonly Work[]>());
 
 const runningWork = (): readonly Work[] => (enclosing.getStore() ?? []).filter(({ running }) => running);
 

@@ -1,9 +1,14 @@
 /**
- * Returns the map called `name`, which all copies of the package in this realm share. A bundler or Jest may load both
- * the ES modules and the CommonJS build. With a map each, two guards of one resource would not exclude each other.
- * Other versions of the package use the same map, so the shape of its values must stay compatible.
+ * Returns the value called `name`, which all copies of the guards in this realm share. A process may load both packages,
+ * and a bundler or Jest may load both builds of one. With a value each, two guards of one resource would not exclude each
+ * other. Other versions use the same value, so its shape must stay compatible.
  */
+export function sharedState<T extends object>(name: string, create: () => T): T {
+  const realm = globalThis as Record<symbol, T | undefined>;
+  return (realm[Symbol.for(`fencepost.guard.${name}`)] ??= create());
+}
+
+/** Returns a map that is {@link sharedState}. */
 export function sharedWeakMap<V>(name: string): WeakMap<object, V> {
-  const realm = globalThis as Record<symbol, WeakMap<object, V> | undefined>;
-  return (realm[Symbol.for(`fencepost.guard.${name}`)] ??= new WeakMap());
+  return sharedState(name, () => new WeakMap<object, V>());
 }

@@ -1,9 +1,10 @@
 /** Reads the streams that the work puts. */
 import { Readable } from 'node:stream';
 import { ReadableStream } from 'node:stream/web';
+import { sharedState } from '../core/shared-state.js';
 
 /** A generator does not show that it was consumed: it only looks empty. */
-const taken = new WeakSet<object>();
+const taken = sharedState('takenStreams', () => new WeakSet<object>());
 
 /** Whether `value` is a Node.js stream, a web stream or another async iterable. */
 export function isStream(value: unknown): value is AsyncIterable<unknown> {

@@ -46,6 +46,7 @@ const MODULES = EXPORTS.filter(([, target]) => typeof target === 'object').map((
 const FILES = EXPORTS.map(([path]) => path.replace('*', 'lease.proto')).filter((path) => !MODULES.includes(path));
 
 const TARBALL = `release/fencepost-${VERSION}.tgz`;
+const CLIENT_TARBALL = `release/fencepost-client-${VERSION}.tgz`;
 const WHEEL = `release/fencepost-${VERSION}-py3-none-any.whl`;
 const CHART = `release/fencepost-chart-${VERSION}.tgz`;
 
@@ -108,6 +109,7 @@ describe('npm run release', () => {
       WHEEL,
       TARBALL,
       CHART,
+      CLIENT_TARBALL,
       expect.stringMatching(/fencepost_server-[\d.]+-py3-none-manylinux_2_\d+_\w+\.whl$/),
       'release/go',
       ...(javaMissing === undefined ? ['release/maven'] : []),
@@ -130,7 +132,7 @@ describe('npm run release', () => {
     const { stderr } = await execute('npm', ['run', 'release', '--', join(folder, 'release')], { env });
     expect(stderr).toMatch(/server archive and its wheel are LEFT OUT.*Maven repository is LEFT OUT/s);
     const files = readdirSync(join(folder, 'release')).map((name) => `release/${name}`);
-    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART, 'release/go']);
+    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART, CLIENT_TARBALL, 'release/go']);
   });
 
   it('fails if Maven cannot build', { tags: ['full'], timeout: 300_000 }, async () => {
