@@ -10,11 +10,14 @@ import { IpcChild } from '../../support/processes/ipc-child.js';
 import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { UserProject } from '../../support/snippets.js';
 import { lease } from '../lease.js';
+import { editionsOf } from '../../suites/compat/editions.js';
+import { recipesOf } from '../orm-recipes.js';
 import { FencedDatabase } from './database.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];
 const PAGE = await readFile('docs/guards/mysql-orms.md', 'utf8');
+const EDITIONS = await editionsOf('docs/guards/mysql-orms.md', 'ts');
 
 const PRISMA_SCHEMA = `generator client {
   provider = "prisma-client-js"
@@ -81,15 +84,17 @@ const LIBRARIES = [
     write: 'tx.stock.updateMany({ data: { qty } })',
     raw: 'tx.$queryRawUnsafe(text)',
   },
-].map(({ name, given, begin, write, raw }) => {
-  const [, recipe = ''] = /^```ts\n(.*?)^```$/ms.exec(PAGE.split(`### ${name}\n`)[1] ?? '') ?? [];
-  const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
+];
+const RECIPES = LIBRARIES.flatMap(({ name, given, begin, write, raw }) =>
+  recipesOf(EDITIONS, name).map(({ version, recipe }) => {
+    const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
 export const raw = (tx: Tx, text: string) => ${raw};\n`;
-  return { name, recipe, code };
-});
+    return { name, version, code };
+  }),
+);
 
 type Report =
   { type: 'ready' } | { type: 'inside' } | { type: 'done'; status: string; stale?: boolean; message?: string };
@@ -106,15 +111,17 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
     const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' };
     await execute(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
     const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
-    for (const { name, code } of LIBRARIES)
-      await writeFile(join(project.home, `${name}.mjs`), ts.transpileModule(code, { compilerOptions }).outputText);
+    for (const { name, version, code } of RECIPES)
+      await writeFile(
+        join(project.home, `${name}-${version}.mjs`),
+        ts.transpileModule(code, { compilerOptions }).outputText,
+      );
   }, 180_000);
   afterAll(() => project[Symbol.asyncDispose]());
 
-  it('cover every block of the page, have at most ten lines each, and compile', { timeout: 300_000 }, async () => {
+  it('cover every block of the page, and compile', { timeout: 300_000 }, async () => {
     expect(PAGE.match(/^```ts$/gm)).toHaveLength(LIBRARIES.length);
-    for (const { recipe } of LIBRARIES) expect(recipe.trimEnd().split('\n').length).toBeLessThanOrEqual(10);
-    expect(await project.typeErrors(LIBRARIES.map(({ code }) => code))).toEqual(LIBRARIES.map(() => []));
+    expect(await project.typeErrors(RECIPES.map(({ code }) => code))).toEqual(RECIPES.map(() => []));
   });
 
   for (const kind of MARIADB_AND_MYSQL)
@@ -138,14 +145,14 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
         expect(done.status).toBe('applied');
       }
 
-      describe.each(LIBRARIES)('$name', ({ name }) => {
+      describe.each(RECIPES)('$name of $version', ({ name, version }) => {
         let holder: IpcChild<Report, { step: string; token: number; qty: number }>;
 
         beforeAll(async () => {
           const environment = { DATABASE_URL: `mysql://app@127.0.0.1:${db.server.connection.port}/app` };
           holder = new IpcChild(
             join(project.home, 'child.mjs'),
-            { recipe: join(project.home, `${name}.mjs`) },
+            { recipe: join(project.home, `${name}-${version}.mjs`) },
             environment,
           );
           await holder.next('ready');

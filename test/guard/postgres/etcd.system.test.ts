@@ -1,24 +1,26 @@
 /** Fences PostgreSQL with a real etcd lock, taken by the code in `docs/guards/other-issuers.md`. */
-import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
+import { copyFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { IpcChild } from '../../support/processes/ipc-child.js';
 import { ETCD, EtcdServer } from '../../support/third-party/etcd.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { snippetsIn, UserProject } from '../../support/snippets.js';
+import { editionsOf } from '../../suites/compat/editions.js';
 import { FencedDatabase } from './database.js';
 
 const [postgres] = POSTGRES;
+const EDITIONS = await editionsOf('docs/guards/other-issuers.md', 'js');
 
-it.skipIf(postgres?.bin === undefined || !ETCD.isHere)(
-  `${postgres?.name} rejects a holder that was paused until its lock in ${ETCD.name} expired`,
-  async () => {
+it.skipIf(postgres?.bin === undefined || !ETCD.isHere).for(EDITIONS)(
+  `${postgres?.name} rejects a holder that was paused until its lock in ${ETCD.name} expired, with the page of $version`,
+  async ({ text }) => {
     if (postgres === undefined) throw new Error('no server');
     await using etcd = await EtcdServer.start();
     await using db = await FencedDatabase.start(postgres);
     await using project = await UserProject.create();
     await db.clear();
-    const [lock] = snippetsIn(await readFile('docs/guards/other-issuers.md', 'utf8'));
+    const [lock] = snippetsIn(text);
     const recipe = join(project.home, 'lock.mjs');
     await writeFile(recipe, `export ${lock?.code}`);
     await symlink(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));

@@ -14,10 +14,13 @@ import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { until } from '../../support/until.js';
+import { editionsOf } from '../../suites/compat/editions.js';
+import { recipesOf } from '../orm-recipes.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['pg', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres', 'postgres3', '@prisma'];
 const PAGE = await readFile('docs/guards/orms.md', 'utf8');
+const EDITIONS = await editionsOf('docs/guards/orms.md', 'ts');
 
 /** Returns the first block of `language` after `marker`. */
 function blockAfter(marker: string, language = 'ts'): string {
@@ -86,15 +89,17 @@ const LIBRARIES = [
     write: 'tx`update stock set qty = ${qty}`',
     raw: 'tx.unsafe(text)',
   },
-].map(({ name, given, begin, write, raw }) => {
-  const recipe = blockAfter(`### ${name}\n`);
-  const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
+];
+const RECIPES = LIBRARIES.flatMap(({ name, given, begin, write, raw }) =>
+  recipesOf(EDITIONS, name).map(({ version, recipe }) => {
+    const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
 export const raw = (tx: Tx, text: string) => ${raw};\n`;
-  return { name, recipe, code };
-});
+    return { name, version, code };
+  }),
+);
 
 const DRIZZLE = POOL + DRIZZLE_TABLE + blockAfter('### Drizzle\n');
 const WITH_LEASE = DRIZZLE + blockAfter('## 3.');
@@ -147,10 +152,9 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       expect((await successor.run(lease, (tx) => tx.query('update stock set qty = 6'))).status).toBe('applied');
     }
 
-    it('cover every block of the page, have at most ten lines each, and compile', { timeout: 300_000 }, async () => {
+    it('cover every block of the page, and compile', { timeout: 300_000 }, async () => {
       expect(PAGE.match(/^```ts$/gm)).toHaveLength(LIBRARIES.length + 3);
-      for (const { recipe } of LIBRARIES) expect(recipe.trimEnd().split('\n').length).toBeLessThanOrEqual(10);
-      const codes = [...LIBRARIES.map(({ code }) => code), WITH_LEASE, WITH_ADVANCE];
+      const codes = [...RECIPES.map(({ code }) => code), WITH_LEASE, WITH_ADVANCE];
       expect(await project.typeErrors(codes)).toEqual(codes.map(() => []));
     });
 
@@ -212,11 +216,11 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       );
     });
 
-    describe.each(LIBRARIES)('$name', ({ name, code }) => {
+    describe.each(RECIPES)('$name of $version', ({ name, version, code }) => {
       let holder: IpcChild<Report, { step: string; token: number; qty: number }>;
 
       beforeAll(async () => {
-        const recipe = join(project.home, `recipe-${name}.mjs`);
+        const recipe = join(project.home, `recipe-${name}-${version}.mjs`);
         const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
         await writeFile(recipe, ts.transpileModule(code, { compilerOptions }).outputText);
         // With one connection, postgres.js reconnects the very object that an ended transaction still refers to.

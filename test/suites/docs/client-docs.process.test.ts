@@ -2,10 +2,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startTestServer } from 'fencepost/testing';
 import { describe, expect, it } from 'vitest';
-import { releasedFiles, requireRelease, withGuardRenamed } from '../compat/history.js';
+import { releasedFiles, requireRelease } from '../compat/history.js';
 import { isBefore, RELEASES } from '../compat/releases.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { ROOT } from '../../support/processes/package.js';
+import { editionsOf, TODAY } from '../compat/editions.js';
 
 it('the test cluster of docs/test-your-application.md runs unchanged', async () => {
   const [code = ''] = blocksIn(readFileSync(join(ROOT, 'docs/test-your-application.md'), 'utf8'), 'js');
@@ -29,13 +30,8 @@ const lease = JSON.parse(text, (_, value) => value?.digits === undefined ? value
 console.log((await memoryFence({}).open(lease)).status, await client.release(lease.domain, lease.token));
 await client.close();`;
 
-/** Pages whose current blocks run in other tests: those of the HTTP API, of the ORMs and of etcd. */
-const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
-  'docs/http-api.md': 'sh',
-  'docs/guards/orms.md': 'ts',
-  'docs/guards/mysql-orms.md': 'ts',
-  'docs/guards/other-issuers.md': 'js',
-};
+/** The tests of these guides assemble one application from several blocks, and run only today's. */
+const ASSEMBLED_GUIDES = ['adopt', 'coming-from', 'migrations', 'spring', 'telemetry'];
 
 describe('programs of earlier releases', () => {
   it.for(RELEASES)("the examples in the client's manual of $version run unchanged", async (release, context) => {
@@ -53,52 +49,11 @@ describe('programs of earlier releases', () => {
     expect(await outputsOf([SEND_LEASE])).toEqual(['applied true\n']);
   });
 
-  // 0.1.0 had none of these pages.
-  it.for(RELEASES.slice(1))(
-    'the other examples of $version are still among those that run',
-    async (release, context) => {
-      await requireRelease(release, context);
-      const pages = await releasedFiles(release, ...Object.keys(RUN_ELSEWHERE));
-      for (const [page, language] of Object.entries(RUN_ELSEWHERE)) {
-        // The released Prisma recipes differ only in the value of Prisma's own timeout.
-        const released = blocksIn(
-          withGuardRenamed(pages.get(page) ?? '').replace('timeout: 6_000', 'timeout: 30_000'),
-          language,
-        );
-        const current = blocksIn(readFileSync(join(ROOT, page), 'utf8'), language);
-        expect(released, page).not.toEqual([]);
-        const advice = `${page} changed these blocks: make the page's test run their released text too`;
-        expect(
-          // The test of the ORM recipes runs the released text of the step that uses `open`.
-          released.filter((code) => !current.includes(code) && !code.includes('opened.value.run((tx) => tx.update')),
-          advice,
-        ).toEqual([]);
-      }
-    },
-  );
-
-  it.for(RELEASES.filter(({ version }) => !isBefore(version, '0.4.0')))(
-    'the guides and quick starts still have the programs of $version',
-    async (release, context) => {
-      await requireRelease(release, context);
-      const programsIn = (text: string): string[] => blocksIn(text, 'js', 'ts', 'python', 'go', 'java');
-      const pages = await releasedFiles(release, 'docs/guides', 'docs/start');
-      expect([...pages.values()].flatMap(programsIn)).not.toEqual([]);
-      for (const [page, text] of pages) {
-        const current = programsIn(readFileSync(join(ROOT, page), 'utf8'));
-        // The SQL guide has since locked the row that it reads, which involves no call of ours.
-        // The test of the jar compiles the released `catch` of the Java quick start.
-        const changed = programsIn(text).filter((code) =>
-          [
-            code,
-            code.replace('select balance from ledger', '$& for update'),
-            code.replace('FenceRejectedException | FenceLimitException', 'GuardException'),
-          ].every((form) => !current.includes(form)),
-        );
-        expect(changed, `${page} changed these blocks: make the page's test run their released text too`).toEqual([]);
-      }
-    },
-  );
+  it.for(ASSEMBLED_GUIDES)('the guide %s has no released program that goes untested', async (guide) => {
+    const editions = await editionsOf(`docs/guides/${guide}.md`, 'js', 'ts', 'python', 'go', 'java');
+    const versions = editions.map(({ version }) => version);
+    expect(versions, "make the guide's test run every result of editionsOf").toEqual([TODAY]);
+  });
 });
 
 /** Runs programs against a test server. Only their addresses are replaced. */

@@ -13,6 +13,7 @@ import { FULL_TAG } from '../../support/gate.js';
 import { blocksIn } from '../../support/snippets.js';
 import { commitWorkingTree, withoutToolSettings } from '../package/clone.js';
 import { pathWithout, pathWithoutNode, releaseFolder, releaseMissing } from '../package/release-tools.js';
+import { editionsOf } from '../compat/editions.js';
 
 const STEP = /(?:Save this as `(.+)`:\n\n)?^```(?!text)\w+\n([^]*?)^```$/gm;
 /** Replaces `fencepost dev &`, which would take the default ports. */
@@ -93,20 +94,43 @@ it('the README', SLOW, async (context) => {
   expect(stdout).toMatch(/^4 left\n[^]*\d{16}/m);
 });
 
-it.for([
-  { page: 'typescript' },
-  { page: 'grpc' },
-  { page: 'python', missing: pythonMissing },
-  { page: 'go', missing: goMissing },
-  { page: 'java', missing: javaMissing },
-])('$page from a clone, with its drill', SLOW, async ({ page, missing }, context) => {
+const QUICK_STARTS = [
+  { page: 'typescript', language: 'js' },
+  { page: 'grpc', language: 'js' },
+  { page: 'python', language: 'python', missing: pythonMissing },
+  { page: 'go', language: 'go', missing: goMissing },
+  { page: 'java', language: 'java', missing: javaMissing },
+];
+
+function variablesFor(page: string): Variables {
+  const repository = temporaryFolder();
+  createLocalRepository(repository);
+  return { ...QUICK_JAVA, MAVEN_OPTS: `-Dmaven.repo.local=${repository}`, PATH: pathFor(page) };
+}
+
+it.for(QUICK_STARTS)('$page from a clone, with its drill', SLOW, async ({ page, missing }, context) => {
   if (missing !== undefined) context.skip(missing);
   const steps = stepsOf(`docs/start/${page}.md`);
   const drill = `${steps.pop()?.trim() ?? ''} && grep -qi stale workers.log || { cat workers.log; exit 1; }`;
-  const repository = temporaryFolder();
-  createLocalRepository(repository);
-  const variables = { ...QUICK_JAVA, MAVEN_OPTS: `-Dmaven.repo.local=${repository}`, PATH: pathFor(page) };
-  await expectPayments(context, [...steps, 'kill %1\n', drill], variables);
+  await expectPayments(context, [...steps, 'kill %1\n', drill], variablesFor(page));
+});
+
+const releasedWorkers = [];
+for (const { page, language, missing } of QUICK_STARTS) {
+  const [, ...released] = await editionsOf(`docs/start/${page}.md`, language);
+  releasedWorkers.push(...released.map((edition) => ({ ...edition, page, language, missing })));
+}
+
+it.for(releasedWorkers)('the $page worker of $version', SLOW, async ({ page, language, missing, text }, context) => {
+  if (missing !== undefined) context.skip(missing);
+  // The released commands would install that release, so today's steps run its worker.
+  const path = `docs/start/${page}.md`;
+  const [current = ''] = blocksIn(readFileSync(path, 'utf8'), language);
+  const [released = ''] = blocksIn(text, language);
+  const withoutDrill = stepsOf(path).slice(0, -1);
+  const steps = withoutDrill.map((step) => step.replace(current, () => released));
+  expect(steps).not.toEqual(withoutDrill);
+  await expectPayments(context, [...steps, 'kill %1\n'], variablesFor(page));
 });
 
 /** Follows a quick start without Node. `install` replaces its first step, and `test` its drill. */

@@ -10,6 +10,7 @@ import { scratchDatabase } from '../../../cli/drill/database.js';
 import { Child } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { ENVIRONMENT } from '../../../support/processes/package.js';
+import { editionsOf } from '../../compat/editions.js';
 import { PROGRAMS } from './programs.js';
 
 const TABLES = `create table ledger as select 0 as balance;
@@ -91,13 +92,23 @@ const GUIDES: Readonly<Record<string, readonly Check[]>> = {
   groups: [paysAllShards],
 };
 
-it.concurrent.for(PROGRAMS)('the $language snippets', async ({ language, build, missing }, context) => {
+/** Each language runs today's guides, and again with the pages of each release whose snippets have changed since. */
+const runs = [];
+for (const program of PROGRAMS) {
+  const pagesByVersion = new Map<string, Record<string, string>>();
+  for (const guide of Object.keys(GUIDES))
+    for (const { version, text } of await editionsOf(`docs/guides/${guide}.md`, program.language))
+      pagesByVersion.set(version, { ...pagesByVersion.get(version), [guide]: text });
+  for (const [version, pages] of pagesByVersion) runs.push({ ...program, version, pages });
+}
+
+it.concurrent.for(runs)('the $language snippets of $version', async ({ language, build, missing, pages }, context) => {
   if (missing !== undefined) context.skip(missing);
   const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
   // `test/suites/docs/guard-docs.system.test.ts` runs the TypeScript of the guards' pages.
   const guides: typeof GUIDES = language === 'ts' ? GUIDES : { ...GUIDES, '../guards/outbox': [enqueuesOnce] };
   const snippets = Object.entries(guides).flatMap(([guide, checks]) => {
-    const blocks = blocksIn(readFileSync(`docs/guides/${guide}.md`, 'utf8'), language);
+    const blocks = blocksIn(pages[guide] ?? readFileSync(`docs/guides/${guide}.md`, 'utf8'), language);
     expect(blocks, guide).toHaveLength(checks.length);
     return blocks;
   });

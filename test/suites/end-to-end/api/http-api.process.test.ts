@@ -1,6 +1,5 @@
 /** The API port of real nodes, used as docs/http-api.md shows. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
 import { ZERO_REVISION } from '../../../../src/base/revision.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
@@ -8,6 +7,10 @@ import { ACQUIRE, connectWatch, JSON_TYPE, post, STATUS } from '../../../server/
 import { execute } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { probe } from '../../../support/processes/http.js';
+import { blocksIn } from '../../../support/snippets.js';
+import { editionsOf } from '../../compat/editions.js';
+
+const EDITIONS = await editionsOf('docs/http-api.md', 'sh');
 
 let cluster: ProcessCluster;
 let follower: ProcessNode;
@@ -20,25 +23,30 @@ beforeAll(async () => {
   return () => cluster[Symbol.asyncDispose]();
 });
 
-it('the curl example takes, renews and releases a lease through a follower', async (context) => {
+it('the curl example of every edition takes, renews and releases a lease through a follower', async (context) => {
   if (spawnSync('sh', ['-c', 'command -v curl && command -v jq']).status !== 0) context.skip('needs curl and jq');
-  const [, script = ''] = /^```sh\n(.*?)^```$/ms.exec(readFileSync('docs/http-api.md', 'utf8')) ?? [];
-  const { stdout } = await execute('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
-  expect(stdout).toMatch(/"ttlMs": 60000\s+}\s+true\n$/);
+  for (const { text } of EDITIONS) {
+    const [script = ''] = blocksIn(text, 'sh');
+    const { stdout } = await execute('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
+    expect(stdout).toMatch(/"ttlMs": 60000\s+}\s+true\n$/);
+  }
   expect(await probe(follower, '/metrics')).toContain(
-    'fencepost_rpc_calls_total{method="Renew",kind="unary",result="OK"} 1\n',
+    `fencepost_rpc_calls_total{method="Renew",kind="unary",result="OK"} ${EDITIONS.length}\n`,
   );
 });
 
-it('the curl example waits for longer than one poll', { tags: ['full'] }, async (context) => {
-  if (spawnSync('sh', ['-c', 'command -v curl && command -v jq']).status !== 0) context.skip('needs curl and jq');
-  await post(url + ACQUIRE, { domain: 'reports/weekly', holder: 'first', ttlMs: 15_000 });
-  const script = [...readFileSync('docs/http-api.md', 'utf8').matchAll(/^```sh\n(.*?)^```$/gms)]
-    .map(([, code]) => code)
-    .join('');
-  const { stdout } = await execute('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
-  expect(stdout).toMatch(/"ttlMs": 15000\s+}\n$/);
-});
+// The page of 0.2.0 had no such example.
+it.for(EDITIONS.filter(({ version }) => version !== '0.2.0'))(
+  'the curl example of $version waits for longer than one poll',
+  { tags: ['full'] },
+  async ({ text }, context) => {
+    if (spawnSync('sh', ['-c', 'command -v curl && command -v jq']).status !== 0) context.skip('needs curl and jq');
+    await post(url + ACQUIRE, { domain: 'reports/weekly', holder: 'first', ttlMs: 15_000 });
+    const script = blocksIn(text, 'sh').join('');
+    const { stdout } = await execute('sh', ['-ec', script.replace('127.0.0.1:7401', follower.apiAddress)]);
+    expect(stdout).toMatch(/"ttlMs": 15000\s+}\n$/);
+  },
+);
 
 it('accepts the names of apiHosts only', async () => {
   const statusFor = async (host: string) => (await post(url + STATUS, {}, { ...JSON_TYPE, host })).status;

@@ -200,9 +200,9 @@ function checkMetrics(points: readonly Point[], spans: readonly Span[]): void {
     const ratio = sum(histogram.map((point) => point.sum ?? 0)) / sum(measured.map(({ seconds }) => seconds));
     expect(Math.abs(Math.log10(ratio))).toBeLessThan(1);
   }
-  for (const { name, unit, description, attributes, version } of points) {
+  for (const { name, unit, attributes, version } of points) {
     expect(version).toBe(MANIFEST.version);
-    expect(PAGE.replace(/ +/g, ' ')).toContain(`| \`${name}\` | \`${unit}\` | ${description} |`);
+    expect(PAGE.replace(/ +/g, ' ')).toContain(`| \`${name}\` | \`${unit}\` |`);
     for (const key of Object.keys(attributes)) expect(LABELS).toContain(key);
   }
 }

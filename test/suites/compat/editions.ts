@@ -1,0 +1,31 @@
+/** Lets a test of a page's examples also run those that a release has published. */
+import { readFileSync } from 'node:fs';
+import { blocksIn } from '../../support/snippets.js';
+import { releasedFiles } from './history.js';
+import { COMPARED_RELEASES } from './releases.js';
+
+export const TODAY = 'today';
+
+/** The text of a page in one version. */
+export interface Edition {
+  /** A release's version, or {@link TODAY}. */
+  readonly version: string;
+  readonly text: string;
+}
+
+/** A page with examples in four languages is asked for four times, and each read starts git. */
+const releasedPages = new Map<string, string>();
+
+/** Returns today's page, and then the page of each release that has a block in `languages` which no later one has. */
+export async function editionsOf(page: string, ...languages: readonly string[]): Promise<Edition[]> {
+  const editions = [{ version: TODAY, text: readFileSync(page, 'utf8') }];
+  for (const release of COMPARED_RELEASES.toReversed()) {
+    const key = `${release.commit}:${page}`;
+    const text = releasedPages.get(key) ?? (await releasedFiles(release, page)).get(page) ?? '';
+    releasedPages.set(key, text);
+    const known = editions.flatMap((edition) => blocksIn(edition.text, ...languages));
+    const hasOwnBlock = blocksIn(text, ...languages).some((code) => !known.includes(code));
+    if (hasOwnBlock) editions.push({ version: release.version, text });
+  }
+  return editions;
+}
