@@ -11,6 +11,7 @@ const only = (name, from, may, comment) => ({
 const PURE = '^src/(base|raft|lease|replica|bootstrap)/';
 const SERVICES = 'backup|credentials|history|monitoring';
 const BELOW_SERVICES = 'config|log|server|storage|transport|wire|bootstrap|replica|raft|lease|base';
+const GRPC_FOR_CLIENTS = 'grpc-internals/(?!resolver|server-streams)';
 const BROWSER = '^src/(dashboard/|base/(group|domain|list-query)[.]ts)';
 
 /** @type {import('dependency-cruiser').IConfiguration} */
@@ -43,7 +44,7 @@ module.exports = {
     only(
       'outside',
       '^src/(server|storage|transport)/',
-      '^src/($1|wire|replica|raft|lease|base)/',
+      '^src/($1|grpc-internals|wire|replica|raft|lease|base)/',
       'Server, storage and transport do not import each other.',
     ),
     {
@@ -67,8 +68,23 @@ module.exports = {
     {
       name: 'only-the-grpc-port-knows-grpc-js',
       severity: 'error',
-      from: { path: '^src/server/(?!grpc/)' },
-      to: { path: 'node_modules/@grpc/' },
+      from: { path: '^src/server/(?!grpc/)|^src/storage/' },
+      to: { path: 'node_modules/@grpc/|^src/grpc-internals/' },
+    },
+    only('grpc-internals', '^src/grpc-internals/', '^src/(grpc-internals|base)/', 'Both clients and nodes load it.'),
+    {
+      name: 'private-files-of-grpc-js',
+      comment: 'Any patch of grpc-js may change them. eslint.config.js covers the private parts of its main export.',
+      severity: 'error',
+      from: { path: '^src/(?!grpc-internals/)' },
+      to: { path: 'node_modules/@grpc/grpc-js/(?!build/src/index[.])' },
+    },
+    {
+      name: 'only-grpc-internals-captures-sockets',
+      comment: 'A diagnostics channel reveals the sockets of grpc-js. The client only publishes its own events on one.',
+      severity: 'error',
+      from: { path: '^src/(?!grpc-internals/|client/lease/events[.]ts)' },
+      to: { path: '^(node:)?diagnostics_channel$' },
     },
     only('log', '^src/log/', '^src/(log|replica|raft|base)/', 'Every service of a node may write to the log.'),
     only('config', '^src/config/', '^src/(config|log|replica|lease|base)/', 'Reading the settings starts nothing.'),
@@ -88,7 +104,7 @@ module.exports = {
     only(
       'client',
       '^src/client/',
-      '^src/(client|wire/public|wire/generated/v1|base/)',
+      `^src/(client|${GRPC_FOR_CLIENTS}|wire/public|wire/generated/v1|base/)`,
       'A program that only wants leases loads no server.',
     ),
     {
@@ -97,7 +113,7 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/client/' },
       to: {
-        path: '^src/(?!client/|wire/public|wire/codec/|wire/generated/(v1|google)|base/)|node_modules/(level|classic-level)/',
+        path: `^src/(?!client/|${GRPC_FOR_CLIENTS}|wire/public|wire/codec/|wire/generated/(v1|google)|base/)|node_modules/(level|classic-level)/`,
         reachable: true,
       },
     },

@@ -10,6 +10,23 @@ const eagerMessage = {
   message: 'Pass a function. Building the message on every call costs more than the check.',
 };
 
+// An import rule sees files, but not which of their members are used.
+const PRIVATE_GRPC_NAME =
+  '/^(experimental([A-Z].*)?|_isSecure|_equals|_create[A-Z].*|_get[A-Z].*|http2Servers|internalChannel|(to|from)Http2Headers|customCredentials)$/';
+const privateGrpc = {
+  selector: `Identifier[name=${PRIVATE_GRPC_NAME}], Literal[value=${PRIVATE_GRPC_NAME}]`,
+  message: 'Only src/grpc-internals may use a private or experimental part of grpc-js.',
+};
+
+const TEXT = '/^(details|why|message)$/';
+const branchOnWording = {
+  selector: [
+    `MemberExpression[property.name=/^(startsWith|endsWith|includes|indexOf|match|search)$/]:matches([object.name=${TEXT}], [object.property.name=${TEXT}])`,
+    `CallExpression[callee.property.name=/^(test|exec)$/]:matches([arguments.0.name=${TEXT}], [arguments.0.property.name=${TEXT}])`,
+  ].join(', '),
+  message: 'Branch on a tag, not on wording. src/grpc-internals/status-text.ts turns the texts of grpc-js into tags.',
+};
+
 export default defineConfig(
   globalIgnores([
     'dist/',
@@ -49,6 +66,15 @@ export default defineConfig(
     // The guards implement their deprecated calls, and tests use them. The option `allow` misses an implementation.
     files: ['src/guard/**/*.ts', 'test/**/*.ts'],
     rules: { '@typescript-eslint/no-deprecated': 'off' },
+  },
+  {
+    files: ['src/**/*.ts'],
+    ignores: ['src/grpc-internals/**'],
+    rules: { 'no-restricted-syntax': ['error', eagerMessage, privateGrpc] },
+  },
+  {
+    files: ['src/{client,transport,server/grpc,guard/grpc}/**/*.ts'],
+    rules: { 'no-restricted-syntax': ['error', eagerMessage, privateGrpc, branchOnWording] },
   },
   {
     files: pure,

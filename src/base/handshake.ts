@@ -39,18 +39,7 @@ export function handshakeReason({ code, reason, message }: TlsError): string {
   return REASONS[code ?? ''] ?? reason ?? message;
 }
 
-/** Creates the error to pass to grpc-js, which keeps only the message. {@link handshakeProblemIn} extracts it again. */
+/** Creates the error to pass to grpc-js, which keeps only the message. `grpc-internals/status-text.ts` reads it. */
 export function handshakeError(error: TlsError): Error {
   return new Error(`${HANDSHAKE_FAILED}${handshakeReason(error)}`);
-}
-
-/** Extracts a handshake problem from the details of a gRPC status. Returns undefined for any other failure. */
-export function handshakeProblemIn(details: string): string | undefined {
-  const last = /^No connection established\. Last error: (.*?)(?:\. Resolution note:.*)?$/s.exec(details)?.[1] ?? '';
-  if (last.includes(HANDSHAKE_FAILED)) return last.slice(last.indexOf(HANDSHAKE_FAILED));
-  // TLS 1.3 verifies the client's certificate after the client has finished, so the client sees an alert or a close.
-  if (last.includes('alert certificate required')) return `${HANDSHAKE_FAILED}the node requires a client certificate`;
-  return /Failed to connect|closed before|Protocol error|ECONNRESET|EPIPE/.test(last)
-    ? 'the connection broke before any response; a node that requires TLS, or rejects this certificate, says so in its log'
-    : undefined;
 }

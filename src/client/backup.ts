@@ -1,14 +1,14 @@
 /** Downloads a backup from one node. */
 import type { StatusObject } from '@grpc/grpc-js';
+import loadGrpc from '../grpc-internals/load-grpc.cjs';
 import type { SaveSnapshotRequest, SaveSnapshotResponse } from '../wire/generated/v1.js';
 import { SAVE_SNAPSHOT_METHOD } from '../wire/public/methods.js';
 import { onAbort } from './abort.js';
 import { errorFromFailure, errorWith, type FencepostError } from './errors.js';
 import { timeoutReason } from './rpc/channel.js';
 import { GrpcConnection } from './rpc/connection.js';
-import loadGrpc from './rpc/load-grpc.cjs';
+import { replyFor } from './rpc/status.js';
 import type { Security } from './rpc/tls.js';
-import { replyFor } from './rpc/unary-channel.js';
 
 export type { SaveSnapshotResponse };
 

@@ -1,8 +1,8 @@
 /** The client side of the `Form` RPC, which bootstrap uses. Each call has its own short-lived connection. */
 import * as grpc from '@grpc/grpc-js';
 import { errorMessage } from '../base/error-message.js';
-import { handshakeProblemIn } from '../base/handshake.js';
 import type { NodeId } from '../base/ids.js';
+import { handshakeProblemIn, systemErrorIn } from '../grpc-internals/status-text.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Hello, Identity } from '../replica/types.js';
 import { decodeFormResponse, encodeFormRequest } from '../wire/peer/hello.js';
@@ -74,10 +74,9 @@ export function ask(platform: Platform, peer: MemberAddress, request: FormReques
 function failureOf(peer: MemberAddress, error: Status, timeoutMs: number): FormCallError {
   const { code, details } = error;
   const handshake = handshakeProblemIn(details);
-  if (handshake !== undefined) return new FormCallError(peer, 'handshake', handshake);
-  // The system error code, such as ECONNREFUSED, is the useful part of the grpc-js message.
+  if (handshake !== undefined) return new FormCallError(peer, 'handshake', handshake.why);
   if (code === grpc.status.UNAVAILABLE)
-    return new FormCallError(peer, 'unreachable', /\bE[A-Z_]{3,}\b/.exec(details)?.[0] ?? details);
+    return new FormCallError(peer, 'unreachable', systemErrorIn(details) ?? details);
   if (code === grpc.status.DEADLINE_EXCEEDED)
     return new FormCallError(peer, 'timedOut', `no response within ${timeoutMs} ms`);
   if (code === grpc.status.CANCELLED) return new FormCallError(peer, 'closed', 'the request was cancelled');

@@ -1,12 +1,10 @@
 import type { Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
+import { type Connector, connectorCredentials } from '../grpc-internals/credentials.js';
 import type { MemberAddress } from '../raft/types.js';
 import { CLIENT_OPTIONS } from './channel.js';
 import { type PeerTls, secureDial } from './peer-tls.js';
 import { targetOf } from './resolver.js';
-
-type SecureConnector = grpc.experimental.SecureConnector;
-type Secure = (socket: Socket) => Promise<Socket>;
 
 /**
  * A gRPC client with its own connection, which can be closed at any time.
@@ -16,12 +14,20 @@ type Secure = (socket: Socket) => Promise<Socket>;
  */
 export class Connection {
   readonly client: grpc.Client;
-  readonly #credentials: TrackingCredentials;
+  readonly #sockets = new Set<Socket>();
+  #closed = false;
 
   /** The client resolves the address and connects on its first call. With `tls`, it accepts only the named node. */
   constructor({ node, peerAddress }: MemberAddress, tls: PeerTls | undefined) {
-    this.#credentials = new TrackingCredentials(tls && ((socket) => secureDial(socket, node, tls)));
-    this.client = new grpc.Client(targetOf(peerAddress), this.#credentials, CLIENT_OPTIONS);
+    const connector: Connector = {
+      connect: async (socket) => {
+        this.#track(socket);
+        if (this.#closed || tls === undefined) return { socket, secure: false };
+        return { socket: await secureDial(socket, node, tls), secure: true };
+      },
+    };
+    const credentials = connectorCredentials(tls !== undefined, () => connector);
+    this.client = new grpc.Client(targetOf(peerAddress), credentials, CLIENT_OPTIONS);
   }
 
   /**
@@ -30,52 +36,13 @@ export class Connection {
    */
   close(): void {
     this.client.close();
-    this.#credentials.destroySockets();
-  }
-}
-
-/** Credentials that track each socket of a client. They use plain TCP unless `secure` is given. */
-class TrackingCredentials extends grpc.ChannelCredentials {
-  readonly #plain = grpc.credentials.createInsecure();
-  readonly #sockets = new Set<Socket>();
-  readonly #secure: Secure | undefined;
-  #closed = false;
-
-  constructor(secure: Secure | undefined) {
-    super();
-    this.#secure = secure;
-  }
-
-  destroySockets(): void {
     this.#closed = true;
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  override _isSecure(): boolean {
-    return this.#secure !== undefined;
-  }
-
-  override _equals(other: grpc.ChannelCredentials): boolean {
-    return this === other;
-  }
-
-  override _createSecureConnector(
-    ...target: Parameters<grpc.ChannelCredentials['_createSecureConnector']>
-  ): SecureConnector {
-    const plain = this.#plain._createSecureConnector(...target);
-    return {
-      connect: (socket) => {
-        this.#sockets.add(socket);
-        socket.once('close', () => this.#sockets.delete(socket));
-        if (this.#closed) socket.destroy();
-        if (this.#closed || this.#secure === undefined) return plain.connect(socket);
-        return this.#secure(socket).then((secured) => ({ socket: secured, secure: true }));
-      },
-      waitForReady: () => plain.waitForReady(),
-      getCallCredentials: () => plain.getCallCredentials(),
-      destroy: () => {
-        plain.destroy();
-      },
-    };
+  #track(socket: Socket): void {
+    this.#sockets.add(socket);
+    socket.once('close', () => this.#sockets.delete(socket));
+    if (this.#closed) socket.destroy();
   }
 }

@@ -6,8 +6,8 @@ import * as grpc from '@grpc/grpc-js';
 import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { HashStateRequest, HashStateResponse, ReportDivergenceRequest } from '../base/generated/internal.js';
-import { handshakeProblemIn } from '../base/handshake.js';
 import type { GetHistoryAnswer, GetHistoryCall } from '../base/history.js';
+import { handshakeProblemIn, systemErrorIn } from '../grpc-internals/status-text.js';
 import type { CommittedMembers } from '../raft/replacement.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { Hello } from '../replica/types.js';
@@ -212,7 +212,6 @@ export class MonitorClient implements PeerMonitor {
 function errorOf({ code, details }: Status, timeoutMs: number): Error {
   if (code === grpc.status.UNIMPLEMENTED) return new UnsupportedByPeer('it runs an older version');
   if (code === grpc.status.DEADLINE_EXCEEDED) return new Error(`no response within ${timeoutMs} ms`);
-  // The system error code, such as ECONNREFUSED, is the useful part of the grpc-js message.
-  const systemError = code === grpc.status.UNAVAILABLE ? /\bE[A-Z_]{3,}\b/.exec(details)?.[0] : undefined;
-  return new Error(handshakeProblemIn(details) ?? systemError ?? details);
+  const systemError = code === grpc.status.UNAVAILABLE ? systemErrorIn(details) : undefined;
+  return new Error(handshakeProblemIn(details)?.why ?? systemError ?? details);
 }

@@ -1,5 +1,5 @@
 import * as grpc from '@grpc/grpc-js';
-import { HANDSHAKE_FAILED, handshakeProblemIn } from '../base/handshake.js';
+import { handshakeProblemIn } from '../grpc-internals/status-text.js';
 import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, peerErrorMessage } from './channel.js';
 import type { LinkFailure } from './outage-log.js';
 import type { Dial, Platform, Status } from './platform.js';
@@ -241,7 +241,7 @@ export class PeerLink {
 function failureOf({ code, details }: Status): LinkFailure {
   const handshake = handshakeProblemIn(details);
   // A connection that breaks without a TLS error may have reached a process that is exiting.
-  if (handshake !== undefined) return { reason: handshake, transient: !handshake.startsWith(HANDSHAKE_FAILED) };
+  if (handshake !== undefined) return { reason: handshake.why, transient: handshake.cause === 'broken' };
   return { reason: `${details} (${grpc.status[code]})`, transient: TRANSIENT.has(code) };
 }
 

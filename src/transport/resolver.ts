@@ -6,7 +6,8 @@
  * cached, so the next dial finds a member that has moved.
  */
 import dns, { type LookupAddress } from 'node:dns';
-import { experimental, status } from '@grpc/grpc-js';
+import type { Address } from '../base/address.js';
+import { registerResolver } from '../grpc-internals/resolver.js';
 import { parsePeerAddress } from './address.js';
 
 const SCHEME = 'fencepost-peer';
@@ -26,46 +27,9 @@ export function targetOf(address: string): string {
   return `${SCHEME}:${address}`;
 }
 
-class PeerResolver implements experimental.Resolver {
-  readonly #address: string;
-  readonly #listener: experimental.ResolverListener;
-  #state: 'new' | 'asked' | 'destroyed' = 'new';
-
-  constructor(target: experimental.GrpcUri, listener: experimental.ResolverListener) {
-    this.#address = target.path;
-    this.#listener = listener;
-  }
-
-  static getDefaultAuthority(target: experimental.GrpcUri): string {
-    return target.path;
-  }
-
-  /** Resolves only on the first call, because a failed connection is replaced and never reused. */
-  updateResolution(): void {
-    if (this.#state === 'asked') return;
-    this.#state = 'asked';
-    const tell = (endpoints: experimental.StatusOr<experimental.Endpoint[]>): void => {
-      if (this.#state === 'asked') this.#listener(endpoints, {}, null, '');
-    };
-    endpointsOf(this.#address).then(
-      (endpoints) => {
-        tell(experimental.statusOrFromValue(endpoints));
-      },
-      (error: unknown) => {
-        const details = `the name in ${this.#address} cannot be resolved: ${(error as Error).message}`;
-        tell(experimental.statusOrFromError({ code: status.UNAVAILABLE, details }));
-      },
-    );
-  }
-
-  destroy(): void {
-    this.#state = 'destroyed';
-  }
-}
-
-async function endpointsOf(peerAddress: string): Promise<experimental.Endpoint[]> {
+async function addressesOf(peerAddress: string): Promise<Address[]> {
   const { host, port } = parsePeerAddress(peerAddress);
-  return (await lookUp(host)).map(({ address }) => ({ addresses: [{ host: address, port }] }));
+  return (await lookUp(host)).map(({ address }) => ({ host: address, port }));
 }
 
-experimental.registerResolver(SCHEME, PeerResolver);
+registerResolver(SCHEME, addressesOf);

@@ -1,12 +1,12 @@
 /** The gRPC implementation of {@link OpenLifeline}: one connection with one stream. */
 import type { Socket } from 'node:net';
-import type { ChannelCredentials, ChannelOptions, ServiceError } from '@grpc/grpc-js';
+import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
+import { revealSockets } from '../../grpc-internals/credentials.js';
 import { METHOD_OF } from '../../wire/public/methods.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import { GrpcConnection } from '../rpc/connection.js';
-import { customCredentials } from '../rpc/credentials.js';
+import { replyFor } from '../rpc/status.js';
 import type { Security } from '../rpc/tls.js';
-import { replyFor } from '../rpc/unary-channel.js';
 import type { WatchEnd } from '../watch/channel.js';
 import type { OpenLifeline } from './lifeline.js';
 
@@ -48,20 +48,4 @@ export function grpcLifelines(security: Security): OpenLifeline {
     });
     return { pause: stream.pause.bind(stream), resume: stream.resume.bind(stream), close };
   };
-}
-
-function revealSockets(credentials: ChannelCredentials, sockets: Socket[]): ChannelCredentials {
-  return customCredentials(credentials._isSecure(), (...parameters) => {
-    const inner = credentials._createSecureConnector(...parameters);
-    return {
-      async connect(socket) {
-        const secured = await inner.connect(socket);
-        sockets.push(secured.socket);
-        return secured;
-      },
-      waitForReady: inner.waitForReady.bind(inner),
-      getCallCredentials: inner.getCallCredentials.bind(inner),
-      destroy: inner.destroy.bind(inner),
-    };
-  });
 }

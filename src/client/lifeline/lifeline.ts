@@ -8,7 +8,6 @@ import { onAbort } from '../abort.js';
 import { errorFromFailure, throwIfRejected } from '../errors.js';
 import type { Renewer, TrackedLease } from '../lease/renewer.js';
 import { pause } from '../pause.js';
-import { NOT_A_NODE, REPLACING_TOKEN } from '../rpc/channel.js';
 import type { Transport } from '../rpc/retry.js';
 import type { Runtime, Timers } from '../runtime.js';
 import type { OpenStream, WatchEnd } from '../watch/channel.js';
@@ -139,18 +138,18 @@ export class Lifeline {
       const spreadMs = Math.max(this.#paceMs - MIN_PACE_MS, transport.liveness.spreadMs);
       let delayMs: number;
       const wasSlow = !isConfirmed && runtime.clocks.monotonicMs() - startedAtMs >= SLOW_MS;
-      if (end.type === 'failure' && LASTING_REJECTIONS.has(errorFromFailure(end.failure, endpoint).code)) {
+      const isRejectedForLong =
+        end.type === 'failure' && LASTING_REJECTIONS.has(errorFromFailure(end.failure, endpoint).code);
+      const isReplacingToken = end.type === 'noResponse' && end.cause === 'replacingToken';
+      const isOldNode = !wasEverConfirmed && end.type === 'unexpected' && end.cause === 'unknownMethod';
+      if (isRejectedForLong) {
         this.#warnOfRejection(end, endpoint);
         delayMs = OLD_NODE_MS * (jitter + 0.25);
-      } else if (
-        wasSlow ||
-        end.type === 'failure' ||
-        (end.type === 'noResponse' && end.why.startsWith(REPLACING_TOKEN))
-      ) {
+      } else if (wasSlow || end.type === 'failure' || isReplacingToken) {
         this.#warnOfRejection(end, endpoint);
         delayMs = backoffMs * jitter + spreadMs * runtime.random();
         backoffMs = Math.min(2 * backoffMs, MAX_RETRY_MS);
-      } else if (!wasEverConfirmed && end.type === 'unexpected' && end.why.startsWith(`${NOT_A_NODE} (UNIMPLEMENTED`)) {
+      } else if (isOldNode) {
         this.warnOfOldNode();
         delayMs = OLD_NODE_MS * (jitter + 0.25);
       } else {

@@ -1,9 +1,9 @@
 /** The interface for calls to one endpoint, without retries. See `pipeline-channel.ts` and `unary-channel.ts`. */
 import type { Answer, Call, Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
-import type { Phase } from './connect-phase.js';
+import type { Phase } from '../../grpc-internals/connect-phase.js';
 
-/** The result of one attempt. */
+/** The result of one attempt. Code branches on `type` and `cause`. `why` is only for people, and names no endpoint. */
 export type Reply =
   | {
       readonly type: 'answer';
@@ -14,24 +14,39 @@ export type Reply =
     }
   /** The node responded with an error. */
   | { readonly type: 'failure'; readonly failure: Failure; readonly retryDelayMs: number }
-  /**
-   * No response arrived: the connection failed or broke, or the call timed out. `reached` is false only if the call was
-   * certainly never sent; otherwise its outcome is unknown. `why` is human-readable and does not name the endpoint.
-   */
-  | { readonly type: 'noResponse'; readonly reached: boolean; readonly why: string }
-  /** The response is not one that a Fencepost node would send. */
-  | { readonly type: 'unexpected'; readonly why: string };
+  | NoResponse
+  /** The response cannot be decoded, or comes from another cluster. */
+  | { readonly type: 'unexpected'; readonly cause?: never; readonly why: string }
+  | ForeignStatus;
 
-/** The start of the `why` of a denied call whose retry may have another token. */
-export const REPLACING_TOKEN = 'the bearer token was denied, and is being replaced';
+/** No response arrived: the connection failed or broke, or the call timed out. */
+interface NoResponse {
+  readonly type: 'noResponse';
+  /** Set if a node has denied the bearer token, and a retry may have another one. */
+  readonly cause?: 'replacingToken';
+  /** False only if the call was certainly never sent. Otherwise its outcome is unknown. */
+  readonly reached: boolean;
+  readonly why: string;
+}
 
-/** The start of the `why` of a gRPC status that no node sends. */
-export const NOT_A_NODE = 'the endpoint is not a Fencepost node';
+/** A gRPC status without a node's trailers. It comes from another server, a proxy, or a node that lacks the method. */
+interface ForeignStatus {
+  readonly type: 'unexpected';
+  readonly cause: 'unknownMethod' | 'otherStatus';
+  /** The code and the details, for messages. */
+  readonly status: string;
+  readonly why: string;
+}
 
-/** Turns such a status into a missing response. A proxy sends one, such as 404, until it has loaded its routes. */
-export function asOutage<R extends Reply>(reply: R): R | Extract<Reply, { type: 'noResponse' }> {
-  if (reply.type !== 'unexpected' || !reply.why.startsWith(NOT_A_NODE)) return reply;
-  return { type: 'noResponse', reached: true, why: reply.why.replace(NOT_A_NODE, 'the response is not from a node') };
+/** Creates a {@link ForeignStatus}. */
+export function foreignStatus(cause: ForeignStatus['cause'], status: string): ForeignStatus {
+  return { type: 'unexpected', cause, status, why: `the endpoint is not a Fencepost node (${status})` };
+}
+
+/** Turns a foreign status into a missing response. A proxy sends one, such as 404, until it has loaded its routes. */
+export function asOutage<R extends Reply>(reply: R): R | NoResponse {
+  if (reply.type !== 'unexpected' || reply.cause === undefined) return reply;
+  return { type: 'noResponse', reached: true, why: `the response is not from a node (${reply.status})` };
 }
 
 /** A connection to one endpoint. It connects on demand, and reconnects after a failure. */

@@ -4,11 +4,11 @@
  * watchdog once that is fixed; `test/client/rpc/unary-channel.io.test.ts` fails without it until then.
  */
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
+import { furthest, type Phase } from '../../grpc-internals/connect-phase.js';
+import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { timeoutReason } from './channel.js';
-import { furthest, type Phase } from './connect-phase.js';
 import { type EventLoop, SYSTEM_LOOP } from './event-loop.js';
 import { GrpcLink, type Link } from './link.js';
-import loadGrpc from './load-grpc.cjs';
 import type { Security } from './tls.js';
 
 /** How long a call waits for its connection, including the HTTP/2 handshake, in milliseconds. */

@@ -1,9 +1,9 @@
 /** Adapts connections to a program that may drop its client without closing it, or fake its timers. */
 import type { Call } from '../../base/api.js';
+import type { Phase } from '../../grpc-internals/connect-phase.js';
 import { RealTimeScope, timersAreFaked } from '../real-time.js';
 import type { OpenStream } from '../watch/channel.js';
 import type { Channel, Reply } from './channel.js';
-import type { Phase } from './connect-phase.js';
 
 /** The timers of a lease or a call keep its channels reachable, so only those of an idle client are collected. */
 const dropped = new FinalizationRegistry<Channel>((channel) => {

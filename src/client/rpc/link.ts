@@ -1,7 +1,8 @@
 import type { ChannelCredentials, ChannelOptions, Client, StatusObject } from '@grpc/grpc-js';
+import { type Phase, PhaseTracker } from '../../grpc-internals/connect-phase.js';
+import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { PIPELINE_METHOD } from '../../wire/public/pipeline.js';
-import { type Phase, PhaseTracker } from './connect-phase.js';
-import loadGrpc from './load-grpc.cjs';
+import { real } from '../real-time.js';
 
 /** The encoded messages of a Pipeline call. */
 export interface RawStream {
@@ -44,7 +45,7 @@ export class GrpcLink implements Link {
   #connects = 0;
 
   constructor(endpoint: string, credentials: ChannelCredentials, options: ChannelOptions) {
-    this.#tracker = new PhaseTracker(credentials);
+    this.#tracker = new PhaseTracker(credentials, real.setImmediate);
     this.client = new (loadGrpc().Client)(endpoint, this.#tracker.credentials, options);
     this.#followState();
   }
@@ -59,8 +60,9 @@ export class GrpcLink implements Link {
   }
 
   mayHaveSent(): () => boolean {
-    const before = this.#state === this.#states.READY ? -1 : this.#connects;
-    return () => this.#connects > before;
+    const wasReady = this.#state === this.#states.READY;
+    const earlierConnects = this.#connects;
+    return () => wasReady || this.#connects > earlierConnects;
   }
 
   onReady(listener: () => void): () => void {

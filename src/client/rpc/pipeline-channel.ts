@@ -5,15 +5,16 @@
  */
 import type { StatusObject } from '@grpc/grpc-js';
 import type { Call } from '../../base/api.js';
+import type { Phase } from '../../grpc-internals/connect-phase.js';
+import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline.js';
 import { ReleaseOrder } from '../lease/release-order.js';
 import type { Channel, Reply } from './channel.js';
-import type { Phase } from './connect-phase.js';
 import { type Connection, GrpcConnection } from './connection.js';
-import loadGrpc from './load-grpc.cjs';
 import { type OpenOperation, PipelineStream } from './pipeline-stream.js';
+import { replyFor } from './status.js';
 import { PLAIN } from './tls.js';
-import { replyFor, sendUnary } from './unary-channel.js';
+import { sendUnary } from './unary-channel.js';
 
 /** How long to use unary calls before trying Pipeline again, in milliseconds. The node may have been upgraded. */
 const UNARY_MS = 60_000;

@@ -2,9 +2,9 @@
 import type { StatusObject } from '@grpc/grpc-js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
 import { errorMessage } from '../../base/error-message.js';
+import type { Phase } from '../../grpc-internals/connect-phase.js';
 import { MAX_OPERATION_ID, type PipelineCall, readResults, RequestBatch } from '../../wire/public/pipeline.js';
 import { type Reply, type Send, timeoutReason } from './channel.js';
-import type { Phase } from './connect-phase.js';
 import type { EventLoop } from './event-loop.js';
 import type { RawStream } from './link.js';
 

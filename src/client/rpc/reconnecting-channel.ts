@@ -4,8 +4,8 @@
  * another node. A replaced connection stays open for its renewals, because it may be merely slow.
  */
 import type { Call } from '../../base/api.js';
+import type { Phase } from '../../grpc-internals/connect-phase.js';
 import type { Channel, Reply } from './channel.js';
-import type { Phase } from './connect-phase.js';
 
 /** A connection is replaced after this many milliseconds without a response, just under a first attempt's timeout. */
 const SILENCE_MS = 900;

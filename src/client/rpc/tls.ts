@@ -1,11 +1,11 @@
 /** TLS for client connections. The files are read for each new connection, so rotation needs no restart. */
 import { isIP, type Socket } from 'node:net';
 import { connect, type SecureContext } from 'node:tls';
-import type { ChannelCredentials, experimental, Interceptor } from '@grpc/grpc-js';
+import type { ChannelCredentials, Interceptor } from '@grpc/grpc-js';
 import { parseAddress } from '../../base/address.js';
 import { handshakeError } from '../../base/handshake.js';
-import { customCredentials } from './credentials.js';
-import loadGrpc from './load-grpc.cjs';
+import { type Connector, connectorCredentials } from '../../grpc-internals/credentials.js';
+import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { loadContext, type TlsOptions } from './tls-files.js';
 
 /** How a client protects its connections and identifies itself. */
@@ -30,14 +30,15 @@ export function securityOf(options: TlsOptions | undefined): Security {
     if (Array.isArray(last)) throw handshakeError({ message: last.join('; ') });
     return last;
   };
-  return (endpoint) => customCredentials(true, () => tlsConnector(parseAddress(endpoint)?.host ?? endpoint, context));
+  return (endpoint) =>
+    connectorCredentials(true, () => tlsConnector(parseAddress(endpoint)?.host ?? endpoint, context));
 }
 
 /**
  * Replaces the TLS connector of grpc-js. That one never reloads its context, and it sends an IP address as the server
  * name, which RFC 6066 forbids.
  */
-function tlsConnector(host: string, context: () => SecureContext): experimental.SecureConnector {
+function tlsConnector(host: string, context: () => SecureContext): Connector {
   const sockets = new Set<Socket>();
   return {
     connect: (socket) =>
@@ -52,8 +53,6 @@ function tlsConnector(host: string, context: () => SecureContext): experimental.
           reject(handshakeError(error));
         });
       }),
-    waitForReady: () => Promise.resolve(),
-    getCallCredentials: () => loadGrpc().CallCredentials.createEmpty(),
     // grpc-js closes a connection only after its HTTP/2 handshake (grpc-node #2785). Destroy the sockets that have
     // received nothing; the others may still carry calls.
     destroy: () => {

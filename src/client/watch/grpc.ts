@@ -5,8 +5,8 @@ import type { WatchCall } from '../../base/watch.js';
 import { WATCH_METHOD } from '../../wire/public/watch.js';
 import { onAbort } from '../abort.js';
 import { GrpcConnection } from '../rpc/connection.js';
+import { replyFor } from '../rpc/status.js';
 import { PLAIN } from '../rpc/tls.js';
-import { replyFor } from '../rpc/unary-channel.js';
 import type { OpenedWatch, OpenWatch, WatchEnd, WatchListener } from './channel.js';
 
 /**

@@ -1,10 +1,16 @@
 /**
- * Gives every HTTP/2 stream of the client port an account. This is the only file that reaches below the public API of
- * grpc-js. Interceptors would not do: they see neither half-received requests nor calls of unknown methods.
+ * Gives every HTTP/2 stream of the client port an account. Interceptors would not do: they see neither half-received
+ * requests nor calls of unknown methods.
  */
-import type { Http2Server, ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
+import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2';
 import type { Metadata, Server } from '@grpc/grpc-js';
-import type { Failure } from '../../base/errors.js';
+import {
+  beforeEachRead,
+  beforeEachStream,
+  captureSession,
+  rejectStream,
+  wrapWrites,
+} from '../../grpc-internals/server-streams.js';
 import { type CallAccount, type Connection, MAX_REQUEST_BYTES } from '../admission/account.js';
 import { grpcError } from './errors.js';
 
@@ -23,14 +29,9 @@ export class CallAccounts {
 
   /** Meters the session that `inject` starts on `server`. */
   meter(server: Server, connection: Connection, inject: () => void): void {
-    const http2 = http2ServerOf(server);
-    const started = (session: ServerHttp2Session): void => {
+    captureSession(server, inject, (session) => {
       this.#meterSession(session, connection);
-    };
-    // Node.js creates the session before `inject` returns.
-    http2.on('session', started);
-    inject();
-    http2.off('session', started);
+    });
   }
 
   #meterSession(session: ServerHttp2Session, connection: Connection): void {
@@ -38,7 +39,7 @@ export class CallAccounts {
       // Over TLS, a session with a write in flight does not always notice that its socket is gone.
       session.destroy();
     });
-    session.prependListener('stream', (stream, headers) => {
+    beforeEachStream(session, (stream, headers) => {
       const id = String(++this.#last);
       const account = connection.openCall();
       headers[ACCOUNT_HEADER] = id;
@@ -55,26 +56,17 @@ export class CallAccounts {
   }
 }
 
-/** grpc-js has no public API for its HTTP/2 server. package.json pins the minor version that has this field. */
-function http2ServerOf(server: Server): Http2Server {
-  const { http2Servers } = server as unknown as { readonly http2Servers?: ReadonlyMap<Http2Server, unknown> };
-  const [http2] = http2Servers?.keys() ?? [];
-  if (http2 === undefined) throw new Error('this version of @grpc/grpc-js does not expose its HTTP/2 server');
-  return http2;
-}
-
 function meterRequests(stream: ServerHttp2Stream, account: CallAccount): void {
   const began = (length: number): void => {
     // gRPC rejects a longer message and discards what follows on a closed stream.
     if (length > MAX_REQUEST_BYTES || stream.closed) return;
     const overload = account.requestAnnounced(length);
-    if (overload !== undefined) reject(stream, overload);
+    if (overload !== undefined) rejectStream(stream, grpcError(overload));
   };
   const frames = new MessageFrames(began, () => {
     account.requestArrived();
   });
-  // Unlike `on`, this does not start the flow: gRPC decides when to read.
-  stream.prependListener('data', (chunk: Buffer) => {
+  beforeEachRead(stream, (chunk) => {
     frames.write(chunk);
   });
   stream.once('end', () => {
@@ -82,21 +74,9 @@ function meterRequests(stream: ServerHttp2Stream, account: CallAccount): void {
   });
 }
 
-/** gRPC has not called a handler yet, and treats the closed stream as cancelled. */
-function reject(stream: ServerHttp2Stream, error: Failure): void {
-  if (stream.destroyed) return;
-  if (!stream.headersSent) {
-    const { code, details, metadata } = grpcError(error);
-    const status = { 'grpc-status': code, 'grpc-message': encodeURI(details), ...metadata.toHttp2Headers() };
-    stream.respond({ ':status': 200, 'content-type': 'application/grpc+proto', ...status }, { endStream: true });
-  }
-  stream.close();
-}
-
 /** Wraps `write`, because only the stream knows the encoded size of a response and when flow control has sent it. */
 function meterResponses(stream: ServerHttp2Stream, account: CallAccount): void {
-  const write: (chunk: Buffer, done: (error?: Error | null) => void) => boolean = stream.write.bind(stream);
-  const metered: typeof write = (chunk, done) => {
+  wrapWrites(stream, (write) => (chunk, done) => {
     if (account.isBidirectional) return write(chunk, done);
     const { length } = chunk;
     const accepted = write(chunk, (error) => {
@@ -105,8 +85,7 @@ function meterResponses(stream: ServerHttp2Stream, account: CallAccount): void {
     });
     account.responseQueued(length);
     return accepted;
-  };
-  Object.assign(stream, { write: metered });
+  });
 }
 
 /** A gRPC message starts with a compression flag and a 32-bit length. */

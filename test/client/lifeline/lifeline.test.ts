@@ -4,7 +4,7 @@ import type { EndedView } from '../../../src/base/api.js';
 import { CRASH_END, type LifelineCall } from '../../../src/base/lifeline.js';
 import { createClient } from '../../../src/client/client.js';
 import type { OpenLifeline } from '../../../src/client/lifeline/lifeline.js';
-import { NOT_A_NODE, REPLACING_TOKEN, type Reply } from '../../../src/client/rpc/channel.js';
+import { foreignStatus, type Reply } from '../../../src/client/rpc/channel.js';
 import type { WatchEnd } from '../../../src/client/watch/channel.js';
 import { FakeWatches } from '../watch/world.js';
 import {
@@ -20,7 +20,7 @@ import {
 } from '../world.js';
 
 const TERMS = { ttlMs: 900_000, crashGraceMs: 1_000 };
-const UNIMPLEMENTED: Reply = { type: 'unexpected', why: `${NOT_A_NODE} (UNIMPLEMENTED: no such method)` };
+const UNIMPLEMENTED = foreignStatus('unknownMethod', 'no such method');
 
 function world() {
   const [time, net] = [new FakeTime(), new FakeNet()];
@@ -169,7 +169,7 @@ it('spreads its attempts over the pace, but a holder only over half its grace', 
 it("backs off after a node's errors, which endanger nothing", async () => {
   const { net, attempts, warnings, hold, expectRetry } = world();
   await hold();
-  await expectRetry({ type: 'noResponse', reached: true, why: REPLACING_TOKEN }, 125);
+  await expectRetry({ type: 'noResponse', reached: true, cause: 'replacingToken', why: 'denied' }, 125);
   await expectRetry(errorReply('NO_LEADER'), 250);
   expect(warnings).toEqual([]);
   for (const ms of [500, 1_000, 2_000, 4_000, 4_000]) await expectRetry(errorReply('PERMISSION_DENIED'), ms);

@@ -39,8 +39,8 @@ function roomsOf({ files }: Graph): string[] {
 describe('the main export', () => {
   const graph = graphOf('client/index.js');
 
-  it('loads only the client, the public wire format and the base module', () => {
-    expect(roomsOf(graph)).toEqual(['base', 'client', 'wire']);
+  it('loads only the client, its hooks into grpc-js, the public wire format and the base module', () => {
+    expect(roomsOf(graph)).toEqual(['base', 'client', 'grpc-internals', 'wire']);
     expect(graph.files.filter((file) => /^wire\/(?!public\/|codec\/|generated\/(v1|google))/.test(file))).toEqual([]);
     expect(graph.files).toContain('client/lease/renewer.js');
     expect(graph.files).toContain('wire/public/methods.js');

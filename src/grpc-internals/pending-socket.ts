@@ -4,9 +4,11 @@
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
-import { real } from '../real-time.js';
 
 const NEW_SOCKETS = 'net.client.socket';
+
+/** Calls `run` in a task of its own. It is a `setImmediate` that no test has faked. */
+export type NewTask = (run: () => void) => void;
 
 /** The latest TCP connect of one connector. */
 export class PendingSocket {
@@ -17,8 +19,10 @@ export class PendingSocket {
    * Takes the socket that the caller opens when this promise resolves. It resolves in a task of its own, so no other
    * code can open one until the microtasks of that task have run.
    */
-  async expect(): Promise<void> {
-    await new Promise((resolve) => real.setImmediate(resolve));
+  async expect(newTask: NewTask): Promise<void> {
+    await new Promise<void>((resolve) => {
+      newTask(resolve);
+    });
     if (this.#destroyed) throw new Error('the connection was closed');
     const take = (message: unknown): void => {
       this.#socket ??= (message as { socket: Socket }).socket;

@@ -1,7 +1,7 @@
 /** Tracks the phase of a connection attempt. grpc-js reports all phases as CONNECTING. */
 import type { ChannelCredentials, experimental } from '@grpc/grpc-js';
 import { customCredentials } from './credentials.js';
-import { PendingSocket } from './pending-socket.js';
+import { type NewTask, PendingSocket } from './pending-socket.js';
 
 /** The phases, in chronological order. */
 const PHASES = ['DNS lookup', 'TCP connect', 'TLS handshake', 'HTTP/2 handshake'] as const;
@@ -23,9 +23,9 @@ export class PhaseTracker {
   readonly credentials: ChannelCredentials;
   readonly #phases = new Map<experimental.SecureConnector, Phase>();
 
-  constructor(inner: ChannelCredentials) {
+  constructor(inner: ChannelCredentials, newTask: NewTask) {
     this.credentials = customCredentials(inner._isSecure(), (...parameters) =>
-      this.#track(inner._createSecureConnector(...parameters)),
+      this.#track(inner._createSecureConnector(...parameters), newTask),
     );
   }
 
@@ -34,7 +34,7 @@ export class PhaseTracker {
     return furthest([...this.#phases.values()]);
   }
 
-  #track(inner: experimental.SecureConnector): experimental.SecureConnector {
+  #track(inner: experimental.SecureConnector, newTask: NewTask): experimental.SecureConnector {
     const enter = (phase: Phase): void => {
       if (this.#phases.has(inner)) this.#phases.set(inner, phase);
     };
@@ -44,7 +44,7 @@ export class PhaseTracker {
       waitForReady: async () => {
         enter('TCP connect');
         await inner.waitForReady();
-        await pending.expect();
+        await pending.expect(newTask);
       },
       connect: async (socket) => {
         enter('TLS handshake');

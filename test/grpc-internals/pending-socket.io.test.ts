@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { expect, it, onTestFinished } from 'vitest';
-import { connect } from '../../../src/client/index.js';
+import { connect } from '../../src/client/index.js';
 
 /** Linux drops each SYN for a listener whose queue is full, as a host without power does. */
 async function portThatDropsPackets(): Promise<number> {
