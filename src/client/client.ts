@@ -18,7 +18,6 @@ import {
   type WithLeasesOptions,
 } from './lease/several.js';
 import { type Slots, slotsOf } from './lease/slots.js';
-import type { OpenLifeline } from './lifeline/lifeline.js';
 import { checkedChange, type MembersChange, membersProgress, type MembersProgress } from './members.js';
 import { nodeInfo, type NodeStatus } from './node-status.js';
 import {
@@ -35,8 +34,7 @@ import {
   type ObserveOptions,
   observeSettings,
 } from './options.js';
-import { createPorts } from './ports.js';
-import type { OpenChannel } from './rpc/channel.js';
+import { createPorts, type Network } from './ports.js';
 import type { CallOutcome, ResponseTo } from './rpc/open-call.js';
 import type { Transport } from './rpc/retry.js';
 import type { Runtime } from './runtime.js';
@@ -48,23 +46,13 @@ import {
   tokenState,
   type TokenState,
 } from './views.js';
-import type { OpenWatch } from './watch/channel.js';
 import { type Observation, observe, type ObservePorts } from './watch/observe.js';
 
 /** The timeout of a status request to one endpoint, in milliseconds. */
 const STATUS_MS = 2_000;
 
-/**
- * Creates a client with the given runtime and channels. `connect`, the tests and the simulator use it. Only
- * `crashGraceMs` needs `openLifeline`.
- */
-export let createClient: (
-  options: ConnectOptions,
-  runtime: Runtime,
-  open: OpenChannel,
-  openWatch: OpenWatch,
-  openLifeline?: OpenLifeline,
-) => Client;
+/** Creates a client with the given runtime and network. `connect`, the tests and the simulator use it. */
+export let createClient: (options: ConnectOptions, runtime: Runtime, network: Network) => Client;
 
 /** A client of one cluster, created by {@link connect}. It keeps the process alive while it holds leases. */
 export class Client implements AsyncDisposable {
@@ -81,19 +69,13 @@ export class Client implements AsyncDisposable {
     createClient = (...all) => new Client(...all);
   }
 
-  private constructor(
-    options: ConnectOptions,
-    runtime: Runtime,
-    open: OpenChannel,
-    openWatch: OpenWatch,
-    openLifeline?: OpenLifeline,
-  ) {
+  private constructor(options: ConnectOptions, runtime: Runtime, network: Network) {
     this.#settings = clientSettings(options);
     this.#runtime = runtime;
-    const ports = createPorts(this.#settings, runtime, open, openWatch, this.#closed.signal);
+    const ports = createPorts(this.#settings, runtime, network, this.#closed.signal);
     this.#transport = ports.transport;
     this.#observePorts = ports.observePorts;
-    this.#holdings = new Holdings(this.#settings, runtime, ports.timeline, ports.transport, openLifeline);
+    this.#holdings = new Holdings(this.#settings, runtime, ports.timeline, ports.transport, ports.openLifeline);
   }
 
   /** The configured endpoints. */

@@ -10,10 +10,9 @@ import { grpcLifelines } from './lifeline/grpc.js';
 import type { ConnectOptions } from './options.js';
 import { requireRealTimers } from './real-time.js';
 import { Authentication } from './rpc/authentication.js';
-import { LibraryChannel, libraryWatches } from './rpc/library-channel.js';
+import { realTimeStreams } from './rpc/fake-timers.js';
 import { OneCluster } from './rpc/one-cluster.js';
 import { openPipelineChannel } from './rpc/pipeline-channel.js';
-import { ReconnectingChannel } from './rpc/reconnecting-channel.js';
 import { openGrpcChannel } from './rpc/unary-channel.js';
 import { systemRuntime } from './runtime.js';
 import { grpcWatches } from './watch/grpc.js';
@@ -28,21 +27,18 @@ export function connect(options: ConnectOptions = {}): Client {
   const resolved = resolveOptions(options, process.env);
   const { transport, tls, logger } = resolved;
   const runtime = systemRuntime();
-  const authentication = new Authentication(tls, resolved, (text) => {
+  const { security, tokens } = new Authentication(tls, resolved, (text) => {
     warn(logger, runtime, text);
   });
-  const { security } = authentication;
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
-  const cluster = new OneCluster();
-  return createClient(
-    resolved,
-    runtime,
-    authentication.channels(
-      cluster.channels((endpoint) => new LibraryChannel(() => new ReconnectingChannel(() => open(endpoint, security)))),
-    ),
-    authentication.watches(cluster.watches(libraryWatches(grpcWatches(security)))),
-    authentication.watches(cluster.watches(libraryWatches(grpcLifelines(security)))),
-  );
+  return createClient(resolved, runtime, {
+    open: (endpoint) => open(endpoint, security),
+    openWatch: realTimeStreams(grpcWatches(security)),
+    openLifeline: realTimeStreams(grpcLifelines(security)),
+    tokens,
+    cluster: new OneCluster(),
+    isLibrary: true,
+  });
 }
 
 export type { EndReason, Freshness, NotGrantedReason, RoleView } from '../base/api.js';

@@ -274,7 +274,12 @@ export function clientWorld(options: Partial<ConnectOptions> = {}): {
   const watches = new FakeWatches();
   net.respond = grantEverything();
   const settings = { endpoints: ['a:1', 'b:1', 'c:1'], holder: 'tester', ...options };
-  return { time, net, watches, client: createClient(settings, time.runtime, net.open, watches.open) };
+  return {
+    time,
+    net,
+    watches,
+    client: createClient(settings, time.runtime, { open: net.open, openWatch: watches.open }),
+  };
 }
 
 /** Advances time until the promise settles. Throws if that takes longer than `ms`. */

@@ -3,7 +3,6 @@ import { SILENT_LOGGER } from '../../client/lease/events.js';
 import { Authentication } from '../../client/rpc/authentication.js';
 import { OneCluster } from '../../client/rpc/one-cluster.js';
 import { openPipelineChannel } from '../../client/rpc/pipeline-channel.js';
-import { ReconnectingChannel } from '../../client/rpc/reconnecting-channel.js';
 import { systemRuntime } from '../../client/runtime.js';
 import { grpcWatches } from '../../client/watch/grpc.js';
 import type { ConnectionSettings } from './options.js';
@@ -12,20 +11,14 @@ import { SilenceNotice } from './silence-notice.js';
 /** Creates the library's client, for commands that renew a lease. `say` gets a notice if no node responds at first. */
 export function connectClient(connection: ConnectionSettings, holder: string, say: (text: string) => void): Client {
   const { endpoints, timeoutMs: callTimeoutMs, tls, bearer } = connection;
-  const authentication = new Authentication(tls, bearer, (text) => {
+  const { security, tokens } = new Authentication(tls, bearer, (text) => {
     say(`fencepost: ${text}`);
   });
-  const { security } = authentication;
-  const cluster = new OneCluster();
   const notice = new SilenceNotice(endpoints, say);
-  return createClient(
-    { endpoints, callTimeoutMs, tls, ...bearer, holder, logger: SILENT_LOGGER },
-    systemRuntime(),
-    authentication.channels(
-      cluster.channels((endpoint) =>
-        notice.watching(endpoint, new ReconnectingChannel(() => openPipelineChannel(endpoint, security))),
-      ),
-    ),
-    authentication.watches(cluster.watches(grpcWatches(security))),
-  );
+  return createClient({ endpoints, callTimeoutMs, tls, ...bearer, holder, logger: SILENT_LOGGER }, systemRuntime(), {
+    open: (endpoint) => notice.watching(endpoint, openPipelineChannel(endpoint, security)),
+    openWatch: grpcWatches(security),
+    tokens,
+    cluster: new OneCluster(),
+  });
 }

@@ -8,7 +8,6 @@ import { Authentication } from '../../client/rpc/authentication.js';
 import { CONNECT_MS } from '../../client/rpc/connection.js';
 import { OneCluster } from '../../client/rpc/one-cluster.js';
 import type { OpenCall } from '../../client/rpc/open-call.js';
-import { ReconnectingChannel } from '../../client/rpc/reconnecting-channel.js';
 import type { Transport } from '../../client/rpc/retry.js';
 import type { TlsOptions } from '../../client/rpc/tls-files.js';
 import { openGrpcChannel } from '../../client/rpc/unary-channel.js';
@@ -29,22 +28,20 @@ export function connect(
   bearer: BearerOptions = {},
   say: (text: string) => void = () => undefined,
 ): Cluster {
-  const authentication = new Authentication(tls, bearer, (text) => {
+  const { security, tokens } = new Authentication(tls, bearer, (text) => {
     say(`fencepost: ${text}`);
   });
-  const { security } = authentication;
-  const cluster = new OneCluster();
   const notice = new SilenceNotice(endpoints, say);
   const closed = new AbortController();
   const { transport, observePorts } = createPorts(
     { endpoints, callTimeoutMs: timeoutMs },
     systemRuntime(),
-    authentication.channels(
-      cluster.channels((endpoint) =>
-        notice.watching(endpoint, new ReconnectingChannel(() => openGrpcChannel(endpoint, security))),
-      ),
-    ),
-    authentication.watches(cluster.watches(notice.watchingStreams(grpcWatches(security)))),
+    {
+      open: (endpoint) => notice.watching(endpoint, openGrpcChannel(endpoint, security)),
+      openWatch: notice.watchingStreams(grpcWatches(security)),
+      tokens,
+      cluster: new OneCluster(),
+    },
     closed.signal,
   );
   return {

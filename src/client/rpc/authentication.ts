@@ -1,10 +1,8 @@
-/** Combines a client's TLS files and bearer token, and holds calls back while a callback has no token for them. */
-import { real } from '../real-time.js';
+/** Combines a client's TLS files and bearer token. */
 import { systemRuntime } from '../runtime.js';
 import type { OpenedWatch, OpenStream } from '../watch/channel.js';
 import { type BearerOptions, bearerSource } from './bearer-source.js';
 import { withBearer } from './bearer.js';
-import type { OpenChannel, Send } from './channel.js';
 import { CONNECT_MS } from './connection.js';
 import type { TlsOptions } from './tls-files.js';
 import { type Security, securityOf } from './tls.js';
@@ -24,59 +22,24 @@ export class Authentication {
       ? withBearer(securityOf(tls), () => tokens.token, tokens.replace.bind(tokens))
       : withBearer(securityOf(tls), bearerSource(bearer));
   }
-
-  /** Wraps the outermost channels, which close only with their client. */
-  channels(open: OpenChannel): OpenChannel {
-    const { tokens } = this;
-    if (tokens === undefined) return open;
-    return (endpoint) => {
-      const channel = open(endpoint);
-      return {
-        send: afterToken(tokens, channel.send.bind(channel)),
-        connectingPhase: () => channel.connectingPhase?.(),
-        close() {
-          tokens.close();
-          channel.close();
-        },
-      };
-    };
-  }
-
-  watches<C, M>(open: OpenStream<C, M>): OpenStream<C, M> {
-    const { tokens } = this;
-    if (tokens === undefined) return open;
-    return (endpoint, call, listener, closed) => {
-      if (tokens.poll()) return open(endpoint, call, listener, closed);
-      let watch: OpenedWatch | undefined;
-      const cancel = tokens.wait(CONNECT_MS, (why) => {
-        if (why === undefined) watch = open(endpoint, call, listener, closed);
-        else listener.end({ type: 'noResponse', reached: false, why });
-      });
-      return {
-        pause: () => watch?.pause(),
-        resume: () => watch?.resume(),
-        close() {
-          cancel();
-          watch?.close();
-        },
-      };
-    };
-  }
 }
 
-/** An attempt waits for half of its time, so that the node has the other half. */
-function afterToken(tokens: TokenCallback, send: Send): Send {
-  return (call, timeoutMs, done) => {
-    if (tokens.poll()) return send(call, timeoutMs, done);
-    const endsAtMs = real.performance.now() + timeoutMs;
-    let cancelCall: (() => boolean) | undefined;
-    const cancelWait = tokens.wait(timeoutMs / 2, (why) => {
-      if (why === undefined) cancelCall = send(call, Math.max(1, endsAtMs - real.performance.now()), done);
-      else done({ type: 'noResponse', reached: false, why });
+/** Holds a watch or a lifeline back while the callback has no token for it. */
+export function streamsAfterToken<C, M>(tokens: TokenCallback, open: OpenStream<C, M>): OpenStream<C, M> {
+  return (endpoint, call, listener, closed) => {
+    if (tokens.poll()) return open(endpoint, call, listener, closed);
+    let watch: OpenedWatch | undefined;
+    const cancel = tokens.wait(CONNECT_MS, (why) => {
+      if (why === undefined) watch = open(endpoint, call, listener, closed);
+      else listener.end({ type: 'noResponse', reached: false, why });
     });
-    return () => {
-      cancelWait();
-      return cancelCall?.() ?? false;
+    return {
+      pause: () => watch?.pause(),
+      resume: () => watch?.resume(),
+      close() {
+        cancel();
+        watch?.close();
+      },
     };
   };
 }

@@ -49,7 +49,7 @@ export function asOutage<R extends Reply>(reply: R): R | NoResponse {
   return { type: 'noResponse', reached: true, why: `the response is not from a node (${reply.status})` };
 }
 
-/** A connection to one endpoint. It connects on demand, and reconnects after a failure. */
+/** Carries calls to one endpoint. It connects on demand, and reconnects after a failure. */
 export interface Channel {
   /**
    * Sends `call` and calls `done` exactly once, within `timeoutMs` and never synchronously. The returned function

@@ -1,5 +1,5 @@
 import { type FencepostError, rewrapError } from '../errors.js';
-import type { Endpoint } from './endpoints.js';
+import type { Endpoint } from './endpoint.js';
 
 /** The failed attempts of one call, and the error that describes them best. */
 export class FailedAttempts {

@@ -1,12 +1,11 @@
 /**
  * Retries a call across endpoints until its deadline, if the error table allows it. Every attempt sends the same call,
- * so a retry keeps its request id. `endpoints.ts` chooses the endpoint for each attempt.
+ * so a retry keeps its request id. `picker.ts` chooses the endpoint for each attempt, and `endpoint.ts` makes it.
  */
 import type { Answer, Call, Header } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { ERRORS } from '../../base/errors.js';
 import type { Domain } from '../../base/ids.js';
-import { CHECK_TOKEN } from '../../base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
 import {
@@ -17,19 +16,19 @@ import {
   UnreachableError,
 } from '../errors.js';
 import type { Timers } from '../runtime.js';
-import { asOutage, type OpenChannel, type Reply, timeoutReason } from './channel.js';
-import { type Endpoint, Endpoints } from './endpoints.js';
+import type { Reply } from './channel.js';
+import { Endpoint, type EndpointOptions, isDiagnostic, type Overdue } from './endpoint.js';
 import { FailedAttempts } from './failed-attempts.js';
-import { Liveness, MOVED, subjectOf } from './liveness.js';
+import { Liveness } from './liveness.js';
 import { type CallOutcome, failed, type OpenCall, PendingCall, type ResponseTo, type Succeeded } from './open-call.js';
+import { Picker } from './picker.js';
 
 /** The dependencies of the {@link Transport}. */
-export interface TransportPorts {
+export interface TransportPorts extends EndpointOptions {
   readonly timeline: Timeline;
   readonly timers: Timers;
   /** Uniform in [0, 1). */
   random(): number;
-  readonly open: OpenChannel;
 }
 
 /** The state of one call's attempts. */
@@ -59,29 +58,26 @@ const MIN_ATTEMPT_MS = 150;
 const ROUND_PAUSE_MS = 100;
 /** An overdue attempt stays open until it has taken this many times as long. */
 const LATE_FACTOR = 5;
-/** The timeout of a liveness check, in milliseconds. */
-const CHECK_MS = 4_000;
 
 /** Sends the calls of one client to its endpoints. */
 export class Transport {
   readonly liveness: Liveness;
   readonly #ports: TransportPorts;
-  readonly #endpoints: Endpoints;
+  readonly #picker: Picker;
   readonly #open = new LinkedList<Pick<OpenCall<Call>, 'cancel'>>();
   #closed = false;
 
-  constructor(endpoints: readonly string[], ports: TransportPorts) {
+  constructor(addresses: readonly string[], ports: TransportPorts) {
     this.#ports = ports;
-    this.#endpoints = new Endpoints(
-      endpoints.map((address) => [address, ports.open(address)]),
-      Math.floor(ports.random() * endpoints.length),
-    );
-    this.liveness = new Liveness(endpoints, ports.timers, this.#check.bind(this));
+    this.liveness = new Liveness(addresses, ports.timers, this.#check.bind(this));
+    const endpointPorts = { ...ports, liveness: this.liveness, nowMs: () => this.#nowMs() };
+    const endpoints = addresses.map((address) => new Endpoint(address, endpointPorts));
+    this.#picker = new Picker(endpoints, Math.floor(ports.random() * endpoints.length));
   }
 
   /** The highest revision in any header so far, or 0 before the first header. */
   get seenRevision(): Revision {
-    return this.#endpoints.seenRevision;
+    return this.#picker.seenRevision;
   }
 
   /**
@@ -116,25 +112,23 @@ export class Transport {
 
   /** Returns the address for a lifeline. A follower can still report a holder that dies together with the leader. */
   chooseFollower(): string {
-    return this.#endpoints.chooseFollower(this.#nowMs(), this.#ports.random()).address;
+    return this.#picker.chooseFollower(this.#nowMs(), this.#ports.random()).address;
   }
 
   /** Makes a single attempt, at `address` if it is given, and otherwise at the preferred endpoint. */
   once<C extends Call>(call: C, timeoutMs: number, address?: string): OpenCall<C> {
-    const named = this.#endpoints.all.find((candidate) => candidate.address === address);
+    const named = this.#picker.all.find((candidate) => candidate.address === address);
     return this.#onceAt(named ?? this.#choose(this.#nowMs()), call, timeoutMs);
   }
 
   /** Makes a single attempt. After `dueMs`, it calls `overdue` for a retry elsewhere, but still accepts a response. */
   async hedged<C extends Call>(call: C, dueMs: number, overdue: () => void): Promise<CallOutcome<C>> {
     const endpoint = this.#choose(this.#nowMs());
-    const cancelTimer = this.#ports.timers.set(dueMs, () => {
-      this.#endpoints.markUnresponsive(endpoint, this.#nowMs());
+    const notify = (): void => {
+      this.#picker.markUnresponsive(endpoint, this.#nowMs());
       overdue();
-    });
-    const outcome = await this.#onceAt(endpoint, call, LATE_FACTOR * dueMs).result;
-    cancelTimer();
-    return outcome;
+    };
+    return await this.#onceAt(endpoint, call, LATE_FACTOR * dueMs, { afterMs: dueMs, notify }).result;
   }
 
   /** Fails every open call with CLOSED and closes the connections. */
@@ -142,13 +136,14 @@ export class Transport {
     this.#closed = true;
     this.liveness.stop();
     for (const open of this.#open.values()) open.cancel(closedError());
-    for (const endpoint of this.#endpoints.all) endpoint.channel.close();
+    this.#ports.tokens?.close();
+    for (const endpoint of this.#picker.all) endpoint.close();
   }
 
-  #onceAt<C extends Call>(endpoint: Endpoint, call: C, timeoutMs: number): OpenCall<C> {
+  #onceAt<C extends Call>(endpoint: Endpoint, call: C, timeoutMs: number, overdue?: Overdue): OpenCall<C> {
     if (this.#closed) return closedCall();
     const pending = new PendingCall<C>(this.#open);
-    pending.stop = this.#send(endpoint, call, timeoutMs, (reply, sentAt) => {
+    pending.stop = this.#send(endpoint, call, timeoutMs, overdue, (reply, sentAt) => {
       const verdict = this.#classify(call, endpoint, reply, sentAt);
       pending.end(verdict.type === 'answer' ? verdict : failed(verdict.error));
     });
@@ -160,13 +155,13 @@ export class Transport {
     const limitMs = Math.min(timeoutMs + run.slackMs, leftMs);
     const endpoint = this.#choose(nowMs);
     run.attempts++;
-    run.pending.stop = this.#send(endpoint, run.call, limitMs, (reply, sentAt) => {
+    run.pending.stop = this.#send(endpoint, run.call, limitMs, undefined, (reply, sentAt) => {
       const verdict = this.#classify(run.call, endpoint, reply, sentAt);
       if (verdict.type === 'answer') {
         run.pending.end(run.failures?.unknown === true ? { ...verdict, earlierUnknown: true } : verdict);
         return;
       }
-      const failures = (run.failures ??= new FailedAttempts(this.#endpoints.all.length));
+      const failures = (run.failures ??= new FailedAttempts(this.#picker.all.length));
       const error =
         reply.type === 'noResponse'
           ? failures.addNoResponse(endpoint, verdict.error, limitMs === leftMs)
@@ -203,54 +198,33 @@ export class Transport {
 
   /** A node's retry delay applies to that node, so it is capped until each endpoint could have been tried once. */
   #pauseMs(requestedMs: number, attempts: number): number {
-    const first = attempts < this.#endpoints.all.length;
+    const first = attempts < this.#picker.all.length;
     const delayMs = first ? Math.min(requestedMs, ROUND_PAUSE_MS) : requestedMs;
-    const pauseMs = this.#endpoints.anyUsable(this.#nowMs()) ? delayMs : Math.max(delayMs, ROUND_PAUSE_MS);
+    const pauseMs = this.#picker.anyUsable(this.#nowMs()) ? delayMs : Math.max(delayMs, ROUND_PAUSE_MS);
     return pauseMs * (0.75 + this.#ports.random() / 2);
   }
 
-  /** Sends one attempt. A separate timer enforces the timeout, in case the channel fails to. */
-  #send(endpoint: Endpoint, call: Call, timeoutMs: number, done: (reply: Reply, sentAt: Moment) => void): () => void {
+  /** Sends one attempt, and notes the time from which a safe deadline counts. */
+  #send(
+    endpoint: Endpoint,
+    call: Call,
+    timeoutMs: number,
+    overdue: Overdue | undefined,
+    done: (reply: Reply, sentAt: Moment) => void,
+  ): () => void {
     const sentAt = this.#ports.timeline.recent();
-    let open = true;
-    const finish = (reply: Reply): void => {
-      if (!open) return;
-      open = false;
-      cancelTimer();
-      untrack();
+    const ended = (reply: Reply): void => {
       done(reply, sentAt);
     };
-    const cancelTimer = this.#ports.timers.set(timeoutMs, () => {
-      const phase = endpoint.channel.connectingPhase?.();
-      const reached = cancelSend();
-      finish({ type: 'noResponse', reached, why: timeoutReason(timeoutMs, reached ? undefined : phase) });
-    });
-    const subject = subjectOf(call);
-    const cancelSend = endpoint.channel.send(call, timeoutMs, (reply) => {
-      // An older node may lack a method outside the lease service, and no retry would help.
-      finish(subject !== undefined && this.liveness.hasMetNode ? asOutage(reply) : reply);
-    });
-    const untrack = this.liveness.track(endpoint.address, subject, () => {
-      if (open) finish({ type: 'noResponse', reached: cancelSend(), why: MOVED });
-    });
-    return () => {
-      if (!open) return;
-      open = false;
-      cancelTimer();
-      untrack();
-      cancelSend();
-    };
+    return endpoint.attempt(call, timeoutMs, ended, overdue);
   }
 
-  /** A local Verify is the cheapest call with a header. A node without a leader must not erase the known leader. */
+  /** A node without a leader must not erase the known leader. */
   #check(address: string, domain: Domain, done: (header: Header | undefined) => void): () => void {
-    const endpoint = this.#endpoints.all.find((each) => each.address === address);
+    const endpoint = this.#picker.all.find((each) => each.address === address);
     if (endpoint === undefined || this.#closed) return () => undefined;
-    const call = { type: 'verify', lease: { domain, token: CHECK_TOKEN as Revision }, freshness: 'local' } as const;
-    return endpoint.channel.send(call, CHECK_MS, (reply) => {
-      const header = reply.type === 'answer' ? reply.header : undefined;
-      const isValid =
-        header?.leader !== undefined && this.#endpoints.learn(endpoint, header, this.#nowMs()) === undefined;
+    return endpoint.check(domain, (header) => {
+      const isValid = header?.leader !== undefined && this.#picker.learn(endpoint, header, this.#nowMs()) === undefined;
       done(isValid ? header : undefined);
     });
   }
@@ -260,11 +234,10 @@ export class Transport {
     switch (reply.type) {
       case 'answer': {
         const { header, answer, version } = reply;
-        // Accept diagnostics from an older incarnation too, because an operator needs them to find such a node.
-        const checkedHeader = call.type === 'getStatus' || call.type === 'getStateHash' ? undefined : header;
-        const old = checkedHeader === undefined ? undefined : this.#endpoints.learn(endpoint, checkedHeader, nowMs);
+        const checkedHeader = isDiagnostic(call) ? undefined : header;
+        const old = checkedHeader === undefined ? undefined : this.#picker.learn(endpoint, checkedHeader, nowMs);
         if (old !== undefined) return { type: 'retry', error: old, revision: ZERO_REVISION, delayMs: 0 };
-        this.#endpoints.markHealthy(endpoint);
+        this.#picker.markHealthy(endpoint);
         if (checkedHeader !== undefined) this.liveness.heard(endpoint.address, checkedHeader);
         if (isResponseTo(call, answer)) {
           return { type: 'answer', answer, header, sentAt, version, earlierUnknown: false };
@@ -276,20 +249,20 @@ export class Transport {
         const { failure } = reply;
         const error = errorFromFailure(failure, endpoint.address);
         const revision = (failure.revision ?? 0) as Revision;
-        this.#endpoints.markFailed(endpoint, failure.reason, nowMs);
+        this.#picker.markFailed(endpoint, failure.reason, nowMs);
         const repeat = ERRORS[failure.reason].retryable && (failure.outcome === 'not-done' || isSafeToRetry(call));
         if (!repeat) return { type: 'stop', error, revision };
         return { type: 'retry', error, revision, delayMs: reply.retryDelayMs };
       }
       case 'noResponse': {
-        this.#endpoints.markUnresponsive(endpoint, nowMs);
+        this.#picker.markUnresponsive(endpoint, nowMs);
         const outcome = reply.reached ? 'unknown' : 'not-done';
         const error = new UnreachableError(`${endpoint.address}: ${reply.why}`, { outcome });
         const repeat = !reply.reached || isSafeToRetry(call);
         return { type: repeat ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
       }
       case 'unexpected': {
-        this.#endpoints.markUnresponsive(endpoint, nowMs);
+        this.#picker.markUnresponsive(endpoint, nowMs);
         const error = new UnexpectedAnswerError(`${endpoint.address}: ${reply.why}.`);
         return { type: isSafeToRetry(call) ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
       }
@@ -297,7 +270,7 @@ export class Transport {
   }
 
   #choose(nowMs: number): Endpoint {
-    return this.#endpoints.choose(nowMs, this.liveness.isCrowded ? () => this.#ports.random() : undefined);
+    return this.#picker.choose(nowMs, this.liveness.isCrowded ? () => this.#ports.random() : undefined);
   }
 
   #nowMs(): number {

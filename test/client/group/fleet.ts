@@ -74,7 +74,7 @@ export class Fleet {
     const warnings: string[] = [];
     const logger = { debug: () => undefined, warn: (line: string) => warnings.push(line) };
     const settings = { endpoints: ['n1:1'], holder, callTimeoutMs: 5_000, logger };
-    const client = create(settings, this.time.runtime, net.open, this.#openWatch);
+    const client = create(settings, this.time.runtime, { open: net.open, openWatch: this.#openWatch });
     const quit = new AbortController();
     const open = new Map<() => void, ClusterCall>();
     const crash = (): void => {

@@ -1,9 +1,21 @@
 /** Many seeds of each history, also with the real client of each release that has groups. */
 import { describe, it } from 'vitest';
-import type * as clientModule from '../../../src/client/client.js';
+import type { Client, ConnectOptions } from '../../../src/client/index.js';
+import type { Network } from '../../../src/client/ports.js';
+import type { Runtime } from '../../../src/client/runtime.js';
 import { buildRelease } from '../../suites/compat/history.js';
 import { RELEASES } from '../../suites/compat/releases.js';
 import * as histories from './histories.js';
+
+/** The private module of the releases up to 0.5.0, which take the parts of a network one by one. */
+interface ReleasedModule {
+  createClient(
+    options: ConnectOptions,
+    runtime: Runtime,
+    open: Network['open'],
+    openWatch: Network['openWatch'],
+  ): Client;
+}
 
 const SEEDS = Array.from({ length: 20 }, (_, at) => 100 + at);
 
@@ -14,6 +26,9 @@ describe.each(Object.entries(histories))('%s', (_, history) => {
   for (const release of RELEASES.slice(2))
     it.for(SEEDS)(`seed %i beside workers of ${release.version}`, async (seed, context) => {
       const build = await buildRelease(release, context);
-      await history(seed, (build.load('./dist/client/client.js') as typeof clientModule).createClient);
+      const released = build.load('./dist/client/client.js') as ReleasedModule;
+      await history(seed, (options, runtime, { open, openWatch }) =>
+        released.createClient(options, runtime, open, openWatch),
+      );
     });
 });

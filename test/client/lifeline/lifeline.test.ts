@@ -41,7 +41,11 @@ function world() {
   };
   const warnings: string[] = [];
   const runtime = { ...time.runtime, warn: (line: string) => warnings.push(line) };
-  const client = createClient({ endpoints: ['c:1', 'a:1', 'b:1'] }, runtime, net.open, new FakeWatches().open, open);
+  const client = createClient({ endpoints: ['c:1', 'a:1', 'b:1'] }, runtime, {
+    open: net.open,
+    openWatch: new FakeWatches().open,
+    openLifeline: open,
+  });
   const confirm = (paceMs = 0) => {
     latest.message({ header: header({ paceMs }) });
     return settle();

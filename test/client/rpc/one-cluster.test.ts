@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import type { Header } from '../../../src/base/api.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { createClient } from '../../../src/client/client.js';
-import type { Reply } from '../../../src/client/rpc/channel.js';
+import type { OpenChannel, Reply } from '../../../src/client/rpc/channel.js';
 import { OneCluster } from '../../../src/client/rpc/one-cluster.js';
 import type { OpenWatch } from '../../../src/client/watch/channel.js';
 import { systemRuntime } from '../../../src/client/runtime.js';
@@ -20,7 +20,7 @@ function setUp(headers: Record<string, Header | undefined>) {
   const sent: string[] = [];
   const grant = grantEverything();
   const cluster = new OneCluster();
-  const channels = cluster.channels((endpoint) => ({
+  const open: OpenChannel = (endpoint) => ({
     send(call, _, done) {
       sent.push(`${call.type} ${endpoint}`);
       const reply = grant({ call: call.type === 'getStatus' ? { type: 'renew', leases: [] } : call });
@@ -28,15 +28,15 @@ function setUp(headers: Record<string, Header | undefined>) {
       return () => true;
     },
     close: vi.fn(),
-  }));
-  const watches: OpenWatch = cluster.watches((endpoint, _, listener) => {
+  });
+  const openWatch: OpenWatch = (endpoint, _, listener) => {
     setImmediate(() => {
       listener.message({ header: headers[endpoint] ?? FOREIGN, update: { type: 'events', events: [] } });
     });
     return { pause: vi.fn(), resume: vi.fn(), close: vi.fn() };
-  });
+  };
   const runtime = { ...systemRuntime(), random: () => 0 };
-  return { sent, client: createClient({ endpoints: Object.keys(headers) }, runtime, channels, watches) };
+  return { sent, client: createClient({ endpoints: Object.keys(headers) }, runtime, { open, openWatch, cluster }) };
 }
 
 it('a new client changes neither of two clusters', async () => {

@@ -7,7 +7,6 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { connect as connectCommand } from '../../../src/cli/connection/connect.js';
 import { connect, type ConnectOptions } from '../../../src/client/index.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
-import { ReconnectingChannel } from '../../../src/client/rpc/reconnecting-channel.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import {
@@ -21,6 +20,7 @@ import {
   serve,
   silentPeer,
 } from '../stub-server.js';
+import { loneEndpoint } from './lone-endpoint.js';
 
 afterEach(async () => {
   vi.restoreAllMocks();
@@ -64,13 +64,11 @@ it('concurrent calls get through when each connection takes two seconds', async 
   const server = await serve(grantingHandler());
   resolveWith(() => sleep(2_000, LOOPBACK));
   let opened = 0;
-  const channel = open(
-    `slow.test:${portOf(server.address)}`,
-    (address) =>
-      new ReconnectingChannel(() => {
-        opened++;
-        return openPipelineChannel(address);
-      }),
+  const channel = open(`slow.test:${portOf(server.address)}`, (address) =>
+    loneEndpoint(address, () => {
+      opened++;
+      return openPipelineChannel(address);
+    }),
   );
   const untilReached = async (timeoutMs: number): Promise<void> => {
     while (server.calls.length === 0) await send(channel, ACQUIRE, timeoutMs);

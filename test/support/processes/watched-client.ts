@@ -107,24 +107,27 @@ export class WatchedClient implements AsyncDisposable {
           },
         },
       },
-      (endpoint) => {
-        const channel = openGrpcChannel(endpoint);
-        return {
-          send: (call, timeoutMs, done) => {
-            // The client reads its clocks immediately before it sends, so the last reading is the send time.
-            const watched: WatchedCall = { endpoint, call, sent: this.#last, reply: undefined };
-            this.calls.push(watched);
-            return channel.send(call, timeoutMs, (reply) => {
-              watched.reply = reply;
-              done(reply);
-            });
-          },
-          close: () => {
-            channel.close();
-          },
-        };
+      {
+        open: (endpoint) => {
+          const channel = openGrpcChannel(endpoint);
+          return {
+            send: (call, timeoutMs, done) => {
+              // The client reads all its clocks just before it sends, so the last complete reading is the send time.
+              const sent = this.clockReads.at(-1)?.read ?? this.#last;
+              const watched: WatchedCall = { endpoint, call, sent, reply: undefined };
+              this.calls.push(watched);
+              return channel.send(call, timeoutMs, (reply) => {
+                watched.reply = reply;
+                done(reply);
+              });
+            },
+            close: () => {
+              channel.close();
+            },
+          };
+        },
+        openWatch: grpcWatches(),
       },
-      grpcWatches(),
     );
   }
 

@@ -36,8 +36,7 @@ export class Actor implements SimClient {
     this.#client = createClient(
       { endpoints: servers().map(({ node }) => endpointOf(node)), holder: name },
       createClientRuntime(process, ports.streams('library')),
-      simChannels(this.#channelPorts),
-      simWatches(this.#channelPorts, parameters.window),
+      { open: simChannels(this.#channelPorts), openWatch: simWatches(this.#channelPorts, parameters.window) },
     );
   }
 

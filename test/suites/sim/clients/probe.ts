@@ -48,8 +48,7 @@ export class Probe implements SimClient {
     const client = createClient(
       { endpoints, holder: name },
       createClientRuntime(process, this.#ports.streams('library')),
-      simChannels(ports),
-      simWatches(ports, parameters.window),
+      { open: simChannels(ports), openWatch: simWatches(ports, parameters.window) },
     );
     this.#serve(client).catch((error: unknown) => {
       report({ code: 'CLIENT', text: String(error) });

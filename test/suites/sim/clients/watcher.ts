@@ -137,7 +137,10 @@ export class Watcher implements SimClient {
       holder: name,
       callTimeoutMs: GIVE_UP_MS,
     };
-    const client = createClient(options, clientRuntime, simChannels(ports), this.#trackedWatches(ports, streams));
+    const client = createClient(options, clientRuntime, {
+      open: simChannels(ports),
+      openWatch: this.#trackedWatches(ports, streams),
+    });
     const instance = { process, client, clientRuntime, streams };
     this.#instance = instance;
     this.#reportErrors(this.#observeUntilClosed(instance));

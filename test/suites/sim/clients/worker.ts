@@ -127,7 +127,7 @@ export class Worker implements SimClient {
     };
     const clientRuntime = createClientRuntime(process, this.#ports.streams('library'));
     const watches = simWatches(ports, this.#ports.parameters.window);
-    const client = createClient(options, clientRuntime, simChannels(ports), watches);
+    const client = createClient(options, clientRuntime, { open: simChannels(ports), openWatch: watches });
     this.#instance = { name: instance, process, client, clientRuntime, leases: new Set(), lost: [] };
   }
 

@@ -4,23 +4,45 @@ import type { Channel, OpenChannel } from '../../../../src/client/rpc/channel.js
 import { Connection } from '../../../../src/client/rpc/connection.js';
 import type { EventLoop } from '../../../../src/client/rpc/event-loop.js';
 import { PipelineChannel } from '../../../../src/client/rpc/pipeline-channel.js';
-import { ReconnectingChannel } from '../../../../src/client/rpc/reconnecting-channel.js';
+import { loneEndpoint } from '../../../client/rpc/lone-endpoint.js';
 import { endpointOf, openDirectChannel } from '../clients/channel.js';
 import type { ChannelPorts } from '../clients/client-ports.js';
 import { SimLink } from './link.js';
 import { Recorder } from './recorder.js';
 
-/** Returns the channel factory of one process. */
+/** Returns the channel factory of one client, for the kind of channel that the run's parameters name. */
 export function simChannels(ports: ChannelPorts): OpenChannel {
-  return (endpoint) => openChannel(ports, endpoint.slice(0, endpoint.lastIndexOf(':')) as NodeId);
+  const channelsTo = ports.parameters.pipeline ? productionChannels : directChannels;
+  const factories = new Map<string, () => Channel>();
+  return (endpoint) => {
+    const node = endpoint.slice(0, endpoint.lastIndexOf(':')) as NodeId;
+    const open = factories.get(endpoint) ?? channelsTo(ports, node);
+    factories.set(endpoint, open);
+    return open();
+  };
 }
 
-/** Opens the kind of channel that the run's parameters name. */
+/** Opens an endpoint for a raw session. */
 export function openChannel(ports: ChannelPorts, node: NodeId): Channel {
-  return ports.parameters.pipeline ? openProductionChannel(ports, node) : openDirectChannel(ports, node);
+  return loneEndpoint(endpointOf(node), simChannels(ports), () => ports.process.machine.monotonicMs);
 }
 
-function openProductionChannel(ports: ChannelPorts, node: NodeId): Channel {
+/** Direct calls share no connection that could fall silent, so a replacement continues the same channel. */
+function directChannels(ports: ChannelPorts, node: NodeId): () => Channel {
+  const channel = openDirectChannel(ports, node);
+  let users = 0;
+  return () => {
+    users++;
+    return {
+      send: channel.send.bind(channel),
+      close() {
+        if (--users === 0) channel.close();
+      },
+    };
+  };
+}
+
+function productionChannels(ports: ChannelPorts, node: NodeId): () => Channel {
   const { process } = ports;
   const loop: EventLoop = {
     nowMs: () => process.machine.monotonicMs,
@@ -29,14 +51,15 @@ function openProductionChannel(ports: ChannelPorts, node: NodeId): Channel {
   };
   const recorder = new Recorder(ports, node);
   let opened = 0;
-  const open = (): Channel => {
+  return () => {
     if (++opened > 1) recorder.reconnected();
-    return new PipelineChannel(new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder)));
-  };
-  const channel = new ReconnectingChannel(open, () => loop.nowMs());
-  return {
-    send: recorder.send.bind(recorder, channel),
-    connectingPhase: channel.connectingPhase.bind(channel),
-    close: channel.close.bind(channel),
+    const channel = new PipelineChannel(
+      new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder)),
+    );
+    return {
+      send: recorder.send.bind(recorder, channel),
+      connectingPhase: channel.connectingPhase.bind(channel),
+      close: channel.close.bind(channel),
+    };
   };
 }

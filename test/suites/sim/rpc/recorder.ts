@@ -10,7 +10,7 @@ import type { ChannelPorts } from '../clients/client-ports.js';
 import { type Carried, UNARY_ID } from './frames.js';
 
 /**
- * Records the attempts of one production channel, and recognises them in the bytes that it writes. The checkers need
+ * Records the attempts of one production endpoint, and recognises them in the bytes that it writes. The checkers need
  * the revision of each response, which only the node knows.
  */
 export class Recorder {
@@ -26,7 +26,7 @@ export class Recorder {
     this.#order = new PipelineOrderChecker(ports.report, ports.runtime.coverage);
   }
 
-  /** The channel has replaced its connection. Later calls may overtake those that are still open on the old one. */
+  /** The endpoint has replaced its channel. Later calls may overtake those that are still open on the old one. */
   reconnected(): void {
     const { report, runtime } = this.#ports;
     runtime.coverage.count('silent connection replaced');

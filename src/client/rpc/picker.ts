@@ -8,20 +8,7 @@ import type { Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { OldClusterError } from '../errors.js';
-import type { Channel } from './channel.js';
-
-/** One configured endpoint. Only {@link Endpoints} writes to it. */
-export interface Endpoint {
-  /** `host:port` */
-  readonly address: string;
-  readonly channel: Channel;
-  /** The node id in the endpoint's last header. It can change, because an address may move to another node. */
-  node: NodeId | undefined;
-  /** Until this time on the monotonic clock, the endpoint is chosen only if all others are being avoided too. */
-  avoidUntilMs: number;
-  /** The number of consecutive attempts without a response. */
-  failures: number;
-}
+import type { Endpoint } from './endpoint.js';
 
 /** How long an unresponsive endpoint is avoided, in milliseconds. Each further failure doubles the time. */
 const AVOID_MS = 500;
@@ -32,24 +19,18 @@ const AVOID_OLD_MS = 60_000;
 const AVOID_UNAVAILABLE_MS = 100;
 
 /** The endpoints of one client, and its knowledge of the cluster behind them. */
-export class Endpoints {
+export class Picker {
   readonly all: readonly Endpoint[];
   #preferred: number;
   /** The endpoint that was in use and has failed since the last choice. */
-  #left: Endpoint | undefined;
+  #justFailed: Endpoint | undefined;
   #leader: NodeId | undefined;
   #incarnation = '';
   #revision: Revision = ZERO_REVISION;
 
   /** `first` is the index of the endpoint to start with. A random value spreads clients over the endpoints. */
-  constructor(endpoints: readonly (readonly [address: string, channel: Channel])[], first: number) {
-    this.all = endpoints.map(([address, channel]) => ({
-      address,
-      channel,
-      node: undefined,
-      avoidUntilMs: -Infinity,
-      failures: 0,
-    }));
+  constructor(endpoints: readonly Endpoint[], first: number) {
+    this.all = endpoints;
     this.#preferred = first;
   }
 
@@ -63,9 +44,11 @@ export class Endpoints {
    * leaves a failed endpoint for a random one, so that the other nodes share the handshakes.
    */
   choose(nowMs: number, random?: () => number): Endpoint {
-    if (random !== undefined && this.#left !== undefined)
-      this.#preferred = this.all.indexOf(this.#left) + 1 + Math.floor(random() * (this.all.length - 1));
-    this.#left = undefined;
+    if (random !== undefined && this.#justFailed !== undefined) {
+      const stepsAway = 1 + Math.floor(random() * (this.all.length - 1));
+      this.#preferred = this.all.indexOf(this.#justFailed) + stepsAway;
+    }
+    this.#justFailed = undefined;
     const chosen = this.#best(nowMs, random === undefined ? this.#leader : undefined);
     this.#preferred = this.all.indexOf(chosen);
     return chosen;
@@ -172,7 +155,7 @@ export class Endpoints {
   #avoid(endpoint: Endpoint, untilMs: number): void {
     endpoint.avoidUntilMs = untilMs;
     if (this.#at(this.#preferred) !== endpoint) return;
-    this.#left = endpoint;
+    this.#justFailed = endpoint;
     this.#preferred = (this.#preferred + 1) % this.all.length;
   }
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import type { Reply } from '../../../src/client/rpc/channel.js';
-import { ReconnectingChannel } from '../../../src/client/rpc/reconnecting-channel.js';
+import { loneEndpoint } from './lone-endpoint.js';
 
 const HEARD: Reply = { type: 'unexpected', why: 'any response shows that the connection lives' };
 
-/** A channel over fake connections, on a clock that the test moves. */
+/** An endpoint over fake connections, on a clock that the test moves. */
 function setUp() {
   const connections: { closed: boolean }[] = [];
   const state = { nowMs: 0, reached: true, respond: (reply: Reply): unknown => reply };
@@ -19,7 +19,7 @@ function setUp() {
       close: () => (connection.closed = true),
     };
   };
-  const channel = new ReconnectingChannel(open, () => state.nowMs);
+  const channel = loneEndpoint('a:1', open, () => state.nowMs);
   const send = (timeoutMs: number) => channel.send({ type: 'getStatus' }, timeoutMs, () => undefined);
   const timeOut = (timeoutMs: number): void => {
     const giveUp = send(timeoutMs);
