@@ -1,5 +1,4 @@
 /** Limits and defaults that several modules share. The name of a constant includes its unit. */
-export { MIN_PACE_MS, POLL_TIMEOUT_MS } from './protocol-times.js';
 
 /** The interval between two ticks of the Raft core. */
 export const TICK_MS = 10;

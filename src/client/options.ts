@@ -15,7 +15,6 @@ import { type Domain, isNodeId, type NodeId } from '../base/ids.js';
 import { sharingProblems } from '../base/lease-options.js';
 import { MAX_CRASH_GRACE_MS, MIN_CRASH_GRACE_MS } from '../base/lifeline.js';
 import {
-  DEFAULT_CALL_MS,
   DEFAULT_TTL_MS,
   MAX_CALL_MS,
   MAX_COOL_DOWN_MS,
@@ -25,6 +24,7 @@ import {
   MAX_TTL_MS,
   MAX_WAIT_MS,
 } from '../base/limits.js';
+import { CALL_TIMEOUT_MS, MIN_CALL_TIMEOUT_MS } from '../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
 import { utf8Length } from '../base/utf8.js';
 import { InvalidOptionsError } from './errors.js';
@@ -172,7 +172,6 @@ export interface ObserveSettings {
 
 const TRANSPORTS: readonly unknown[] = ['pipelined', 'unary'];
 const MAX_ENDPOINTS = 100;
-const MIN_CALL_MS = 100;
 const MAX_PROGRESS_TIMEOUT_MS = 30 * 86_400_000;
 const ENDPOINT = /^(?:\[[0-9A-Fa-f:.%]+\]|[^\s:/@[\]]+):(\d{1,5})$/;
 
@@ -182,7 +181,7 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   const {
     endpoints,
     holder = defaultHolder(),
-    callTimeoutMs = DEFAULT_CALL_MS,
+    callTimeoutMs = CALL_TIMEOUT_MS,
     transport = 'pipelined',
     tls,
     bearerToken,
@@ -209,8 +208,10 @@ export function clientSettings(options: ConnectOptions): ClientSettings {
   if (typeof holder !== 'string' || !holder.isWellFormed() || !within(utf8Length(holder), 1, MAX_HOLDER_BYTES)) {
     problems.push(`holder must be a well-formed string of 1 to ${MAX_HOLDER_BYTES} bytes`);
   }
-  if (!isInteger(callTimeoutMs, MIN_CALL_MS, MAX_CALL_MS)) {
-    problems.push(`callTimeoutMs must be an integer from ${MIN_CALL_MS} to ${MAX_CALL_MS}, not ${show(callTimeoutMs)}`);
+  if (!isInteger(callTimeoutMs, MIN_CALL_TIMEOUT_MS, MAX_CALL_MS)) {
+    problems.push(
+      `callTimeoutMs must be an integer from ${MIN_CALL_TIMEOUT_MS} to ${MAX_CALL_MS}, not ${show(callTimeoutMs)}`,
+    );
   }
   if (!TRANSPORTS.includes(transport))
     problems.push(`transport must be ${TRANSPORTS.join(' or ')}, not ${show(transport)}`);

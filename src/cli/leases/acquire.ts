@@ -7,17 +7,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { AcquireAnswer, LeaseView } from '../../base/api.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
+import { ACQUIRE_PAUSE_MS } from '../../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { ErrorCode } from '../../client/error-codes.js';
 import { FencepostError, UnexpectedAnswerError } from '../../client/errors.js';
-import {
-  acquireCall,
-  ignoredOption,
-  ignoredOptionError,
-  needsNewId,
-  PAUSE_MS,
-  unsentError,
-} from '../../client/lease/request.js';
+import { acquireCall, ignoredOption, ignoredOptionError, needsNewId, unsentError } from '../../client/lease/request.js';
 import { dieBy, onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -259,9 +253,9 @@ class StartupWait {
         return await call();
       } catch (error) {
         const notUp = error instanceof FencepostError && error.outcome === 'not-done' && NOT_UP.has(error.code);
-        if (!notUp || performance.now() + PAUSE_MS >= this.#startedAt + this.#waitMs) throw error;
+        if (!notUp || performance.now() + ACQUIRE_PAUSE_MS >= this.#startedAt + this.#waitMs) throw error;
       }
-      await sleep(PAUSE_MS);
+      await sleep(ACQUIRE_PAUSE_MS);
     }
   }
 }

@@ -1,6 +1,7 @@
 /** A worker's life in a group, from the join to the leave. docs/group-protocol.md specifies the steps. */
 import { errorMessage } from '../../base/error-message.js';
 import { membersPrefix, shardsName } from '../../base/group.js';
+import { MAX_GROUP_PERIOD_MS } from '../../base/protocol-times.js';
 import { follow, onAbort } from '../abort.js';
 import { ClosedError } from '../errors.js';
 import { type Lease, markSelfReporting } from '../lease/lease.js';
@@ -11,9 +12,6 @@ import { attend, callRoll } from './roll-call.js';
 import { Shards } from './shards.js';
 import { estimateSize, TargetShards } from './target-shards.js';
 import type { GroupPorts, Worker } from './worker.js';
-
-/** A long TTL must not keep a new worker waiting, or a failing one in place, for as long. */
-const MAX_PERIOD_MS = 30_000;
 
 /** Implements `Client.group`, which documents the behaviour. */
 export async function group(ports: GroupPorts, { signal, onError, ...settings }: GroupSettings): Promise<void> {
@@ -40,7 +38,7 @@ export async function group(ports: GroupPorts, { signal, onError, ...settings }:
     if (message !== lastWarning) warn(ports, name, message, undefined);
     lastWarning = message;
   };
-  const periodMs = Math.min(ttlMs, MAX_PERIOD_MS);
+  const periodMs = Math.min(ttlMs, MAX_GROUP_PERIOD_MS);
   const worker: Worker = { ...ports, ...settings, id, terms, periodMs, warn: warnOnce, report, fail };
   const close = (): void => {
     fail(new ClosedError('The client was closed.'));

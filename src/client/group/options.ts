@@ -2,6 +2,7 @@
 import { MAX_SLOTS } from '../../base/domain.js';
 import { groupNameProblem } from '../../base/group.js';
 import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
+import { SHARD_STOP_MS } from '../../base/protocol-times.js';
 import type { Lease } from '../lease/lease.js';
 import {
   isInteger,
@@ -67,8 +68,6 @@ export interface GroupSettings extends Required<Omit<GroupOptions, 'signal' | 'o
   readonly onError: GroupOptions['onError'];
 }
 
-/** With this default, a group settles within five seconds even if its work ignores `stop`. */
-const DEFAULT_STOP_MS = 4_000;
 const MAX_DELAY_MS = 3_600_000;
 
 /** Validates the arguments of `group`. One error reports all problems. */
@@ -80,7 +79,7 @@ export function groupSettings(name: string, options: GroupOptions, work: ShardWo
     crashGraceMs = 0,
     progressTimeoutMs = 0,
     rebalanceDelayMs = 0,
-    stopTimeoutMs = DEFAULT_STOP_MS,
+    stopTimeoutMs = SHARD_STOP_MS,
     signal,
     onError,
     ...others

@@ -3,6 +3,7 @@
  * worker calls the roll. A dead newcomer cannot, so its next start waits. No rule depends on holder names.
  */
 import { callingPrefix, membersPrefix, presentPrefix } from '../../base/group.js';
+import { MAX_ROLL_CALL_POLL_MS, MIN_ROLL_CALL_POLL_MS, ROLL_CALL_GAP_MS } from '../../base/protocol-times.js';
 import { follow } from '../abort.js';
 import type { Lease } from '../lease/lease.js';
 import { pause } from '../pause.js';
@@ -10,10 +11,6 @@ import type { Timers } from '../runtime.js';
 import { listLeases } from './listing.js';
 import type { Worker } from './worker.js';
 
-const MIN_POLL_MS = 50;
-const MAX_POLL_MS = 1_000;
-/** The shortest time between two responses, so that one response serves many workers that start together. */
-const RESPONSE_GAP_MS = 100;
 /** Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room. */
 const MARKS_PER_PERIOD = 3;
 
@@ -30,7 +27,7 @@ export async function callRoll(worker: Worker, workers: number, signal: AbortSig
       const marks = await listLeases(worker, presentPrefix(name), signal);
       if (!marks.leases.some(({ token, metadata }) => token < call.token && 'member' in metadata)) return;
       if ((await listLeases(worker, membersPrefix(name), signal)).leases.length <= tooFew) return;
-      const pollMs = Math.min(waitedMs + MIN_POLL_MS, MAX_POLL_MS, periodMs - waitedMs);
+      const pollMs = Math.min(waitedMs + MIN_ROLL_CALL_POLL_MS, MAX_ROLL_CALL_POLL_MS, periodMs - waitedMs);
       await pause(runtime.timers, pollMs, signal);
       waitedMs += pollMs;
     }
@@ -59,7 +56,7 @@ export async function attend(worker: Worker, quit: AbortSignal): Promise<void> {
 
 /** Waits for a roll call, or until the mark is old. */
 async function untilDue({ client, name, periodMs, runtime }: Worker, mark: Lease, stop: AbortSignal): Promise<void> {
-  await pause(runtime.timers, RESPONSE_GAP_MS, stop);
+  await pause(runtime.timers, ROLL_CALL_GAP_MS, stop);
   await forAtMost(runtime.timers, periodMs / MARKS_PER_PERIOD, stop, async (signal) => {
     for await (const { changes } of client.observe(callingPrefix(name), { from: mark.token + 1n, signal }))
       if (changes.some(({ type }) => type === 'granted')) return;

@@ -1,4 +1,5 @@
 /** Runs the caller's work on one shard. */
+import { MAX_SHARD_BACKOFF_MS, SHARD_BACKOFF_MS, SHARD_RECOVERY_MS } from '../../base/protocol-times.js';
 import { onAbort } from '../abort.js';
 import { isCausedByAbort } from '../lease/elect.js';
 import { hasHung, type Lease, restartProgress, setWorkFailure, suspendProgress } from '../lease/lease.js';
@@ -7,12 +8,6 @@ import { pause } from '../pause.js';
 import { pauseBeforeRetry } from './listing.js';
 import type { Worker } from './worker.js';
 
-/** The pause after the first failure, in milliseconds. It doubles, and jitter shortens it by up to half. */
-const BACKOFF_MS = 200;
-/** The longest pause. Work that has run for this long starts again with the shortest one. */
-const MAX_BACKOFF_MS = 30_000;
-/** A shard is failing until its next run has lasted this long, which exceeds the usual timeouts of a connect. */
-const RECOVERY_MS = 60_000;
 const RETURNED_EARLY =
   'The work returned before its stop signal, so its shard stays with this worker and is idle. Make the work run until the signal aborts.';
 
@@ -23,11 +18,11 @@ export type Failures = Map<number, { readonly startMs: number; readonly untilMs:
 export function recordHang(worker: Worker, shard: number, startMs: number, failures: Failures): number {
   const { runtime, progressTimeoutMs, stopTimeoutMs } = worker;
   const nowMs = runtime.clocks.monotonicMs();
-  const hasWorked = nowMs - startMs - progressTimeoutMs >= MAX_BACKOFF_MS;
+  const hasWorked = nowMs - startMs - progressTimeoutMs >= MAX_SHARD_BACKOFF_MS;
   const lastMs = hasWorked ? undefined : failures.get(shard)?.backoffMs;
-  const backoffMs = lastMs === undefined ? BACKOFF_MS : Math.min(2 * lastMs, MAX_BACKOFF_MS);
+  const backoffMs = lastMs === undefined ? SHARD_BACKOFF_MS : Math.min(2 * lastMs, MAX_SHARD_BACKOFF_MS);
   // The next run cannot prove to be healthy before its own timeout.
-  const untilMs = nowMs + stopTimeoutMs + backoffMs + progressTimeoutMs + RECOVERY_MS;
+  const untilMs = nowMs + stopTimeoutMs + backoffMs + progressTimeoutMs + SHARD_RECOVERY_MS;
   failures.set(shard, { startMs, untilMs, backoffMs });
   return backoffMs * (0.5 + runtime.random() / 2);
 }
@@ -64,7 +59,7 @@ async function runUntilReturn(
   failures: Failures,
 ): Promise<void> {
   const { runtime, work } = worker;
-  let backoffMs = BACKOFF_MS;
+  let backoffMs = SHARD_BACKOFF_MS;
   do {
     const startMs = runtime.clocks.monotonicMs();
     restartProgress(lease);
@@ -84,9 +79,9 @@ async function runUntilReturn(
       suspendProgress(lease);
     }
     const endMs = runtime.clocks.monotonicMs();
-    if (endMs - startMs >= MAX_BACKOFF_MS) backoffMs = BACKOFF_MS;
-    if (!stop.aborted) failures.set(shard, { startMs, untilMs: endMs + backoffMs + RECOVERY_MS });
+    if (endMs - startMs >= MAX_SHARD_BACKOFF_MS) backoffMs = SHARD_BACKOFF_MS;
+    if (!stop.aborted) failures.set(shard, { startMs, untilMs: endMs + backoffMs + SHARD_RECOVERY_MS });
     await pause(runtime.timers, backoffMs * (0.5 + runtime.random() / 2), stop);
-    backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
+    backoffMs = Math.min(2 * backoffMs, MAX_SHARD_BACKOFF_MS);
   } while (lease.state !== 'released' && !stop.aborted);
 }

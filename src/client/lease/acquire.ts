@@ -5,7 +5,7 @@
 import type { Call, EndReason, Header, LeaseView, NotGranted } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
-import { POLL_TIMEOUT_MS } from '../../base/limits.js';
+import { ACQUIRE_PAUSE_MS, FIRST_WARNING_MS, POLL_TIMEOUT_MS, WITHDRAW_MS } from '../../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { elapsedMs, type Moment, type Timeline } from '../clock.js';
 import { AbortedError, ClosedError, ClusterError, type FencepostError, UnexpectedAnswerError } from '../errors.js';
@@ -22,11 +22,10 @@ import {
   ignoredOption,
   ignoredOptionError,
   needsNewId,
-  PAUSE_MS,
   type RequestIdentity,
   unsentError,
 } from './request.js';
-import { FIRST_WARNING_MS, type WarnOfWait } from './wait-warnings.js';
+import type { WarnOfWait } from './wait-warnings.js';
 
 /** A granted lease. The call that last confirmed it was sent at `sentAt`. */
 export interface Granted {
@@ -63,9 +62,6 @@ export interface Acquisition {
 /** The result of one request id. `again` means that this id can no longer be granted, so a new id is needed. */
 type Attempt =
   Granted | NotGranted | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
-
-/** The timeout of a background withdrawal, in milliseconds. */
-const WITHDRAW_MS = 30_000;
 
 /** Requests a lease, and waits in the queue for up to `settings.waitMs`. Throws {@link FencepostError}. */
 export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Promise<Granted | NotGranted> {
@@ -271,7 +267,7 @@ async function readHeader(
     // A shared read has the timeout of the acquire that started it, which may end before ours.
     if (read.joined && !abort.aborted && waitedMs() < ports.callTimeoutMs) continue;
     // `waitMs` also covers a cluster that has not started yet.
-    if (outcome.error.retryable && waitMs > ports.callTimeoutMs && waitedMs() + PAUSE_MS < waitMs) {
+    if (outcome.error.retryable && waitMs > ports.callTimeoutMs && waitedMs() + ACQUIRE_PAUSE_MS < waitMs) {
       if (retrying === undefined) ports.warnOfWait(domain, outcome.error);
       else retrying(outcome.error);
       await pauseBriefly(ports, abort);
@@ -284,7 +280,7 @@ async function readHeader(
 
 /** Withdraws the request in the background. This ends its lease or wait, and prevents a later grant. */
 function withdraw(ports: AcquirePorts, domain: Domain, requestId: RequestId): void {
-  ports.background(ports.transport.call({ type: 'withdraw', domain, requestId }, WITHDRAW_MS).result);
+  ports.background(ports.transport.call({ type: 'withdraw', domain, requestId }, WITHDRAW_MS.typescript).result);
 }
 
 /** Returns the result of `open`, and cancels it on an abort. An acquire waits for one call at a time. */
@@ -297,7 +293,7 @@ function abortable<C extends Call>(open: OpenCall<C>, abort: LazyAbort): Promise
 }
 
 function pauseBriefly({ runtime }: AcquirePorts, { signal }: LazyAbort): Promise<void> {
-  return pause(runtime.timers, PAUSE_MS * (0.5 + runtime.random() / 2), signal);
+  return pause(runtime.timers, ACQUIRE_PAUSE_MS * (0.5 + runtime.random() / 2), signal);
 }
 
 function throwIfAborted({ aborted, reason }: LazyAbort): void {

@@ -4,10 +4,9 @@
  * call. So the client stops first, as long as both clocks run within 1 % of the true rate.
  */
 import { CLOCK_DRIFT } from '../../base/limits.js';
+import { MIN_MARGIN_MS } from '../../base/protocol-times.js';
 import { elapsedMs, type Moment } from '../clock.js';
 
-/** The minimum margin, in milliseconds. It covers the time between the holder's check and its action. */
-const MIN_MARGIN_MS = 50;
 /** The margin as a fraction of the TTL. */
 const MARGIN = 0.02;
 

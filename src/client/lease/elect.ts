@@ -1,6 +1,7 @@
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
 import { codesOf } from '../../base/error-codes.js';
 import { isError } from '../../base/is-error.js';
+import { CAMPAIGN_PAUSE_MS, LEADER_STOP_MS } from '../../base/protocol-times.js';
 import { follow, onAbort } from '../abort.js';
 import { FencepostError } from '../errors.js';
 import { type AcquireOptions, warnOfGenerator } from '../options.js';
@@ -36,10 +37,6 @@ export interface ElectPorts {
 
 type Lead<T> = (lease: Lease, stop: AbortSignal) => Promise<T> | T;
 
-/** The pause after a failed campaign, in milliseconds. Jitter shortens it by up to half, to spread out candidates. */
-const PAUSE_MS = 1_000;
-/** A leader that still runs this many milliseconds after its loss causes a warning. */
-const STOP_MS = 4_000;
 /** The codes of the errors that a loss can cause: a stale token, a guard's time limit, and the loss itself. */
 const LOSS_CODES = ['FT001', 'WORK_TIMEOUT', 'LEASE_LOST'];
 
@@ -85,7 +82,7 @@ async function campaign(
     if (quit.signal.aborted) return undefined;
     if (!(error instanceof FencepostError) || !error.retryable) throw error;
     (onRetry ?? warnOfWait)(error);
-    await pause(runtime.timers, PAUSE_MS * (0.5 + runtime.random() / 2), quit.signal);
+    await pause(runtime.timers, CAMPAIGN_PAUSE_MS * (0.5 + runtime.random() / 2), quit.signal);
     return undefined;
   }
 }
@@ -101,13 +98,13 @@ async function leadOnce<T>(
   const unlink = [follow(lease.signal, stop), follow(quit, stop)];
   const warnOfLeader = (): void => {
     warn(
-      `The leader of ${lease.domain} still runs ${STOP_MS} ms after the loss of its lease, and blocks the next ` +
+      `The leader of ${lease.domain} still runs ${LEADER_STOP_MS} ms after the loss of its lease, and blocks the next ` +
         'campaign. Make the leader return when its stop signal aborts.',
     );
   };
   unlink.push(
     onAbort(lease.signal, () => {
-      if (!isSelfReporting(lease)) unlink.push(runtime.timers.set(STOP_MS, warnOfLeader));
+      if (!isSelfReporting(lease)) unlink.push(runtime.timers.set(LEADER_STOP_MS, warnOfLeader));
     }),
   );
   beginWork(lease, 'own');

@@ -3,6 +3,7 @@ import { assert } from '../../base/assert.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { isDenial } from '../../base/errors.js';
 import { CRASH_END } from '../../base/lifeline.js';
+import { CLOSE_CLEANUP_MS, CLOSE_WORK_MS } from '../../base/protocol-times.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, LeaseLostError, NotGrantedError, throwIfRejected } from '../errors.js';
@@ -21,11 +22,6 @@ import { Reporter } from './reporter.js';
 import { waitWarnings, type WarnOfWait } from './wait-warnings.js';
 
 type Retrying = (error: FencepostError) => void;
-
-/** How long `close` waits for pending releases and withdrawals, in milliseconds. */
-const CLOSE_MS = 2_000;
-/** How long `close` waits for work. Renewals have ended by then, and a 3 s lease has about this much time left. */
-const STOP_MS = 2_000;
 
 /** The leases of one client, from the acquire through the renewals to the release. */
 export class Holdings {
@@ -130,7 +126,7 @@ export class Holdings {
     };
     let cancel: () => void = () => undefined;
     const timeout = new Promise<void>((resolve) => {
-      cancel = this.#runtime.timers.set(CLOSE_MS, resolve);
+      cancel = this.#runtime.timers.set(CLOSE_CLEANUP_MS.typescript, resolve);
     });
     await Promise.race([cleanUp(), timeout]);
     cancel();
@@ -235,10 +231,10 @@ export class Holdings {
         if (release === undefined) this.#acquirePorts.background((release = this.#sendRelease(tracked)));
         return release;
       };
-      const cancel = this.#runtime.timers.set(STOP_MS, () => {
+      const cancel = this.#runtime.timers.set(CLOSE_WORK_MS, () => {
         throwIfRejected(end());
         this.warn(
-          `The work under the lease of ${tracked.presented.domain} still runs ${STOP_MS} ms after the close of the client, ` +
+          `The work under the lease of ${tracked.presented.domain} still runs ${CLOSE_WORK_MS} ms after the close of the client, ` +
             'and the lease is released. Make the work return when its signal aborts, or close the client after the work.',
         );
       });

@@ -6,6 +6,13 @@ import type { LeaseRef, LeaseState, LeaseView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import { type ListEntry, LinkedList } from '../../base/collections/linked-list.js';
 import { MAX_RENEW_LEASES } from '../../base/limits.js';
+import {
+  CLOCK_CHECK_MS,
+  MAX_LEASE_ATTEMPT_MS,
+  MAX_RENEW_BACKOFF_MS,
+  MIN_LEASE_ATTEMPT_MS,
+  RENEW_BACKOFF_MS,
+} from '../../base/protocol-times.js';
 import type { Moment, Timeline } from '../clock.js';
 import type { FencepostError } from '../errors.js';
 import type { Timers } from '../runtime.js';
@@ -76,17 +83,10 @@ const JITTER = 0.15;
 const BATCH_WINDOW = 1 / 24;
 /** The loop checks the clocks at least this many times per TTL. */
 const CHECKS_PER_TTL = 12;
-/** The longest interval between two checks of the clocks, in milliseconds. */
-const MAX_CHECK_INTERVAL_MS = 1_000;
-/** An attempt is overdue after this fraction of the TTL. The bounds below are in milliseconds. */
+/** An attempt is overdue after this fraction of the TTL, within fixed bounds. */
 const ATTEMPT_FRACTION = 1 / 6;
-const MIN_ATTEMPT_MS = 400;
-const MAX_ATTEMPT_MS = 2_000;
 /** It also gets this many times as long as the last renewal took, up to TTL/3, so a slow cluster gets no extra calls. */
 const SLOW_FACTOR = 1.5;
-/** The delay after the second failure in a row, in milliseconds. It then doubles. The first is retried at once. */
-const BACKOFF_MS = 50;
-const MAX_BACKOFF_MS = 1_000;
 /** Up to this many denied leases are split again at each retry, because the role for some of them may have returned. */
 const MAX_SPLIT_AGAIN = 32;
 
@@ -260,7 +260,10 @@ export class Renewer {
       tracked.call = call;
       shortestTtlMs = Math.min(shortestTtlMs, tracked.ttlMs);
     }
-    const usualMs = Math.min(Math.max(shortestTtlMs * ATTEMPT_FRACTION, MIN_ATTEMPT_MS), MAX_ATTEMPT_MS);
+    const usualMs = Math.min(
+      Math.max(shortestTtlMs * ATTEMPT_FRACTION, MIN_LEASE_ATTEMPT_MS.typescript),
+      MAX_LEASE_ATTEMPT_MS,
+    );
     this.#ports.renew(
       batch.map((tracked) => tracked.ref),
       Math.max(usualMs, Math.min(SLOW_FACTOR * this.#lastTookMs, shortestTtlMs / 3)),
@@ -333,7 +336,7 @@ export class Renewer {
       if (tracked.state.type !== 'held' && tracked.state.type !== 'jeopardy') continue;
       delayMs = Math.min(
         delayMs,
-        MAX_CHECK_INTERVAL_MS,
+        CLOCK_CHECK_MS.typescript,
         tracked.ttlMs / CHECKS_PER_TTL,
         tracked.hungAtMs - now.monotonicMs,
         leftMs(tracked.state.sentAt, tracked.ttlMs, now),
@@ -371,7 +374,7 @@ function isAlive({ state }: TrackedLease): boolean {
 
 /** Returns the delay after `failures` failures in a row, before jitter shortens it by up to half. */
 function fullBackoffMs(failures: number): number {
-  return Math.min(BACKOFF_MS * 2 ** Math.min(failures - 2, 10), MAX_BACKOFF_MS);
+  return Math.min(RENEW_BACKOFF_MS * 2 ** Math.min(failures - 2, 10), MAX_RENEW_BACKOFF_MS);
 }
 
 /**

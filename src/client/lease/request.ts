@@ -7,9 +7,6 @@ import { MAX_WAIT_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
 import { type FencepostError, rewrapError, UnexpectedAnswerError } from '../errors.js';
 
-/** The longest pause before a retry or a new request id, in milliseconds. */
-export const PAUSE_MS = 200;
-
 /** What the caller asks for. `waitMs` is the whole wait, and may be infinite. */
 type Terms = LeaseOptions & Pick<AcquireCall, 'domain' | 'ttlMs' | 'metadata' | 'coolDownMs' | 'slots' | 'waitMs'>;
 

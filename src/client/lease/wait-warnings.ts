@@ -1,7 +1,5 @@
 import type { FencepostError } from '../errors.js';
 
-/** The limit of a long wait's first call. A wrong endpoint is then reported before the call timeout has passed. */
-export const FIRST_WARNING_MS = 3_000;
 const REPEAT_MS = 60_000;
 
 /** Reports an error after which the wait for `domain` continues. */

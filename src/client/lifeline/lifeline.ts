@@ -3,7 +3,19 @@ import { createHash } from 'node:crypto';
 import type { Header } from '../../base/api.js';
 import type { RequestId } from '../../base/ids.js';
 import type { LifelineCall } from '../../base/lifeline.js';
-import { MIN_PACE_MS } from '../../base/limits.js';
+import {
+  LIFELINE_BACKOFF_MS,
+  LIFELINE_HARMLESS_MS,
+  LIFELINE_LINGER_MS,
+  LIFELINE_OPEN_MS,
+  LIFELINE_REJECTED_MS,
+  LIFELINE_SETTLE_MS,
+  LIFELINE_SILENCE_MS,
+  LIFELINE_SLOW_MS,
+  LIFELINE_START_MS,
+  MAX_LIFELINE_BACKOFF_MS,
+  MIN_PACE_MS,
+} from '../../base/protocol-times.js';
 import { onAbort } from '../abort.js';
 import { errorFromFailure, throwIfRejected } from '../errors.js';
 import type { Renewer, TrackedLease } from '../lease/renewer.js';
@@ -32,24 +44,8 @@ interface Run {
   readonly tried: AbortController;
 }
 
-/** How long an acquire waits for the first attempt. All times are in milliseconds. */
-const START_MS = 1_000;
-/** How long an unused lifeline stays open, so that short leases do not cost a handshake each. */
-const LINGER_MS = 30_000;
-/** A node relies on both limits to tell whether its own delay has caused a close. */
-const OPEN_MS = 3_000;
-const SILENCE_MS = 25_000;
-/** An attempt that fails this late may have met an overloaded node, so the next one backs off. */
-const SLOW_MS = 2_000;
-const RETRY_MS = 250;
-const MAX_RETRY_MS = 8_000;
-const OLD_NODE_MS = 60_000;
 /** These get the pause of an old node. A cluster below version 7 responds with the second. */
 const LASTING_REJECTIONS = new Set(['QUOTA_EXCEEDED', 'INVALID_REQUEST']);
-/** The leader ignores a renewal right after a close, because it may have been sent before a death. */
-const SETTLE_MS = 200;
-/** A shorter break cannot have used up a grace. */
-const HARMLESS_MS = 500;
 
 /** The lifeline of one client. It draws no random number and sets no timer until its first use. */
 export class Lifeline {
@@ -73,7 +69,7 @@ export class Lifeline {
     this.#acquires++;
     this.#lingerIfUnused();
     try {
-      await pause(this.#ports.runtime.timers, START_MS, tried.signal, signal);
+      await pause(this.#ports.runtime.timers, LIFELINE_START_MS, tried.signal, signal);
       return await acquire(id);
     } finally {
       this.#acquires--;
@@ -102,7 +98,7 @@ export class Lifeline {
   #lingerIfUnused(): void {
     this.#cancelLinger?.();
     const isUnused = this.#run !== undefined && this.#acquires === 0 && this.#leases.size === 0;
-    this.#cancelLinger = isUnused ? this.#timers.set(LINGER_MS, this.stop) : undefined;
+    this.#cancelLinger = isUnused ? this.#timers.set(LIFELINE_LINGER_MS, this.stop) : undefined;
   }
 
   #start(): Run {
@@ -118,7 +114,7 @@ export class Lifeline {
     let resumed = false;
     let wasEverConfirmed = false;
     let brokenAtMs = Infinity;
-    let backoffMs = RETRY_MS;
+    let backoffMs = LIFELINE_BACKOFF_MS;
     for (let number = 1; !signal.aborted; number++) {
       const endpoint = endpoints[(first + number - 1) % endpoints.length] ?? '';
       const startedAtMs = runtime.clocks.monotonicMs();
@@ -126,35 +122,35 @@ export class Lifeline {
       const isConfirmed = await attempt.confirmed;
       tried.abort();
       if (isConfirmed) {
-        if (runtime.clocks.monotonicMs() - brokenAtMs > HARMLESS_MS) renewer.renewNow([...this.#leases]);
+        if (runtime.clocks.monotonicMs() - brokenAtMs > LIFELINE_HARMLESS_MS) renewer.renewNow([...this.#leases]);
         resumed = false;
         wasEverConfirmed = true;
         brokenAtMs = Infinity;
-        backoffMs = RETRY_MS;
+        backoffMs = LIFELINE_BACKOFF_MS;
       }
       const end = await attempt.ended;
       if (end === undefined) return;
       const jitter = 0.5 + runtime.random() / 2;
       const spreadMs = Math.max(this.#paceMs - MIN_PACE_MS, transport.liveness.spreadMs);
       let delayMs: number;
-      const wasSlow = !isConfirmed && runtime.clocks.monotonicMs() - startedAtMs >= SLOW_MS;
+      const wasSlow = !isConfirmed && runtime.clocks.monotonicMs() - startedAtMs >= LIFELINE_SLOW_MS;
       const isRejectedForLong =
         end.type === 'failure' && LASTING_REJECTIONS.has(errorFromFailure(end.failure, endpoint).code);
       const isReplacingToken = end.type === 'noResponse' && end.cause === 'replacingToken';
       const isOldNode = !wasEverConfirmed && end.type === 'unexpected' && end.cause === 'unknownMethod';
       if (isRejectedForLong) {
         this.#warnOfRejection(end, endpoint);
-        delayMs = OLD_NODE_MS * (jitter + 0.25);
+        delayMs = LIFELINE_REJECTED_MS.typescript * (jitter + 0.25);
       } else if (wasSlow || end.type === 'failure' || isReplacingToken) {
         this.#warnOfRejection(end, endpoint);
         delayMs = backoffMs * jitter + spreadMs * runtime.random();
-        backoffMs = Math.min(2 * backoffMs, MAX_RETRY_MS);
+        backoffMs = Math.min(2 * backoffMs, MAX_LIFELINE_BACKOFF_MS);
       } else if (isOldNode) {
         this.warnOfOldNode();
-        delayMs = OLD_NODE_MS * (jitter + 0.25);
+        delayMs = LIFELINE_REJECTED_MS.typescript * (jitter + 0.25);
       } else {
         resumed = wasEverConfirmed;
-        const pauseMs = isConfirmed ? 0 : RETRY_MS * jitter;
+        const pauseMs = isConfirmed ? 0 : LIFELINE_BACKOFF_MS * jitter;
         // The cap narrows the range. A cap on the result would make most of a fleet return at the same moment.
         delayMs = pauseMs + Math.min(spreadMs, this.#halfGraceMs() - pauseMs) * runtime.random();
         if (isConfirmed) {
@@ -186,11 +182,11 @@ export class Lifeline {
       const message = ({ header }: { header: Header }): void => {
         this.#paceMs = header.paceMs ?? 0;
         cancelTimer();
-        cancelTimer = this.#timers.set(SILENCE_MS, giveUp);
+        cancelTimer = this.#timers.set(LIFELINE_SILENCE_MS, giveUp);
         confirm(true);
       };
       const stream = this.#ports.open(endpoint, call, { message, end });
-      let cancelTimer = this.#timers.set(OPEN_MS, giveUp);
+      let cancelTimer = this.#timers.set(LIFELINE_OPEN_MS, giveUp);
       const unsubscribe = onAbort(stop, end);
     });
     return { confirmed, ended };
@@ -200,7 +196,7 @@ export class Lifeline {
   async #saveLeases(stop: AbortSignal): Promise<void> {
     if (this.#leases.size === 0) return;
     const { renewer, runtime } = this.#ports;
-    const delayMs = SETTLE_MS + (HARMLESS_MS - SETTLE_MS) * runtime.random();
+    const delayMs = LIFELINE_SETTLE_MS + (LIFELINE_HARMLESS_MS - LIFELINE_SETTLE_MS) * runtime.random();
     renewer.doubt([...this.#leases]);
     await pause(this.#timers, delayMs, stop);
     renewer.renewNow([...this.#leases]);

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isLoopback, parseAddress } from '../../base/address.js';
 import { BEARER_TOKEN_PREFIX, isBearerToken, withoutBearerTokens } from '../../base/bearer-token.js';
 import { errorMessage } from '../../base/error-message.js';
+import { BEARER_REREAD_MS } from '../../base/protocol-times.js';
 
 /** Returns a new bearer token. `signal` aborts when the client closes, or gives up on this run after 30 s or more. */
 export type BearerTokenCallback = (signal: AbortSignal) => string | Promise<string>;
@@ -27,8 +28,6 @@ export interface BearerOptions {
   readonly bearerTokenCallback?: BearerTokenCallback | undefined;
 }
 
-/** How long the contents of a token file are reused, in milliseconds. */
-const REREAD_MS = 1_000;
 /** What a token is, for error messages. */
 export const A_TOKEN = `a token from \`fencepost token create\`, which starts with ${BEARER_TOKEN_PREFIX}, or a JSON Web Token`;
 
@@ -77,7 +76,7 @@ export function bearerSource({ bearerToken, bearerTokenFile }: BearerOptions): B
   let readAt = -Infinity;
   const current = (reread = false): string => {
     const now = performance.now();
-    if (!reread && now - readAt < REREAD_MS) return token;
+    if (!reread && now - readAt < BEARER_REREAD_MS) return token;
     readAt = now;
     const read = readToken(bearerTokenFile);
     if (typeof read === 'string') token = read;

@@ -4,6 +4,7 @@
  * watchdog once that is fixed; `test/client/rpc/unary-channel.io.test.ts` fails without it until then.
  */
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
+import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from '../../base/protocol-times.js';
 import { furthest, type Phase } from '../../grpc-internals/connect-phase.js';
 import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { timeoutReason } from './channel.js';
@@ -28,8 +29,8 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.enable_channelz': 0,
   // A proxy from the environment would be used even for loopback addresses.
   'grpc.enable_http_proxy': 0,
-  'grpc.keepalive_time_ms': 20_000,
-  'grpc.keepalive_timeout_ms': 5_000,
+  'grpc.keepalive_time_ms': KEEPALIVE_MS.typescript,
+  'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS.typescript,
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.min_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 1_000,

@@ -6,7 +6,7 @@
  */
 import type { Call, Header } from '../../base/api.js';
 import type { Domain, NodeId } from '../../base/ids.js';
-import { MIN_PACE_MS as TICK_MS } from '../../base/limits.js';
+import { MIN_PACE_MS as TICK_MS } from '../../base/protocol-times.js';
 import type { Timers } from '../runtime.js';
 
 /** After this many quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next one. */

@@ -5,13 +5,12 @@
  */
 import type { Call, Header } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
+import { SURVEY_MS } from '../../base/protocol-times.js';
 import { throwIfRejected } from '../errors.js';
 import { real } from '../real-time.js';
 import type { OpenStream } from '../watch/channel.js';
 import type { Reply, Send } from './channel.js';
 
-/** The first change waits at most this many milliseconds for the names behind all endpoints. */
-const SURVEY_MS = 500;
 /** The changes that name no token, and so would take effect in any cluster. */
 const CHANGES: readonly Call['type'][] = [
   'acquire',

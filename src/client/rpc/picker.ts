@@ -6,17 +6,15 @@
 import type { Header } from '../../base/api.js';
 import type { Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
+import {
+  AVOID_SILENT_MS,
+  AVOID_UNAVAILABLE_MS,
+  AVOID_WRONG_CLUSTER_MS,
+  MAX_AVOID_SILENT_MS,
+} from '../../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import { OldClusterError } from '../errors.js';
 import type { Endpoint } from './endpoint.js';
-
-/** How long an unresponsive endpoint is avoided, in milliseconds. Each further failure doubles the time. */
-const AVOID_MS = 500;
-const MAX_AVOID_MS = 10_000;
-/** How long an endpoint of an older incarnation is avoided, in milliseconds. */
-const AVOID_OLD_MS = 60_000;
-/** How long an endpoint that responds but cannot serve calls now is avoided, in milliseconds. */
-const AVOID_UNAVAILABLE_MS = 100;
 
 /** The endpoints of one client, and its knowledge of the cluster behind them. */
 export class Picker {
@@ -75,7 +73,7 @@ export class Picker {
     if (header.incarnation !== '') {
       const other = this.#incarnation !== '' && header.incarnation !== this.#incarnation;
       if (other && header.revision < this.#revision) {
-        this.#avoid(endpoint, nowMs + AVOID_OLD_MS);
+        this.#avoid(endpoint, nowMs + AVOID_WRONG_CLUSTER_MS);
         return new OldClusterError(
           `${endpoint.address} (node ${header.node}) belongs to incarnation ${header.incarnation} at revision ${header.revision}, ` +
             `older than revision ${this.#revision} of incarnation ${this.#incarnation}, which this client has seen. ` +
@@ -98,7 +96,10 @@ export class Picker {
 
   /** Records an attempt that got no usable response in time. */
   markUnresponsive(endpoint: Endpoint, nowMs: number): void {
-    this.#avoid(endpoint, nowMs + Math.min(AVOID_MS * 2 ** Math.min(endpoint.failures, 10), MAX_AVOID_MS));
+    this.#avoid(
+      endpoint,
+      nowMs + Math.min(AVOID_SILENT_MS * 2 ** Math.min(endpoint.failures, 10), MAX_AVOID_SILENT_MS),
+    );
     endpoint.failures++;
   }
 

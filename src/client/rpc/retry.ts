@@ -6,6 +6,7 @@ import type { Answer, Call, Header } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import { ERRORS } from '../../base/errors.js';
 import type { Domain } from '../../base/ids.js';
+import { FIRST_ATTEMPT_MS, MAX_ATTEMPT_MS, MIN_ATTEMPT_MS, ROUND_PAUSE_MS } from '../../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
 import {
@@ -46,16 +47,6 @@ interface Run<C extends Call> {
   failures: FailedAttempts | undefined;
 }
 
-/** The initial timeout of an attempt, in milliseconds. It doubles after a failure that took at least half of it. */
-const FIRST_ATTEMPT_MS = 1_000;
-const MAX_ATTEMPT_MS = 8_000;
-/**
- * No retry starts with less time left than this, in milliseconds, because its timeout would hide the real error. A node
- * without a leader responds when a quarter of the call's time is left, and checks for such calls every 20 ms.
- */
-const MIN_ATTEMPT_MS = 150;
-/** The pause before the next attempt when every endpoint has just failed, in milliseconds. */
-const ROUND_PAUSE_MS = 100;
 /** An overdue attempt stays open until it has taken this many times as long. */
 const LATE_FACTOR = 5;
 

@@ -4,18 +4,15 @@
  */
 import { withoutBearerTokens } from '../../base/bearer-token.js';
 import { errorMessage } from '../../base/error-message.js';
+import {
+  BEARER_CALLBACK_MS,
+  BEARER_LIFETIME_MS,
+  BEARER_PAUSE_MS,
+  FINAL_DENIAL_MS,
+  MAX_BEARER_PAUSE_MS,
+} from '../../base/protocol-times.js';
 import type { Runtime } from '../runtime.js';
 import { A_TOKEN, type BearerTokenCallback, expiryOf, tokenIn } from './bearer-source.js';
-
-/** A run of the callback is abandoned after this many milliseconds. */
-const LIMIT_MS = 30_000;
-/** The least pause between two runs. It doubles with each failure, and is then stretched by up to a half. */
-const PAUSE_MS = 1_000;
-const MAX_PAUSE_MS = 16_000;
-/** The assumed lifetime of a token without an expiry, or with one that this machine's clock has already passed. */
-const ASSUMED_LIFETIME_MS = 120_000;
-/** A denial is final if its token has replaced a denied one within this many milliseconds. */
-const FINAL_MS = 5_000;
 
 /** The current token of one client. */
 export class TokenCallback {
@@ -27,7 +24,7 @@ export class TokenCallback {
   readonly #waiters = new Set<() => void>();
   #run: { readonly abort: AbortController; readonly startedAt: number } | undefined;
   #problem: string | undefined;
-  #pauseMs = PAUSE_MS;
+  #pauseMs = BEARER_PAUSE_MS;
   #denied = false;
   /** In Unix milliseconds. The other times are monotonic. */
   #expiresAt = -Infinity;
@@ -44,8 +41,8 @@ export class TokenCallback {
   /** Starts the callback if that is due. Returns whether {@link token} can be sent. */
   poll(): boolean {
     const [now, isUsable] = [this.#nowMs(), this.#isUsable()];
-    if (this.#run !== undefined && now - this.#run.startedAt >= LIMIT_MS)
-      this.#fail(`it has not returned within ${LIMIT_MS / 1_000} s`);
+    if (this.#run !== undefined && now - this.#run.startedAt >= BEARER_CALLBACK_MS)
+      this.#fail(`it has not returned within ${BEARER_CALLBACK_MS / 1_000} s`);
     const isDue = !isUsable || this.#denied || now >= this.#refreshAt;
     if (isDue && this.#run === undefined && now >= this.#pausedUntil) this.#start();
     return isUsable;
@@ -105,10 +102,10 @@ export class TokenCallback {
     this.token = token;
     // This machine's clock may be wrong, so the nodes decide about a token that seems to have expired already.
     this.#expiresAt = leftMs > 0 ? expiry : Infinity;
-    this.#refreshAt = now + (leftMs > 0 ? leftMs : ASSUMED_LIFETIME_MS) * (0.4 + 0.2 * this.#runtime.random());
-    this.#finalUntil = this.#denied ? now + FINAL_MS : -Infinity;
-    this.#pausedUntil = now + PAUSE_MS;
-    this.#pauseMs = PAUSE_MS;
+    this.#refreshAt = now + (leftMs > 0 ? leftMs : BEARER_LIFETIME_MS) * (0.4 + 0.2 * this.#runtime.random());
+    this.#finalUntil = this.#denied ? now + FINAL_DENIAL_MS : -Infinity;
+    this.#pausedUntil = now + BEARER_PAUSE_MS;
+    this.#pauseMs = BEARER_PAUSE_MS;
     this.#denied = false;
     this.#run = this.#problem = undefined;
     for (const end of this.#waiters) end();
@@ -118,7 +115,7 @@ export class TokenCallback {
     const isFirst = this.#problem === undefined;
     this.#problem = `the source of bearer tokens failed: ${why}`;
     this.#abandon(this.#pauseMs * (1 + this.#runtime.random() / 2));
-    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
+    this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_BEARER_PAUSE_MS);
     if (isFirst) this.#warn(this.#problem);
   }
 

@@ -1,5 +1,6 @@
 /** Implements `Client.observe` on top of single watches. */
 import { serializable } from '../../base/json.js';
+import { MAX_WATCH_PAUSE_MS, MAX_WATCH_SPREAD_MS, WATCH_PAUSE_MS } from '../../base/protocol-times.js';
 import type { Revision } from '../../base/revision.js';
 import type { ChangeView, DecodedWatchMessage } from '../../base/watch.js';
 import type { Timeline } from '../clock.js';
@@ -32,12 +33,6 @@ export interface ObservePorts {
   /** Aborts when the client is closed. */
   readonly closed: AbortSignal;
 }
-
-/** The pause between attempts in milliseconds, with ±50 % jitter. It doubles after each round of failed endpoints. */
-const PAUSE_MS = 50;
-const MAX_PAUSE_MS = 2_000;
-/** A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds. */
-const MAX_SPREAD_MS = 1_500;
 
 /** The observer's position in the stream of changes. */
 interface Position {
@@ -187,8 +182,8 @@ class FailedAttempts {
     const rounds = Math.floor(this.#attempts / this.#ports.endpoints.length);
     const { liveness, giveUpMs, runtime } = this.#ports;
     // All watches of a node end together. Most of the time before the watch gives up is left for its attempts.
-    const spreadMs = this.#attempts === 1 ? Math.min(liveness.spreadMs, MAX_SPREAD_MS, giveUpMs / 4) : 0;
-    const backoffMs = Math.min(PAUSE_MS * 2 ** Math.min(rounds, 10), MAX_PAUSE_MS);
+    const spreadMs = this.#attempts === 1 ? Math.min(liveness.spreadMs, MAX_WATCH_SPREAD_MS, giveUpMs / 4) : 0;
+    const backoffMs = Math.min(WATCH_PAUSE_MS.typescript * 2 ** Math.min(rounds, 10), MAX_WATCH_PAUSE_MS.typescript);
     return backoffMs / 2 + (backoffMs + spreadMs) * runtime.random();
   }
 }

@@ -1,4 +1,5 @@
 /** Turns the callbacks of a watch into promises. */
+import { WATCH_SILENCE_MS } from '../../base/protocol-times.js';
 import type { Revision } from '../../base/revision.js';
 import type { DecodedWatchMessage, WatchCall } from '../../base/watch.js';
 import { onAbort } from '../abort.js';
@@ -24,9 +25,6 @@ interface ReaderPorts {
   readonly runtime: Runtime;
   readonly closed: AbortSignal;
 }
-
-/** A node sends a message at least every ten seconds. After this many milliseconds without one, the watch fails. */
-const SILENCE_MS = 15_000;
 
 /**
  * Reads the messages of one watch on demand. The stream is paused while no read is pending, so a slow observer's
@@ -73,8 +71,8 @@ export class WatchReader {
     if (message !== undefined) return Promise.resolve({ type: 'message', message });
     if (this.#ending !== undefined) return Promise.resolve(this.#ending);
     return new Promise((resolve) => {
-      const cancel = this.#ports.runtime.timers.set(SILENCE_MS, () => {
-        const message = `${this.#endpoint}: the watch received no message for ${SILENCE_MS} ms`;
+      const cancel = this.#ports.runtime.timers.set(WATCH_SILENCE_MS, () => {
+        const message = `${this.#endpoint}: the watch received no message for ${WATCH_SILENCE_MS} ms`;
         this.#end({ type: 'failed', error: new UnreachableError(message, { outcome: 'not-done' }) });
       });
       const untrack = this.#ports.liveness.track(this.#endpoint, this.#prefix, () => {
