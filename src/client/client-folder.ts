@@ -43,15 +43,15 @@ export function nameInFolder(folder: ClientFolder, option: string): string | und
 
 function readFolder(folder: string, given: Given): ClientFolder {
   const names = readdirSync(folder);
-  const token = !given.token && names.includes(FILES.bearerTokenFile);
-  const certificate = !given.certificate && (names.includes(FILES.certFile) || names.includes(FILES.keyFile));
+  const usesToken = !given.token && names.includes(FILES.bearerTokenFile);
+  const usesCertificate = !given.certificate && (names.includes(FILES.certFile) || names.includes(FILES.keyFile));
   const { endpoints, problems }: ClientFolder = given.endpoints ? { problems: [] } : readEndpoints(folder, names);
-  const hasIdentity = token || certificate || given.token || given.certificate;
+  const hasIdentity = usesToken || usesCertificate || given.token || given.certificate;
   return {
     endpoints,
     ...(!given.ca && { caFile: join(folder, FILES.caFile) }),
-    ...(certificate && { certFile: join(folder, FILES.certFile), keyFile: join(folder, FILES.keyFile) }),
-    ...(token && { bearerTokenFile: join(folder, FILES.bearerTokenFile) }),
+    ...(usesCertificate && { certFile: join(folder, FILES.certFile), keyFile: join(folder, FILES.keyFile) }),
+    ...(usesToken && { bearerTokenFile: join(folder, FILES.bearerTokenFile) }),
     problems: hasIdentity
       ? problems
       : [...problems, 'has neither "token" nor "client.pem": name the folder of one client'],

@@ -43,7 +43,9 @@ function fromEnvironment(options: ConnectOptions, environment: Environment): Con
   const read = (option: keyof typeof VARIABLES): string | undefined => readVariable(environment, VARIABLES[option]);
   const listed = readVariable(environment, ENDPOINTS_VARIABLE);
   // An empty path is an error here, because ignoring it could turn TLS off.
-  const { [VARIABLES.caFile]: caFile, [VARIABLES.certFile]: certFile, [VARIABLES.keyFile]: keyFile } = environment;
+  const caFile = environment[VARIABLES.caFile];
+  const certFile = environment[VARIABLES.certFile];
+  const keyFile = environment[VARIABLES.keyFile];
   const hasToken = givenBearers(options).length > 0;
   const folder = readClientFolder(environment[FOLDER_VARIABLE], '.', {
     endpoints: listed !== undefined,

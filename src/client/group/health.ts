@@ -40,7 +40,8 @@ export class Health {
           const probe = await this.#tryAcquire(probePrefix(name), stop);
           await (probe ?? mark).release();
         }
-        const isAlone = failedAtMs > -Infinity && mark?.isHeld() === true && (await this.#hasHealthyWorker(stop));
+        const areAllFailing = failedAtMs > -Infinity;
+        const isAlone = areAllFailing && mark?.isHeld() === true && (await this.#hasHealthyWorker(stop));
         aloneSinceMs = isAlone ? Math.min(aloneSinceMs, this.#now()) : Infinity;
         // Only new failures count. After a common outage, this worker may merely be the last to try again.
         if (failedAtMs > Math.max(aloneSinceMs + periodMs, this.#restEndMs)) return true;

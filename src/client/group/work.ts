@@ -18,9 +18,10 @@ export type Failures = Map<number, { readonly startMs: number; readonly untilMs:
 export function recordHang(worker: Worker, shard: number, startMs: number, failures: Failures): number {
   const { runtime, progressTimeoutMs, stopTimeoutMs } = worker;
   const nowMs = runtime.clocks.monotonicMs();
-  const hasWorked = nowMs - startMs - progressTimeoutMs >= MAX_SHARD_BACKOFF_MS;
-  const lastMs = hasWorked ? undefined : failures.get(shard)?.backoffMs;
-  const backoffMs = lastMs === undefined ? SHARD_BACKOFF_MS : Math.min(2 * lastMs, MAX_SHARD_BACKOFF_MS);
+  const workedMs = nowMs - startMs - progressTimeoutMs;
+  const hasWorked = workedMs >= MAX_SHARD_BACKOFF_MS;
+  const lastBackoffMs = hasWorked ? undefined : failures.get(shard)?.backoffMs;
+  const backoffMs = lastBackoffMs === undefined ? SHARD_BACKOFF_MS : Math.min(2 * lastBackoffMs, MAX_SHARD_BACKOFF_MS);
   // The next run cannot prove to be healthy before its own timeout.
   const untilMs = nowMs + stopTimeoutMs + backoffMs + progressTimeoutMs + SHARD_RECOVERY_MS;
   failures.set(shard, { startMs, untilMs, backoffMs });

@@ -258,7 +258,8 @@ async function readHeader(
 ): Promise<void> {
   const { domain, waitMs } = settings;
   const limitMs = Math.max(ports.callTimeoutMs, waitMs);
-  let warnAfterMs = retrying === undefined && waitMs > ports.callTimeoutMs ? FIRST_WARNING_MS : Infinity;
+  const isLongWait = waitMs > ports.callTimeoutMs;
+  let warnAfterMs = retrying === undefined && isLongWait ? FIRST_WARNING_MS : Infinity;
   for (;;) {
     const read = ports.firstHeader.read(domain, Math.min(warnAfterMs, ports.callTimeoutMs, limitMs - waitedMs()));
     warnAfterMs = Infinity;
@@ -267,7 +268,7 @@ async function readHeader(
     // A shared read has the timeout of the acquire that started it, which may end before ours.
     if (read.joined && !abort.aborted && waitedMs() < ports.callTimeoutMs) continue;
     // `waitMs` also covers a cluster that has not started yet.
-    if (outcome.error.retryable && waitMs > ports.callTimeoutMs && waitedMs() + ACQUIRE_PAUSE_MS < waitMs) {
+    if (outcome.error.retryable && isLongWait && waitedMs() + ACQUIRE_PAUSE_MS < waitMs) {
       if (retrying === undefined) ports.warnOfWait(domain, outcome.error);
       else retrying(outcome.error);
       await pauseBriefly(ports, abort);

@@ -43,7 +43,7 @@ export class Holdings {
     runtime: Runtime,
     timeline: Timeline,
     transport: Transport,
-    open?: OpenLifeline,
+    openLifeline?: OpenLifeline,
   ) {
     this.#settings = settings;
     this.#runtime = runtime;
@@ -65,7 +65,8 @@ export class Holdings {
     });
     const { endpoints } = settings;
     this.#lifeline =
-      open && new Lifeline({ endpoints, open, runtime, transport, renewer: this.#renewer, warn: this.warn });
+      openLifeline &&
+      new Lifeline({ endpoints, open: openLifeline, runtime, transport, renewer: this.#renewer, warn: this.warn });
     this.warnOfWait = waitWarnings(runtime.clocks, this.warn);
     this.#acquirePorts = {
       transport,
@@ -245,7 +246,8 @@ export class Holdings {
   #endedBeforeRelease(tracked: TrackedLease, ended: EndedView): void {
     noteEndBeforeRelease(tracked, ended);
     // A TTL's expiry is no loss here, because the work ended before the safe deadline.
-    if (tracked.state.type !== 'released' || (ended.reason !== 'force_released' && ended.by !== CRASH_END.by)) return;
+    const wasTakenAway = ended.reason === 'force_released' || ended.by === CRASH_END.by;
+    if (tracked.state.type !== 'released' || !wasTakenAway) return;
     tracked.reporter?.report('lost_before_release', ended.reason);
     const { domain, token } = tracked.presented;
     this.warn(new LeaseLostError(domain, BigInt(token), endInfo(ended)).message);

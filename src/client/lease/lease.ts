@@ -142,7 +142,9 @@ export function beginWork(lease: Lease, stopSignal: 'lease' | 'own'): void {
 
 /** Suspends the progress timeout of `lease` until {@link restartProgress}. */
 export function suspendProgress(lease: Lease): void {
-  if (SOURCES in lease) sourcesOf(lease).renewer().progress(sourcesOf(lease).tracked, Infinity);
+  if (!(SOURCES in lease)) return;
+  const { renewer, tracked } = sourcesOf(lease);
+  renewer().progress(tracked, Infinity);
 }
 
 /** Starts the progress timeout of `lease` again, if it has one. */

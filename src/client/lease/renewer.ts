@@ -192,7 +192,8 @@ export class Renewer {
 
   #input(tracked: TrackedLease, input: HandleInput, now: Moment): void {
     const before = tracked.state;
-    tracked.state = nextState(before, tracked.ttlMs, now.monotonicMs < tracked.hungAtMs ? input : { type: 'hung' });
+    const hasHung = now.monotonicMs >= tracked.hungAtMs;
+    tracked.state = nextState(before, tracked.ttlMs, hasHung ? { type: 'hung' } : input);
     if (tracked.state === before) return;
     switch (tracked.state.type) {
       case 'held':
@@ -264,9 +265,10 @@ export class Renewer {
       Math.max(shortestTtlMs * ATTEMPT_FRACTION, MIN_LEASE_ATTEMPT_MS.typescript),
       MAX_LEASE_ATTEMPT_MS,
     );
+    const slowClusterMs = Math.min(SLOW_FACTOR * this.#lastTookMs, shortestTtlMs / 3);
     this.#ports.renew(
       batch.map((tracked) => tracked.ref),
-      Math.max(usualMs, Math.min(SLOW_FACTOR * this.#lastTookMs, shortestTtlMs / 3)),
+      Math.max(usualMs, slowClusterMs),
       (reply) => {
         this.#onReply(batch, call, reply);
       },

@@ -117,7 +117,8 @@ export async function runAndRelease<T>(
   for (const [at, lease] of leases.entries()) {
     const loss = lossBeforeRelease(lease);
     const ranOut = loss?.ended?.reason === 'expired' && loss.ended.by !== CRASH_END.by;
-    if (loss !== undefined && !(wereHeld[at] === true && ranOut)) throw loss;
+    const expiredAfterWork = wereHeld[at] === true && ranOut;
+    if (loss !== undefined && !expiredAfterWork) throw loss;
   }
   return result;
 }

@@ -132,22 +132,23 @@ export class Lifeline {
       if (end === undefined) return;
       const jitter = 0.5 + runtime.random() / 2;
       const spreadMs = Math.max(this.#paceMs - MIN_PACE_MS, transport.liveness.spreadMs);
-      let delayMs: number;
+      const longPauseMs = LIFELINE_REJECTED_MS.typescript * (jitter + 0.25);
       const wasSlow = !isConfirmed && runtime.clocks.monotonicMs() - startedAtMs >= LIFELINE_SLOW_MS;
       const isRejectedForLong =
         end.type === 'failure' && LASTING_REJECTIONS.has(errorFromFailure(end.failure, endpoint).code);
       const isReplacingToken = end.type === 'noResponse' && end.cause === 'replacingToken';
       const isOldNode = !wasEverConfirmed && end.type === 'unexpected' && end.cause === 'unknownMethod';
+      let delayMs: number;
       if (isRejectedForLong) {
         this.#warnOfRejection(end, endpoint);
-        delayMs = LIFELINE_REJECTED_MS.typescript * (jitter + 0.25);
+        delayMs = longPauseMs;
       } else if (wasSlow || end.type === 'failure' || isReplacingToken) {
         this.#warnOfRejection(end, endpoint);
         delayMs = backoffMs * jitter + spreadMs * runtime.random();
         backoffMs = Math.min(2 * backoffMs, MAX_LIFELINE_BACKOFF_MS);
       } else if (isOldNode) {
         this.warnOfOldNode();
-        delayMs = LIFELINE_REJECTED_MS.typescript * (jitter + 0.25);
+        delayMs = longPauseMs;
       } else {
         resumed = wasEverConfirmed;
         const pauseMs = isConfirmed ? 0 : LIFELINE_BACKOFF_MS * jitter;

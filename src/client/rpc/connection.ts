@@ -72,7 +72,7 @@ export class Connection<L extends Link = Link> {
   }
 
   /** Drops `link` and calls `hung` if it is not connected after a second. The returned function stops the watchdog. */
-  watch(link: L, hung: (why: string) => void): () => void {
+  startWatchdog(link: L, hung: (why: string) => void): () => void {
     return this.loop.after(CONNECT_MS, () => {
       if (link.isReady()) return;
       const why = timeoutReason(CONNECT_MS, this.connectingPhase() ?? link.phase);

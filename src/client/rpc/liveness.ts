@@ -97,8 +97,9 @@ export class Liveness {
     if (health === undefined || header.leader === undefined) return;
     health.quiet = 0;
     health.header = header;
+    const statedPace = Math.ceil((header.paceMs ?? 0) / TICK_MS);
     // The pace falls gradually, because a node that has few clients may be about to get all of them.
-    this.#pace = Math.max(Math.ceil((header.paceMs ?? 0) / TICK_MS), Math.ceil(this.#pace / 2));
+    this.#pace = Math.max(statedPace, Math.ceil(this.#pace / 2));
   }
 
   /** Cancels the timer and the checks, which would keep the process alive. */
@@ -117,11 +118,12 @@ export class Liveness {
     const all = [...this.#health.values()];
     for (const [index, health] of all.entries()) {
       const [oldest] = health.open;
-      const quiet = (health.quiet = oldest === undefined ? 0 : health.quiet + 1);
-      const overdue = quiet - this.#checkTicks;
-      const pace = quiet > OUTAGE_TICKS ? Math.max(this.#pace, OUTAGE_PACE) : this.#pace;
-      if (oldest === undefined || this.isCrowded || overdue < 0 || overdue % pace !== 0) continue;
-      const candidates = overdue === 0 ? [health] : [...all.slice(health.turn), ...all];
+      health.quiet = oldest === undefined ? 0 : health.quiet + 1;
+      const ticksSinceFirstCheck = health.quiet - this.#checkTicks;
+      const pace = health.quiet > OUTAGE_TICKS ? Math.max(this.#pace, OUTAGE_PACE) : this.#pace;
+      const isCheckDue = ticksSinceFirstCheck >= 0 && ticksSinceFirstCheck % pace === 0;
+      if (oldest === undefined || this.isCrowded || !isCheckDue) continue;
+      const candidates = ticksSinceFirstCheck === 0 ? [health] : [...all.slice(health.turn), ...all];
       const next = candidates.find(({ cancelCheck }) => cancelCheck === undefined);
       health.turn = (next === undefined ? index : all.indexOf(next)) + 1;
       if (next !== undefined) this.#check(next, oldest.subject);
@@ -153,8 +155,9 @@ export class Liveness {
     for (const health of this.#health.values()) {
       const { header, quiet, open } = health;
       const isOutdated = header !== undefined && leader !== header.leader && leader !== header.node;
-      if (quiet < (isOutdated ? this.#checkTicks + 1 : SILENT_FACTOR * this.#checkTicks + SLOW_FACTOR * tookTicks))
-        continue;
+      const silentTicks = SILENT_FACTOR * this.#checkTicks + SLOW_FACTOR * tookTicks;
+      const limitTicks = isOutdated ? this.#checkTicks + 1 : silentTicks;
+      if (quiet < limitTicks) continue;
       health.quiet = 0;
       for (const { move } of [...open]) move();
     }

@@ -75,7 +75,7 @@ export class PipelineChannel implements Channel {
     const mayHaveSent = link.mayHaveSent();
     const stream = new PipelineStream(link.pipeline(), this.#connection.loop, {
       ended: (end, open) => {
-        unwatch();
+        stopWatchdog();
         unsubscribe();
         if (end.code === loadGrpc().status.UNIMPLEMENTED && end.metadata.get('fencepost-reason').length === 0)
           this.#fallBackToUnary(open);
@@ -91,7 +91,7 @@ export class PipelineChannel implements Channel {
     const unsubscribe = link.onReady(() => {
       stream.connected();
     });
-    const unwatch = this.#connection.watch(link, (why) => {
+    const stopWatchdog = this.#connection.startWatchdog(link, (why) => {
       stream.abort({ type: 'noResponse', reached: mayHaveSent(), why });
     });
     return stream;

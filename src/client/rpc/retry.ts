@@ -157,20 +157,23 @@ export class Transport {
         reply.type === 'noResponse'
           ? failures.addNoResponse(endpoint, verdict.error, limitMs === leftMs)
           : failures.addResponse(endpoint, verdict.error);
-      if (verdict.type === 'stop' || failures.allWrong || (run.yieldsToQuota && error.code === 'QUOTA_EXCEEDED')) {
+      const yields = run.yieldsToQuota && error.code === 'QUOTA_EXCEEDED';
+      if (verdict.type === 'stop' || failures.allWrong || yields) {
         run.pending.end(failed(failures.withOutcome(error), verdict.revision));
         return;
       }
       // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
       const tookMs = this.#nowMs() - sentAt.monotonicMs;
-      if (tookMs >= limitMs / 2 && limitMs <= run.attemptMs + run.slackMs) {
+      const wasSlow = tookMs >= limitMs / 2;
+      const wasLongPoll = limitMs > run.attemptMs + run.slackMs;
+      if (wasSlow && !wasLongPoll) {
         run.attemptMs = Math.min(run.attemptMs * 2, MAX_ATTEMPT_MS);
       }
       // All waiters of a node fail together. The delay ends within the poll's own timeout, so the position is kept.
       const spreadMs = run.attempts === 1 ? Math.min(run.slackMs, limitMs - tookMs) : 0;
-      const pauseMs =
-        this.#pauseMs(verdict.delayMs, run.attempts) + (spreadMs > 0 ? spreadMs * this.#ports.random() : 0);
-      this.#retry(run, pauseMs, failures.withOutcome(failures.mostInformative(error)));
+      const pauseMs = this.#pauseMs(verdict.delayMs, run.attempts);
+      const jitterMs = spreadMs > 0 ? spreadMs * this.#ports.random() : 0;
+      this.#retry(run, pauseMs + jitterMs, failures.withOutcome(failures.mostInformative(error)));
     });
   }
 

@@ -40,7 +40,8 @@ export class TokenCallback {
 
   /** Starts the callback if that is due. Returns whether {@link token} can be sent. */
   poll(): boolean {
-    const [now, isUsable] = [this.#nowMs(), this.#isUsable()];
+    const now = this.#nowMs();
+    const isUsable = this.#isUsable();
     if (this.#run !== undefined && now - this.#run.startedAt >= BEARER_CALLBACK_MS)
       this.#fail(`it has not returned within ${BEARER_CALLBACK_MS / 1_000} s`);
     const isDue = !isUsable || this.#denied || now >= this.#refreshAt;
@@ -97,12 +98,15 @@ export class TokenCallback {
       this.#fail(`its result must be only ${A_TOKEN}`);
       return;
     }
-    const [now, expiry] = [this.#nowMs(), expiryOf(token) ?? 0];
+    const now = this.#nowMs();
+    const expiry = expiryOf(token) ?? 0;
     const leftMs = expiry - this.#runtime.clocks.wallMs();
     this.token = token;
     // This machine's clock may be wrong, so the nodes decide about a token that seems to have expired already.
     this.#expiresAt = leftMs > 0 ? expiry : Infinity;
-    this.#refreshAt = now + (leftMs > 0 ? leftMs : BEARER_LIFETIME_MS) * (0.4 + 0.2 * this.#runtime.random());
+    const lifetimeMs = leftMs > 0 ? leftMs : BEARER_LIFETIME_MS;
+    const aboutHalf = 0.4 + 0.2 * this.#runtime.random();
+    this.#refreshAt = now + lifetimeMs * aboutHalf;
     this.#finalUntil = this.#denied ? now + FINAL_DENIAL_MS : -Infinity;
     this.#pausedUntil = now + BEARER_PAUSE_MS;
     this.#pauseMs = BEARER_PAUSE_MS;

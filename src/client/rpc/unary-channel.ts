@@ -33,7 +33,7 @@ export function sendUnary(
   const finish = (reply: Reply): void => {
     if (!open) return;
     open = false;
-    unwatch();
+    stopWatchdog();
     done(reply);
   };
   const unary = link.unary(METHOD_OF[call.type].path, encodeCall(call), timeoutMs, (error, bytes) => {
@@ -46,7 +46,7 @@ export function sendUnary(
       finish({ type: 'noResponse', reached: false, why });
     } else finish(replyFor(error, mayHaveSent(), timeoutMs));
   });
-  const unwatch = connection.watch(link, (why) => {
+  const stopWatchdog = connection.startWatchdog(link, (why) => {
     finish({ type: 'noResponse', reached: mayHaveSent(), why });
     unary.cancel();
   });
@@ -54,7 +54,7 @@ export function sendUnary(
     const reached = mayHaveSent();
     if (!open) return reached;
     open = false;
-    unwatch();
+    stopWatchdog();
     unary.cancel();
     connection.dropUnlessReady(link);
     return reached;

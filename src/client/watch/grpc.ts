@@ -57,7 +57,7 @@ function watchOver(
   const close = (stillConnecting: boolean): void => {
     if (!open) return;
     open = false;
-    unwatch();
+    stopWatchdog();
     stream.cancel();
     giveBack(stillConnecting);
   };
@@ -66,7 +66,7 @@ function watchOver(
     close(stillConnecting);
     listener.end(why);
   };
-  const unwatch = connection.watch(link, (why) => {
+  const stopWatchdog = connection.startWatchdog(link, (why) => {
     end({ type: 'noResponse', reached: false, why }, true);
   });
   stream.on('data', (bytes: Buffer) => {
