@@ -89,7 +89,7 @@ describe("the Go client's manual", () => {
     await requireRelease(release, context);
     if (REDIS.missing !== undefined) context.skip(REDIS.missing);
     const [manual = '', callers = ''] = (
-      await releasedFiles(release, 'clients/go/README.md', 'test/suites/clients/go/manual_test.go')
+      await releasedFiles(release, 'clients/go/README.md', 'test/process/go/manual_test.go')
     ).values();
     await using redis = await RedisServer.start();
     const { pool, env } = await startStock(context);
