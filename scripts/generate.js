@@ -1,7 +1,7 @@
 /**
  * `npm run generate`: writes the types, codecs and descriptors of the `.proto` files. They are source files, so that a
- * bundle needs no other files. It also copies the guards' SQL and Lua into the Go module.
- * With `--check`, the command writes nothing and fails if a file is stale.
+ * bundle needs no other files. It also copies the guards' SQL and Lua into the Go module, and the protocol's times
+ * into the Python, Go and Java clients. With `--check`, the command writes nothing and fails if a file is stale.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,6 +14,7 @@ import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
 import { jsonTypes, publicCodecs } from './generate/public.js';
 import { load } from './generate/schema.js';
+import { timeFiles } from './generate/times.js';
 import { root } from './prepare.js';
 
 const { check } = parseArgs({ options: { check: { type: 'boolean', default: false } } }).values;
@@ -24,6 +25,7 @@ const descriptors = publicDescriptors();
 await update('src/guard/mysql/protect.sql', mysqlProtectFile());
 const files = {
   ...(await guardFiles()),
+  ...(await timeFiles()),
   'clients/go/internal/generated/lease.go': goMessages(api),
   'proto/fencepost-v1.binpb': descriptors,
   'src/base/generated/internal.ts': internalTypes(internal),

@@ -10,15 +10,7 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
-)
-
-const (
-	// acquirePause is the longest pause before a retry or a new request id.
-	acquirePause = 200 * time.Millisecond
-	// longPoll is the timeout of the call that follows a "queued" response. It is shorter than the 5 s for which a
-	// disconnected waiter keeps its position, so there is time to try another node if this one is silent.
-	longPoll        = 4 * time.Second
-	withdrawTimeout = 30 * time.Second
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // Acquire requests a lease on domain, and waits in the domain's queue for up to [Options.Wait]. The client renews the
@@ -69,11 +61,11 @@ func (a *acquisition) waitLeft() time.Duration { return a.options.Wait - time.Si
 
 // timeLeft returns the limit for the next call. All calls end within the wait plus one call timeout.
 func (a *acquisition) timeLeft() time.Duration {
-	return min(a.waitLeft(), longPoll) + a.transport.callTimeout
+	return min(a.waitLeft(), times.PollTimeout) + a.transport.callTimeout
 }
 
 func (a *acquisition) timing() timing {
-	return timing{total: a.timeLeft(), attempt: a.transport.attemptTimeout(cmp.Or(a.options.TTL, defaultTTL))}
+	return timing{total: a.timeLeft(), attempt: a.transport.attemptTimeout(cmp.Or(a.options.TTL, times.DefaultTTL))}
 }
 
 // waitsAfter reports whether the wait outlasts the error. If so, it has paused.
@@ -82,7 +74,7 @@ func (a *acquisition) waitsAfter(ctx context.Context, err error) bool {
 		return false
 	}
 	a.retrying(a.domain, a.options, err)
-	pause(ctx, acquirePause)
+	pause(ctx, times.AcquirePause)
 	return true
 }
 
@@ -112,10 +104,10 @@ func (a *acquisition) run(ctx context.Context) (held *Lease, _ error) {
 	}
 	for ctx.Err() == nil {
 		lease, again, err := a.request(ctx)
-		if !again || a.timeLeft() <= acquirePause {
+		if !again || a.timeLeft() <= times.AcquirePause {
 			return lease, err
 		}
-		pause(ctx, acquirePause)
+		pause(ctx, times.AcquirePause)
 	}
 	return nil, contextError(ctx)
 }
@@ -125,8 +117,8 @@ func (a *acquisition) run(ctx context.Context) (held *Lease, _ error) {
 func (a *acquisition) readRevision(ctx context.Context) error {
 	for first := true; a.transport.endpoints.seenRevision() == 0; first = false {
 		limits := a.timing()
-		if first && a.options.OnRetry == nil && a.options.Wait > a.transport.callTimeout+firstWarning {
-			limits.total = min(limits.total, firstWarning)
+		if first && a.options.OnRetry == nil && a.options.Wait > a.transport.callTimeout+times.FirstWarning {
+			limits.total = min(limits.total, times.FirstWarning)
 		}
 		_, err := call[pb.GetResponse](ctx, a.transport, probe(a.domain), limits)
 		if err == nil {
@@ -196,7 +188,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			live = true
 			return a.accept(ctx, request, got)
 		case body.Queued != nil:
-			live, poll, slack, r.lane = true, longPoll, fromMillis(body.Queued.SlackMs), polls
+			live, poll, slack, r.lane = true, times.PollTimeout, fromMillis(body.Queued.SlackMs), polls
 			// The cluster ends the wait with wait_over, unless WaitForever or a failover has extended it.
 			if a.waitLeft() <= 0 {
 				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: infoOf(body.Queued.Current, body.Header)}
@@ -316,7 +308,7 @@ func (a *acquisition) withdraw(request *pb.AcquireRequest) {
 	go func() {
 		defer a.pending.Done()
 		// If the withdrawal fails, the lease expires or the waiter leaves the queue by itself.
-		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, timing{total: withdrawTimeout, attempt: firstAttempt})
+		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, timing{total: times.Withdraw, attempt: times.FirstAttempt})
 	}()
 }
 

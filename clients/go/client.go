@@ -5,11 +5,9 @@ import (
 	"os"
 	"runtime"
 	"sync"
-	"time"
-)
 
-// closeTimeout is how long Close waits for releases and withdrawals.
-const closeTimeout = 2 * time.Second
+	"fencepost.invalid/fencepost/internal/times"
+)
 
 // Client acquires and renews leases. It is safe for concurrent use, and a program needs only one for each cluster.
 // The garbage collector closes a client that is unreachable and holds no lease.
@@ -47,7 +45,7 @@ func newClient(s settings, now clock) *Client {
 	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
 	t.liveness.connected = c.connected
-	c.lifeline = &lifeline{transport: t, renewer: c.renewer, connected: c.connected, linger: lifelineLinger}
+	c.lifeline = &lifeline{transport: t, renewer: c.renewer, connected: c.connected, linger: times.LifelineLinger}
 	if s.tokens != nil {
 		s.tokens.connected = c.connected
 	}
@@ -77,7 +75,7 @@ func (c *Client) Close() error {
 			c.pending.Wait()
 			c.disconnect(ErrClosed)
 		}()
-		sleep(c.connected, closeTimeout)
+		sleep(c.connected, times.CloseCleanup)
 		c.disconnect(ErrClosed)
 		c.transport.liveness.awaitStop()
 		c.lifeline.stopLingering()

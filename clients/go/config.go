@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // Config configures a [Client]. The zero value connects to the cluster that the environment names, or else to that of
@@ -101,7 +103,7 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 	resolved := settings{
 		addresses:    addresses,
 		holder:       cmp.Or(c.Holder, defaultHolder()),
-		callTimeout:  cmp.Or(c.CallTimeout, 30*time.Second),
+		callTimeout:  cmp.Or(c.CallTimeout, times.CallTimeout),
 		maxLongPolls: cmp.Or(c.MaxLongPolls, maxUnary[polls]),
 		usesDefaults: usesDefaults,
 		listener:     c.Listener,
@@ -109,7 +111,7 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 	if len(resolved.holder) > maxHolderBytes || !utf8.ValidString(resolved.holder) {
 		problems = append(problems, fmt.Sprintf("Holder must be at most %d bytes of UTF-8", maxHolderBytes))
 	}
-	problems = append(problems, rangeProblems("CallTimeout", c.CallTimeout, 100*time.Millisecond, time.Hour)...)
+	problems = append(problems, rangeProblems("CallTimeout", c.CallTimeout, times.MinCallTimeout, times.MaxCall)...)
 	if c.MaxLongPolls < 0 || c.MaxLongPolls > mostLongPolls {
 		problems = append(problems, fmt.Sprintf("MaxLongPolls is %d, but must be from 1 to %d", c.MaxLongPolls, mostLongPolls))
 	}
@@ -125,7 +127,7 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 			if c.BearerToken != "" || c.BearerTokenFile != "" {
 				problems = append(problems, "give only one of BearerToken, BearerTokenFile and BearerTokenCallback")
 			}
-		} else if resolved.bearer, err = newReloading(time.Second, c.loadBearer); err != nil {
+		} else if resolved.bearer, err = newReloading(times.BearerReread, c.loadBearer); err != nil {
 			problems = append(problems, err.Error())
 		}
 		if remote := slices.DeleteFunc(slices.Clone(addresses), isLoopback); len(remote) > 0 && !secure && !c.hasTLS() {

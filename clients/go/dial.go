@@ -12,12 +12,12 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 const (
 	dialTimeout = 10 * time.Second
-	// idleTimeout is below the 30 s after which a node closes an idle connection.
-	idleTimeout = 20 * time.Second
 	// maxIdle lets the calls that take turns within [maxUnary] reuse their connections.
 	maxIdle = 256
 )
@@ -41,7 +41,7 @@ func newPool(s settings, dial dialFunc) *http.Transport {
 	return &http.Transport{
 		DialContext:         dial,
 		DialTLSContext:      dial,
-		IdleConnTimeout:     idleTimeout,
+		IdleConnTimeout:     times.HTTPIdle,
 		MaxIdleConnsPerHost: maxIdle,
 		DisableCompression:  true,
 		// The reader of an idle connection would keep the bubble's time from advancing.

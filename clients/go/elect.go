@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
-
-// campaignPause is the longest pause after a failed campaign.
-const campaignPause = time.Second
 
 // Elect waits without a time limit for the lease on domain, and then calls lead as [Client.WithLease] calls its work.
 // If the lease is lost, Elect campaigns again once lead has returned. A previous leader in another process may still be
@@ -66,7 +63,7 @@ func (c *Client) campaign(ctx context.Context, domain string, options Options) (
 		}
 		c.retrying(domain, options, err)
 		waiting, cancel := c.untilClosed(ctx)
-		pause(waiting, campaignPause)
+		pause(waiting, times.CampaignPause)
 		cancel()
 	}
 }
@@ -149,7 +146,7 @@ func (o *observer) follow(ctx context.Context, c *Client) error {
 		return failure
 	}
 	if !o.stopped {
-		pause(ctx, watchPause)
+		pause(ctx, times.WatchPause)
 	}
 	return nil
 }

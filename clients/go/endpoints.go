@@ -13,16 +13,7 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
-)
-
-const (
-	// avoidSilent is how long an endpoint without a response is avoided. Each further failure doubles the time.
-	avoidSilent    = 500 * time.Millisecond
-	maxAvoidSilent = 10 * time.Second
-	// avoidUnavailable is how long an endpoint is avoided that responds but cannot serve calls now.
-	avoidUnavailable = 100 * time.Millisecond
-	// avoidOld is how long an endpoint of an older incarnation or of another cluster is avoided.
-	avoidOld = time.Minute
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 type endpoint struct {
@@ -152,7 +143,7 @@ func (s *endpoints) succeeded(at *endpoint, h pb.ResponseHeader) *Error {
 	}
 	if h.Incarnation != "" {
 		if h.Incarnation != s.incarnation && h.Revision < s.revision {
-			at.avoidUntil = time.Now().Add(avoidOld)
+			at.avoidUntil = time.Now().Add(times.AvoidWrongCluster)
 			return &Error{Code: CodeOldCluster, OutcomeUnknown: true, Message: fmt.Sprintf(
 				"%s (node %s) belongs to incarnation %s, which is older than incarnation %s: "+
 					"stop that node, or remove it from the endpoints", at.address, h.NodeID, h.Incarnation, s.incarnation)}
@@ -188,7 +179,7 @@ func (s *endpoints) rejectForeign(at *endpoint) *Error {
 	if at.cluster == "" || at.cluster == s.cluster {
 		return nil
 	}
-	at.avoidUntil = time.Now().Add(avoidOld)
+	at.avoidUntil = time.Now().Add(times.AvoidWrongCluster)
 	return unexpected("the endpoints lead to two clusters, %s and %s (%s): list the nodes of only one",
 		s.cluster, at.cluster, at.address)
 }
@@ -204,14 +195,14 @@ func (s *endpoints) failed(at *endpoint, code string) int {
 	defer s.mu.Unlock()
 	switch code {
 	case CodeUnreachable, CodeUnexpectedAnswer, codeTimedOut:
-		at.avoidUntil = time.Now().Add(min(avoidSilent<<min(at.failures, 10), maxAvoidSilent))
+		at.avoidUntil = time.Now().Add(min(times.AvoidSilent<<min(at.failures, 10), times.MaxAvoidSilent))
 		at.failures++
 	case "OVERLOADED", "QUOTA_EXCEEDED", "DISK_FULL", "INVALID_REQUEST", "REQUEST_ID_REUSED", codeRequestTooOld:
 		// Another node would forward the call to the same leader.
 		return at.failures
 	default:
 		s.leader = ""
-		at.avoidUntil = time.Now().Add(avoidUnavailable)
+		at.avoidUntil = time.Now().Add(times.AvoidUnavailable)
 	}
 	if s.all[s.preferred] == at {
 		s.preferred = (s.preferred + step) % len(s.all)

@@ -12,20 +12,14 @@ import (
 	"sync"
 	"time"
 	"unicode/utf8"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // This file has a worker's life in a group, from the join to the leave. docs/group-protocol.md specifies the steps.
 
-const (
-	// maxGroupBytes leaves room for "/members/" and a UUID.
-	maxGroupBytes = 210
-	// With defaultStopTimeout, a group settles within five seconds even if its work ignores the context.
-	defaultStopTimeout = 4 * time.Second
-	// groupPause is the longest pause before a retry.
-	groupPause = time.Second
-	// maxPeriod applies to a long TTL, which must not keep a new worker waiting or a failing one in place.
-	maxPeriod = 30 * time.Second
-)
+// maxGroupBytes leaves room for "/members/" and a UUID.
+const maxGroupBytes = 210
 
 // GroupOptions configures one worker of a group.
 type GroupOptions struct {
@@ -70,7 +64,7 @@ func (c *Client) Group(
 	if err := invalid("Group", problems...); err != nil {
 		return err
 	}
-	options.StopTimeout = cmp.Or(options.StopTimeout, defaultStopTimeout)
+	options.StopTimeout = cmp.Or(options.StopTimeout, times.ShardStop)
 	if options.OnError == nil {
 		options.OnError = func(err error) { slog.Warn("fencepost: the worker continues", "group", name, "error", err) }
 	}
@@ -127,7 +121,9 @@ type worker struct {
 }
 
 // period is the unit of time for roll calls and rests.
-func (w *worker) period() time.Duration { return min(cmp.Or(w.TTL, defaultTTL), maxPeriod) }
+func (w *worker) period() time.Duration {
+	return min(cmp.Or(w.TTL, times.DefaultTTL), times.MaxGroupPeriod)
+}
 
 func (w *worker) report(err error) {
 	w.reporting.Lock()

@@ -4,19 +4,15 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // This file keeps a crash loop from filling a group with dead workers. A newcomer holds a presence mark, and replaces it
 // whenever a worker calls the roll. A dead newcomer cannot, so its next start waits.
 
-const (
-	minRollPoll = 50 * time.Millisecond
-	maxRollPoll = time.Second
-	// responseGap separates two responses, so that one response serves many workers that start together.
-	responseGap = 100 * time.Millisecond
-	// Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room.
-	marksPerPeriod = 3
-)
+// Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room.
+const marksPerPeriod = 3
 
 func (w *worker) callingPrefix() string { return w.name + "/calling/" }
 func (w *worker) presentPrefix() string { return w.name + "/present/" }
@@ -38,7 +34,7 @@ func (w *worker) callRoll(ctx context.Context, workers []*LeaseInfo) {
 		if workers, _, _ = w.list(ctx, w.membersPrefix()); len(workers) <= tooFew {
 			return
 		}
-		poll := min(waited+minRollPoll, maxRollPoll, w.period()-waited)
+		poll := min(waited+times.MinRollCallPoll, times.MaxRollCallPoll, w.period()-waited)
 		sleep(ctx, poll)
 		waited += poll
 	}
@@ -71,7 +67,7 @@ func (w *worker) attend(ctx context.Context) {
 
 // untilDue waits for a roll call after the revision of a mark, or until that mark is old.
 func (w *worker) untilDue(ctx context.Context, revision int64) bool {
-	sleep(ctx, responseGap)
+	sleep(ctx, times.RollCallGap)
 	fresh, cancel := context.WithTimeout(ctx, w.period()/marksPerPeriod)
 	defer cancel()
 	isCall := func(change Change) bool { return change.Kind == Granted }

@@ -8,18 +8,12 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
-const (
-	// maxOpenClaims limits the open acquires. Without it, the first of many starting workers would ask for every shard.
-	maxOpenClaims = 16
-	// workBackoff is the longest pause after the first failure of the work. It doubles.
-	workBackoff = 200 * time.Millisecond
-	// maxWorkBackoff is the longest pause. Work that has run for this long starts again with the shortest one.
-	maxWorkBackoff = 30 * time.Second
-	// A shard is failing until its next run has lasted for recoveryTime, which exceeds the usual timeouts of a connect.
-	recoveryTime = time.Minute
-)
+// maxOpenClaims limits the open acquires. Without it, the first of many starting workers would ask for every shard.
+const maxOpenClaims = 16
 
 // A claim stands for one shard, from its acquire to its release.
 type claim struct {
@@ -96,12 +90,12 @@ func (s *shards) record(shard int, run failedRun) {
 func (s *shards) recordHang(shard int, started time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	backoff := min(max(2*s.failures[shard].backoff, workBackoff), maxWorkBackoff)
-	if time.Since(started)-s.ProgressTimeout >= maxWorkBackoff {
-		backoff = workBackoff
+	backoff := min(max(2*s.failures[shard].backoff, times.ShardBackoff), times.MaxShardBackoff)
+	if time.Since(started)-s.ProgressTimeout >= times.MaxShardBackoff {
+		backoff = times.ShardBackoff
 	}
 	// The next run cannot prove to be healthy before its own timeout.
-	s.failures[shard] = failedRun{started, time.Now().Add(s.StopTimeout + backoff + s.ProgressTimeout + recoveryTime), backoff}
+	s.failures[shard] = failedRun{started, time.Now().Add(s.StopTimeout + backoff + s.ProgressTimeout + times.ShardRecovery), backoff}
 	return backoff
 }
 
@@ -191,7 +185,7 @@ func (s *shards) acquire(ctx context.Context) (*Lease, int, error) {
 		// A semaphore that an operator has grown has slots that are not shards. The lowest free slot is granted first,
 		// so a later attempt gets a shard once one is free.
 		lease.end(ErrReleased)
-		pause(ctx, groupPause)
+		pause(ctx, times.CampaignPause)
 	}
 }
 
@@ -211,7 +205,7 @@ func (s *shards) hold(ctx context.Context, c *claim, shard int, lease *Lease) (b
 	<-working.Done()
 	// Work that releases its own lease would otherwise run in a tight loop.
 	if lease.Err() == ErrReleased {
-		pause(ctx, groupPause)
+		pause(ctx, times.CampaignPause)
 	}
 	if lease.hasHung() {
 		backoff = s.recordHang(shard, started)
@@ -229,7 +223,7 @@ func (s *shards) hold(ctx context.Context, c *claim, shard int, lease *Lease) (b
 }
 
 func (s *shards) runUntilSuccess(ctx context.Context, shard int, lease *Lease) {
-	for backoff := workBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxWorkBackoff) {
+	for backoff := times.ShardBackoff; ctx.Err() == nil; backoff = min(2*backoff, times.MaxShardBackoff) {
 		started := time.Now()
 		lease.setProgressTimeout(s.ProgressTimeout)
 		err := lease.runWork(ctx, func(ctx context.Context) error { return s.work(ctx, shard, lease) })
@@ -247,11 +241,11 @@ func (s *shards) runUntilSuccess(ctx context.Context, shard int, lease *Lease) {
 			return
 		}
 		s.report(&ShardError{shard, err})
-		if time.Since(started) >= maxWorkBackoff {
-			backoff = workBackoff
+		if time.Since(started) >= times.MaxShardBackoff {
+			backoff = times.ShardBackoff
 		}
 		if ctx.Err() == nil {
-			s.record(shard, failedRun{started: started, until: time.Now().Add(backoff + recoveryTime)})
+			s.record(shard, failedRun{started: started, until: time.Now().Add(backoff + times.ShardRecovery)})
 		}
 		pause(ctx, backoff)
 	}

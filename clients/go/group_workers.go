@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // This file follows the workers of a group, and decides how many shards the worker holds.
@@ -47,7 +49,7 @@ func (w *worker) list(ctx context.Context, prefix string) (leases []*LeaseInfo, 
 	listing, err := w.client.List(ctx, prefix)
 	for callError(err).Retryable {
 		w.report(err)
-		pause(ctx, groupPause)
+		pause(ctx, times.CampaignPause)
 		listing, err = w.client.List(ctx, prefix)
 	}
 	for _, domain := range listing.Domains {
@@ -89,7 +91,7 @@ func (w *worker) followWorkers(ctx context.Context, token int64, resize func(int
 	defer target.close()
 	for err == nil {
 		w.watchWorkers(ctx, workers, revision, func(tokens []int64) { target.update(tokens, token) })
-		pause(ctx, groupPause)
+		pause(ctx, times.CampaignPause)
 		workers, revision, err = w.list(ctx, w.membersPrefix())
 	}
 	return err

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // A lane is a class of calls. Calls of different lanes never wait for each other: they have their own limits, and never
@@ -40,8 +42,6 @@ const (
 	maxWrites = 256
 	// joinTime is the longest time for which a join counts as a write. A node does not report when it queues a request.
 	joinTime = 250 * time.Millisecond
-	// pollRound is the time in which all unary long polls get a turn. A waiter without a poll for 5 s leaves its queue.
-	pollRound = 3 * time.Second
 	// minPoll is the shortest timeout of such a poll. It leaves the node time to commit the request.
 	minPoll = 400 * time.Millisecond
 )
@@ -65,7 +65,7 @@ func (l *limiter) enter(ctx context.Context, r *rpc) (waited bool, failure *Erro
 	defer l.waiting.Add(-1)
 	// An attempt without time to succeed would mark a healthy endpoint as silent.
 	left := time.Until(r.deadline)
-	timer := time.NewTimer(max(left-minAttempt, left/2))
+	timer := time.NewTimer(max(left-times.MinAttempt, left/2))
 	defer timer.Stop()
 	select {
 	case l.admitted <- struct{}{}:
@@ -91,5 +91,5 @@ func (l *limiter) leaveWithin(d time.Duration) (leave func()) {
 // pollTime returns the share of a round for a long poll that has entered.
 func (l *limiter) pollTime() time.Duration {
 	demand := int64(len(l.admitted)) + l.waiting.Load()
-	return max(pollRound*time.Duration(cap(l.admitted))/time.Duration(demand), minPoll)
+	return max(times.PollRound*time.Duration(cap(l.admitted))/time.Duration(demand), minPoll)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // LeaseInfo describes a lease as the cluster granted it.
@@ -85,7 +86,7 @@ type Lease struct {
 // safeTime returns how long a confirmed call keeps a lease safe, counted from just before its send. It leaves 1 % for
 // the rates of the clocks, and a margin for the time between the holder's check and its action.
 func safeTime(ttl time.Duration) time.Duration {
-	return ttl - ttl/100 - max(50*time.Millisecond, ttl/50)
+	return ttl - ttl/100 - max(times.MinMargin, ttl/50)
 }
 
 // hold starts to renew a lease whose last confirmed call was sent at sentAt.

@@ -14,25 +14,7 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
-)
-
-const (
-	// lifelineWait is how long an acquire waits for the first attempt.
-	lifelineWait = time.Second
-	// lifelineLinger is how long an unused lifeline stays open, so that short leases do not cost a handshake each.
-	lifelineLinger = 30 * time.Second
-	// A node relies on both limits to tell whether its own delay has caused a close.
-	lifelineOpenTimeout = 3 * time.Second
-	lifelineIdleTimeout = 25 * time.Second
-	lifelineBackoff     = 250 * time.Millisecond
-	maxLifelineBackoff  = 8 * time.Second
-	oldNodePause        = 80 * time.Second
-	// An attempt that fails after slowLifeline may have met an overloaded node, so the next one backs off.
-	slowLifeline = 2 * time.Second
-	// The leader ignores a renewal within breakSettleTime of a close, because it may have been sent before a death.
-	breakSettleTime = 200 * time.Millisecond
-	// A break of up to harmlessBreak cannot have used up a grace.
-	harmlessBreak = 500 * time.Millisecond
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // lifeline keeps a stream open while a lease with a crash grace is held or awaited. The stream's close tells the cluster
@@ -80,7 +62,7 @@ func (l *lifeline) use(ctx context.Context) string {
 	l.mu.Unlock()
 	select {
 	case <-run.tried.Done():
-	case <-time.After(lifelineWait):
+	case <-time.After(times.LifelineStart):
 	case <-ctx.Done():
 	}
 	return run.id
@@ -123,20 +105,20 @@ func (r *lifelineRun) keepOpen(ctx context.Context) {
 	t, all := r.transport, r.transport.endpoints.all
 	route := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(t.addresses)), ",")))
 	request := pb.LifelineRequest{ID: r.id, Route: fmt.Sprintf("%x", route)}
-	backoff, wasEverConfirmed := lifelineBackoff, false
+	backoff, wasEverConfirmed := times.LifelineBackoff, false
 	var brokenAt time.Time
 	for turn := t.endpoints.chooseFollower(); ctx.Err() == nil; turn++ {
-		if t.tokens.await(ctx, firstAttempt) != nil {
+		if t.tokens.await(ctx, times.FirstAttempt) != nil {
 			continue
 		}
 		request.Number++
 		isConfirmed, startedAt := false, time.Now()
 		failure := r.attempt(ctx, all[turn%len(all)], request, func() {
-			if !brokenAt.IsZero() && time.Since(brokenAt) > harmlessBreak {
+			if !brokenAt.IsZero() && time.Since(brokenAt) > times.LifelineHarmless {
 				r.renewer.lifelineResumed()
 			}
 			isConfirmed, wasEverConfirmed, request.Resumed = true, true, false
-			backoff, brokenAt = lifelineBackoff, time.Time{}
+			backoff, brokenAt = times.LifelineBackoff, time.Time{}
 			r.markTried()
 		})
 		r.markTried()
@@ -145,20 +127,20 @@ func (r *lifelineRun) keepOpen(ctx context.Context) {
 		case ctx.Err() != nil:
 		case !wasEverConfirmed && (failure.status == http.StatusNotFound || failure.status == http.StatusNotImplemented):
 			r.warnOfOldNode()
-			pause(ctx, oldNodePause)
+			pause(ctx, times.LifelineRejected)
 		case failure.Code == "QUOTA_EXCEEDED", failure.Code == "INVALID_REQUEST":
 			// A cluster below version 7 responds with the second.
 			r.warnIfLasting(failure)
-			pause(ctx, oldNodePause)
+			pause(ctx, times.LifelineRejected)
 		case failure.Code != CodeUnreachable && failure.Code != CodeUnexpectedAnswer,
-			!isConfirmed && time.Since(startedAt) >= slowLifeline:
+			!isConfirmed && time.Since(startedAt) >= times.LifelineSlow:
 			// A node does not report a stream that it has ended itself.
 			r.warnIfLasting(failure)
 			sleep(ctx, backoff-jitter(backoff/2)+jitter(spread))
-			backoff = min(2*backoff, maxLifelineBackoff)
+			backoff = min(2*backoff, times.MaxLifelineBackoff)
 		default:
 			request.Resumed = wasEverConfirmed
-			delay := lifelineBackoff - jitter(lifelineBackoff/2)
+			delay := times.LifelineBackoff - jitter(times.LifelineBackoff/2)
 			if isConfirmed {
 				delay, brokenAt = 0, time.Now()
 				r.renewer.lifelineBroke()
@@ -183,7 +165,7 @@ func (r *lifelineRun) attempt(ctx context.Context, to *endpoint, request pb.Life
 	t := r.transport
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	timer := time.AfterFunc(lifelineOpenTimeout, cancel)
+	timer := time.AfterFunc(times.LifelineOpen, cancel)
 	defer timer.Stop()
 	x := t.newExchange(ctx, to, reads)
 	x.keepsEndpoint = true
@@ -207,7 +189,7 @@ func (r *lifelineRun) attempt(ctx context.Context, to *endpoint, request pb.Life
 		if json.Unmarshal(data, &message) != nil || message.Header.NodeID == "" {
 			return unexpected("the response is not one of a Fencepost node")
 		}
-		timer.Reset(lifelineIdleTimeout)
+		timer.Reset(times.LifelineSilence)
 		r.pace = fromMillis(message.Header.PaceMs)
 		confirmed()
 	}

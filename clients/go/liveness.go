@@ -10,11 +10,11 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 const (
-	livenessTick = 250 * time.Millisecond
-	checkTimeout = 4 * time.Second
+	livenessTick = times.MinPace
 	// After minCheckTicks quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next.
 	minCheckTicks = 2
 	// After silentFactor times as long, an endpoint that responds promptly is better even if it names the same leader.
@@ -198,15 +198,15 @@ func (l *liveness) check(ctx context.Context, at *endpoint, domain string, sentA
 
 // askForLeader makes a local Verify, which is the cheapest call with a header. It returns "" after a failure.
 func (l *liveness) askForLeader(ctx context.Context, at *endpoint, domain string) string {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, times.LivenessCheck)
 	defer cancel()
-	if l.transport.tokens.await(ctx, checkTimeout) != nil {
+	if l.transport.tokens.await(ctx, times.LivenessCheck) != nil {
 		return ""
 	}
 	x := l.transport.newExchange(ctx, at, probes)
 	x.keepsEndpoint = true
 	request := pb.VerifyRequest{Lease: &pb.LeaseRef{Domain: domain, Token: 1}, Freshness: "FRESHNESS_LOCAL"}
-	body, failure := x.post("Verify", "application/json", encode(request), checkTimeout)
+	body, failure := x.post("Verify", "application/json", encode(request), times.LivenessCheck)
 	if failure != nil {
 		return ""
 	}

@@ -11,20 +11,11 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
 
-const (
-	// firstMessageTimeout limits the wait for the message with which a node starts every watch.
-	firstMessageTimeout = 4 * time.Second
-	// idleWatchTimeout exceeds the 10 s after which a node reports progress on an idle watch.
-	idleWatchTimeout = 15 * time.Second
-	// watchPause is the longest pause before a broken watch is replaced.
-	watchPause = 400 * time.Millisecond
-	// A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds.
-	maxWatchSpread = 1500 * time.Millisecond
-	// endOfStreamFlag marks the last envelope of a Connect stream.
-	endOfStreamFlag = 0x02
-)
+// endOfStreamFlag marks the last envelope of a Connect stream.
+const endOfStreamFlag = 0x02
 
 // Observation holds the changes since the previous one.
 type Observation struct {
@@ -130,10 +121,10 @@ func (w *watcher) run(ctx context.Context) error {
 		}
 		// All watches of a node end together. Most of the call timeout is left for the attempts.
 		if worked {
-			sleep(ctx, jitter(min(t.liveness.spread(), maxWatchSpread, t.callTimeout/4)))
+			sleep(ctx, jitter(min(t.liveness.spread(), times.MaxWatchSpread, t.callTimeout/4)))
 		}
 		if failure.cause != errMoved {
-			pause(ctx, watchPause)
+			pause(ctx, times.WatchPause)
 		}
 	}
 	return contextError(ctx)
@@ -208,7 +199,7 @@ func changesOf(message *pb.WatchResponse) (changes []Change) {
 
 // watch passes the messages of one Watch stream to handle, until handle returns false or the stream ends.
 func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
-	if failure := t.tokens.await(ctx, firstAttempt); failure != nil {
+	if failure := t.tokens.await(ctx, times.FirstAttempt); failure != nil {
 		return failure
 	}
 	ctx, untrack := t.liveness.track(ctx, to, request)
@@ -216,7 +207,7 @@ func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchReq
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	limit := func(d time.Duration) *time.Timer { return time.AfterFunc(d, func() { cancel(silence(d)) }) }
-	timer := limit(firstMessageTimeout)
+	timer := limit(times.WatchFirstMessage)
 	defer func() { timer.Stop() }()
 
 	x := t.newExchange(ctx, to, reads)
@@ -236,7 +227,7 @@ func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchReq
 		if failure != nil || !handle(message) {
 			return failure
 		}
-		timer = limit(idleWatchTimeout)
+		timer = limit(times.WatchSilence)
 	}
 }
 

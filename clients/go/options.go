@@ -5,6 +5,8 @@ import (
 	"math"
 	"time"
 	"unicode/utf8"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // Forever is the value of [Options.Wait] for a wait that only the context ends.
@@ -45,7 +47,6 @@ type Options struct {
 }
 
 const (
-	defaultTTL       = 15 * time.Second
 	day              = 24 * time.Hour
 	maxSlots         = 1000
 	maxMetadataBytes = 4096
@@ -61,8 +62,8 @@ func (o Options) problems(domain string) []string {
 	problems := domainProblems(domain, maxBytes)
 	// The lower bounds catch a number without a unit, which counts nanoseconds.
 	problems = append(problems, ttlProblems(o.TTL)...)
-	problems = append(problems, rangeProblems("CoolDown", o.CoolDown, time.Millisecond, 10*time.Minute)...)
-	problems = append(problems, rangeProblems("MinHold", o.MinHold, time.Millisecond, day)...)
+	problems = append(problems, rangeProblems("CoolDown", o.CoolDown, time.Millisecond, times.MaxCoolDown)...)
+	problems = append(problems, rangeProblems("MinHold", o.MinHold, time.Millisecond, times.MaxMinHold)...)
 	problems = append(problems, takeoverProblems(o.CrashGrace, o.ProgressTimeout)...)
 	if o.Wait != 0 && o.Wait < time.Millisecond {
 		problems = append(problems, durationProblem("Wait", o.Wait, "0, at least 1ms, or Forever"))
@@ -88,12 +89,12 @@ func (o Options) problems(domain string) []string {
 }
 
 func takeoverProblems(crashGrace, progressTimeout time.Duration) []string {
-	problems := rangeProblems("CrashGrace", crashGrace, time.Second, 10*time.Minute)
+	problems := rangeProblems("CrashGrace", crashGrace, times.MinCrashGrace, times.MaxCrashGrace)
 	return append(problems, rangeProblems("ProgressTimeout", progressTimeout, time.Millisecond, 30*day)...)
 }
 
 func ttlProblems(ttl time.Duration) []string {
-	if ttl != 0 && (ttl < time.Millisecond || ttl > day) {
+	if ttl != 0 && (ttl < time.Millisecond || ttl > times.MaxTTL) {
 		return []string{durationProblem("TTL", ttl, "from the cluster's minimum (3 s by default) to 24h")}
 	}
 	return nil

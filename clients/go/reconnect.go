@@ -3,20 +3,19 @@ package fencepost
 import (
 	"net/http"
 	"time"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // This file decides when an endpoint gets new connections. Behind a load balancer, the open ones may lead to a silent or
 // isolated node, and only a new one can reach another. But a handshake costs a slow node or link more than many calls.
-
-// maxSilence is how long a connection may stay without a response, and still count as merely slow.
-const maxSilence = 900 * time.Millisecond
 
 // needsNewConnection takes the number of the endpoint's silences in a row.
 func (x *exchange) needsNewConnection(failure *Error, inARow int) bool {
 	switch failure.Code {
 	case CodeUnreachable:
 		waited, timedOut := failure.cause.(silence)
-		return !timedOut || time.Duration(waited) >= maxSilence || inARow > 1
+		return !timedOut || time.Duration(waited) >= times.ConnectionSilence || inARow > 1
 	case codeTimedOut, "NO_LEADER", "TOO_MANY_HELD_CALLS", "NODE_BEHIND":
 		// An election gives these errors to a whole fleet at once.
 		return len(x.addresses) == 1 || x.liveness.spread() == 0
@@ -45,7 +44,7 @@ func (x *exchange) whenOverdue(r *rpc, then func()) (stop func() bool) {
 // leaveSilentRenewals precedes each renewal, because an overdue one has not timed out.
 func (t *transport) leaveSilentRenewals(at *endpoint) {
 	since := at.renewingSince.Load()
-	if since != nil && time.Since(*since) >= maxSilence && at.renewingSince.CompareAndSwap(since, nil) {
+	if since != nil && time.Since(*since) >= times.ConnectionSilence && at.renewingSince.CompareAndSwap(since, nil) {
 		at.silences.Add(1)
 		at.pipeline.fallBackUnlessProven()
 		t.reconnect(at, renewals, at.renewalPool.Load())

@@ -8,15 +8,11 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 const (
 	maxRenewLeases = 1000
-	// maxCheckInterval bounds the time in which the loop notices a suspend, during which Go's timers stop.
-	maxCheckInterval = time.Second
-	// renewBackoff is the delay after the second failure in a row. It then doubles. The first is retried at once.
-	renewBackoff    = 50 * time.Millisecond
-	maxRenewBackoff = time.Second
 	// maxSplitAgain is the number of denied leases up to which each retry splits them again, because the role for some
 	// of them may have returned.
 	maxSplitAgain = 32
@@ -67,7 +63,7 @@ func (r *renewer) add(lease *Lease, sentAt, now time.Duration) bool {
 	added.confirmed(sentAt)
 	r.renewals = append(r.renewals, added)
 	if r.wakeAt == Forever {
-		// The loop sleeps for longer than maxCheckInterval only while it has no lease.
+		// The loop sleeps for longer than times.ClockCheck only while it has no lease.
 		r.wakeBy(0)
 	}
 	r.wakeBy(min(added.due, now+checkInterval(lease.ttl)))
@@ -103,8 +99,8 @@ func (r *renewer) shortestGrace() time.Duration {
 
 // lifelineBroke schedules a renewal, which saves the leases even if no lifeline can be opened.
 func (r *renewer) lifelineBroke() {
-	settled := r.transport.now() + breakSettleTime
-	at := settled + jitter(harmlessBreak-breakSettleTime)
+	settled := r.transport.now() + times.LifelineSettle
+	at := settled + jitter(times.LifelineHarmless-times.LifelineSettle)
 	r.eachWithGrace(func(each *renewal) {
 		each.lease.update(func() { each.lease.jeopardy.begin(settled) })
 		each.renewBy(at)
@@ -158,7 +154,7 @@ func (r *renewer) step(ctx context.Context) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	clocks := r.transport.moment()
-	now, delay := clocks.time, maxCheckInterval
+	now, delay := clocks.time, times.ClockCheck
 	var allowed, denied []*renewal
 	r.renewals = slices.DeleteFunc(r.renewals, func(each *renewal) bool {
 		left, jeopardyOver, _ := each.lease.check(clocks)
@@ -314,7 +310,7 @@ func (e *renewal) failed(failure *Error, now time.Duration) {
 	e.failures++
 	var backoff time.Duration
 	if e.failures > 1 {
-		backoff = min(renewBackoff<<min(e.failures-2, 10), maxRenewBackoff)
+		backoff = min(times.RenewBackoff<<min(e.failures-2, 10), times.MaxRenewBackoff)
 	}
 	e.earliest = now + backoff/2
 	e.due = e.earliest + jitter(backoff/2)

@@ -7,16 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
-)
 
-const (
-	// firstAttempt is the timeout of the first attempt of a call that has no TTL to go by.
-	firstAttempt = time.Second
-	maxAttempt   = 8 * time.Second
-	// minAttempt is the least time in which a retry starts. With less, its timeout would hide the real error.
-	minAttempt = 150 * time.Millisecond
-	// roundPause is the pause after every endpoint has failed.
-	roundPause = 100 * time.Millisecond
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // timing holds the time limits of one call.
@@ -56,19 +48,19 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 		}
 		// Longer timeouts keep the retries from adding load to a cluster that is already slow.
 		if timeout == limits.attempt && time.Since(started) >= timeout/2 {
-			limits.attempt = min(2*timeout, maxAttempt)
+			limits.attempt = min(2*timeout, times.MaxAttempt)
 		}
 		// A node's retry delay applies to that node, so it is capped until each endpoint could have been tried.
-		delay := min(failure.retryDelay, roundPause)
+		delay := min(failure.retryDelay, times.RoundPause)
 		if count >= len(t.endpoints.all) {
-			delay = max(failure.retryDelay, roundPause)
+			delay = max(failure.retryDelay, times.RoundPause)
 		}
 		// All waiters of a node fail together. The spread ends within the poll's own timeout, so the position is kept.
 		var spread time.Duration
 		if count == 1 {
 			spread = jitter(max(min(limits.slack, r.timeout-time.Since(started), time.Until(r.deadline)/2), 0))
 		}
-		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(r.deadline) < delay+minAttempt {
+		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(r.deadline) < delay+times.MinAttempt {
 			return result, t.withNextStep(failures.summary())
 		}
 		sleep(ctx, spread+delay*3/4+jitter(delay/2))

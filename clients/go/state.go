@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // State is the state of a [Lease]. [StateLost] and [StateReleased] are final.
@@ -63,7 +65,7 @@ func (l *Lease) check(now moment) (left time.Duration, jeopardyOver <-chan struc
 }
 
 // checkInterval is the longest time between the renewer's checks of a lease. Any further time counts as a pause.
-func checkInterval(ttl time.Duration) time.Duration { return min(ttl/10, maxCheckInterval) }
+func checkInterval(ttl time.Duration) time.Duration { return min(ttl/10, times.ClockCheck) }
 
 // jeopardy detects pauses and clock jumps between the checks of one lease. The lease's mutex guards it.
 type jeopardy struct {

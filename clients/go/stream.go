@@ -12,6 +12,7 @@ import (
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 	"fencepost.invalid/fencepost/internal/protobuf"
+	"fencepost.invalid/fencepost/internal/times"
 	"fencepost.invalid/fencepost/internal/websocket"
 )
 
@@ -77,7 +78,7 @@ func (p *pipeline) openStream(bearer string) *stream {
 		wakeUp: make(chan struct{}, 1),
 		open:   map[uint32]*operation{},
 	}
-	s.idle = s.after(idleTimeout, func() {
+	s.idle = s.after(times.HTTPIdle, func() {
 		if s.callers == 0 {
 			s.retire()
 		}
@@ -122,7 +123,7 @@ func (s *stream) finish(op *operation, body any, err error) {
 	if s.callers--; s.callers == 0 && s.retired {
 		s.close()
 	} else if s.callers == 0 {
-		s.idle.Reset(idleTimeout)
+		s.idle.Reset(times.HTTPIdle)
 	}
 }
 

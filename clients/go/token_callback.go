@@ -12,18 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
-)
 
-const (
-	// callbackLimit is the time after which a run of the callback is abandoned.
-	callbackLimit = 30 * time.Second
-	// callbackPause is the least pause between two runs. It doubles with each failure.
-	callbackPause    = time.Second
-	maxCallbackPause = 16 * time.Second
-	// assumedLifetime is that of a token without an expiry, or with one that this machine's clock has already passed.
-	assumedLifetime = 2 * time.Minute
-	// A denial is final if its token has replaced a denied one within finalDenial.
-	finalDenial = 5 * time.Second
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 var bearerInText = regexp.MustCompile(`fpbt_[\w-]{16,}|` + jwtStart + `(\.[\w-]*)?`)
@@ -98,7 +88,7 @@ func (c *tokenCallback) isUsable() bool {
 
 // run does not rely on the callback to observe its context.
 func (c *tokenCallback) run() {
-	ctx, cancel := context.WithTimeoutCause(c.connected, callbackLimit, fmt.Errorf("it has not returned within %v", callbackLimit))
+	ctx, cancel := context.WithTimeoutCause(c.connected, times.BearerCallback, fmt.Errorf("it has not returned within %v", times.BearerCallback))
 	defer cancel()
 	tokens, failures := make(chan string, 1), make(chan error, 1)
 	go func() {
@@ -122,16 +112,16 @@ func (c *tokenCallback) run() {
 func (c *tokenCallback) accept(token string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, lifetime := time.Now(), assumedLifetime
+	now, lifetime := time.Now(), times.BearerLifetime
 	c.expiresAt, c.finalUntil = time.Time{}, time.Time{}
 	// This machine's clock may be wrong, so the nodes decide about a token that seems to have expired already.
 	if expiry := expiryOf(token); expiry.After(now) {
 		c.expiresAt, lifetime = expiry, expiry.Sub(now)
 	}
 	if c.denied {
-		c.finalUntil = now.Add(finalDenial)
+		c.finalUntil = now.Add(times.FinalDenial)
 	}
-	c.refreshAt, c.pausedUntil = now.Add(lifetime/5*2+jitter(lifetime/5)), now.Add(callbackPause)
+	c.refreshAt, c.pausedUntil = now.Add(lifetime/5*2+jitter(lifetime/5)), now.Add(times.BearerPause)
 	c.token, c.problem, c.pause = token, "", 0
 	c.running, c.denied = false, false
 	close(c.arrived)
@@ -142,7 +132,7 @@ func (c *tokenCallback) fail(err error) {
 	problem := "the source of bearer tokens failed: " + bearerInText.ReplaceAllString(err.Error(), "***")
 	c.mu.Lock()
 	isFirst := c.problem == ""
-	c.pause = min(max(2*c.pause, callbackPause), maxCallbackPause)
+	c.pause = min(max(2*c.pause, times.BearerPause), times.MaxBearerPause)
 	c.running, c.problem, c.pausedUntil = false, problem, time.Now().Add(c.pause+jitter(c.pause/2))
 	c.mu.Unlock()
 	if isFirst && c.connected.Err() == nil {

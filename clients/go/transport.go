@@ -12,13 +12,11 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // maxMessageBytes leaves room for a page of 1 MiB, which JSON's names and escapes can make several times larger.
 const maxMessageBytes = 16 << 20
-
-// surveyTimeout is how long the first acquire waits for the cluster names behind all endpoints.
-const surveyTimeout = 500 * time.Millisecond
 
 // transport sends single attempts, on a stream if it can, and otherwise as unary calls.
 type transport struct {
@@ -43,7 +41,7 @@ func newTransport(s settings, now clock) *transport {
 		now:        now,
 		changes:    newLimiter(maxWrites),
 		joins:      newLimiter(maxWrites),
-		minTimeout: 400 * time.Millisecond,
+		minTimeout: times.MinLeaseAttempt,
 		surveying:  make(chan struct{}, 1),
 	}
 	t.liveness.transport, t.liveness.pace = t, 1
@@ -53,7 +51,7 @@ func newTransport(s settings, now clock) *transport {
 
 // attemptTimeout leaves time to try other nodes before a lease with this TTL is lost.
 func (t *transport) attemptTimeout(ttl time.Duration) time.Duration {
-	return max(min(ttl/6, 2*time.Second), t.minTimeout)
+	return max(min(ttl/6, times.MaxLeaseAttempt), t.minTimeout)
 }
 
 // rpc is a request with the limits of its next attempt.
@@ -232,7 +230,7 @@ func (t *transport) requireOneCluster(ctx context.Context, domain string) error 
 			probes.Add(1)
 			go func() {
 				defer probes.Done()
-				t.identify(ctx, each, domain, min(max(surveyTimeout, t.minTimeout), t.callTimeout/4))
+				t.identify(ctx, each, domain, min(max(times.Survey, t.minTimeout), t.callTimeout/4))
 			}()
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // DomainInfo is the state of one domain.
@@ -105,6 +106,6 @@ func read[R response](ctx context.Context, c *Client, method string, request any
 	}
 	defer finish()
 	r := rpc{method: method, request: request, lane: reads}
-	got, err := call[R](ctx, c.transport, r, timing{total: c.transport.callTimeout, attempt: firstAttempt})
+	got, err := call[R](ctx, c.transport, r, timing{total: c.transport.callTimeout, attempt: times.FirstAttempt})
 	return got.body, err
 }

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// firstWarning limits a long wait's first call. A wrong endpoint is then reported before the call timeout has passed.
-const firstWarning = 3 * time.Second
-
 // waitWarnings limits the warnings of one client to one a minute, because an outage hits all of its waits at once.
 type waitWarnings struct{ quietUntil atomic.Int64 }
 

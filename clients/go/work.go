@@ -5,14 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
-)
 
-const (
-	// closeStopTimeout is how long Close waits for work. Renewals have ended by then, and a 3 s lease has about this
-	// much time left.
-	closeStopTimeout = 2 * time.Second
-	// leaderStopTimeout is how long a leader may run after its loss without a warning.
-	leaderStopTimeout = 4 * time.Second
+	"fencepost.invalid/fencepost/internal/times"
 )
 
 // beginWork records that work runs until the holder releases the lease, so that Close waits for it.
@@ -32,7 +26,7 @@ func isFailure(ctx context.Context, err error) bool {
 // awaitWork waits for the work under leases that have ended, and so lets their releases start. The wait has a limit,
 // because the work itself may have called Close.
 func awaitWork(leases []*Lease) {
-	deadline := time.Now().Add(closeStopTimeout)
+	deadline := time.Now().Add(times.CloseWork)
 	for _, lease := range leases {
 		if lease.work == nil || lease.Err() != ErrClosed {
 			continue
@@ -41,7 +35,7 @@ func awaitWork(leases []*Lease) {
 			lease.endWork()
 			slog.Warn("fencepost: the work still runs after the close of the client, and its lease is released: make the "+
 				"work return when its context ends, or close the client after the work",
-				"domain", lease.ref.Domain, "waited", closeStopTimeout)
+				"domain", lease.ref.Domain, "waited", times.CloseWork)
 		}
 	}
 }
@@ -53,9 +47,9 @@ func watchLeader(lease *Lease) (returned func()) {
 		if !errors.Is(lease.Err(), ErrLost) {
 			return
 		}
-		if sleep(leading, leaderStopTimeout); leading.Err() == nil {
+		if sleep(leading, times.LeaderStop); leading.Err() == nil {
 			slog.Warn("fencepost: the leader still runs after the loss of its lease, and blocks the next campaign: "+
-				"make it return when its context ends", "domain", lease.ref.Domain, "waited", leaderStopTimeout)
+				"make it return when its context ends", "domain", lease.ref.Domain, "waited", times.LeaderStop)
 		}
 	})
 	return cancel

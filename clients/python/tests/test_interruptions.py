@@ -12,7 +12,7 @@ from scripted import granted
 from support import LIMIT, until
 
 import fencepost
-from fencepost import _engine
+from fencepost import _times
 
 # A trace function runs between two lines of the main thread, as a signal handler does.
 AT_EACH_LINE = """
@@ -45,7 +45,7 @@ def test_a_handler_can_end_a_lease_at_any_line(node, case):
 
 
 def test_release_and_close_return_while_the_engine_is_blocked(node, pool, monkeypatch):
-    monkeypatch.setattr(_engine, "_CLEANUP_WAIT", 0.1)
+    monkeypatch.setattr(_times, "CLOSE_CLEANUP", 0.1)
     client, unblock = fencepost.Client(node.address), threading.Event()
     lease = client.acquire("a", ttl=3600)
     client._engine().call_timeout = 0.1
@@ -59,7 +59,7 @@ def test_release_and_close_return_while_the_engine_is_blocked(node, pool, monkey
 
 
 def test_every_wait_ends_while_the_engine_is_blocked(node, pool, monkeypatch):
-    monkeypatch.setattr(_engine, "_CLEANUP_WAIT", 0.1)
+    monkeypatch.setattr(_times, "CLOSE_CLEANUP", 0.1)
     client, other, unblock = fencepost.Client(node.address), fencepost.AsyncClient(node.address), threading.Event()
     leases = client.acquire("a", ttl=3), asyncio.run(other.acquire("b", ttl=3))
     for engine in (client._engine(), other._engine()):

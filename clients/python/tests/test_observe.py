@@ -7,7 +7,7 @@ from scripted import ScriptedNode, abort
 from support import LIMIT, until
 
 import fencepost
-from fencepost import _observe, _pipeline_channel
+from fencepost import _observe, _times
 from fencepost.v1 import lease_pb2 as pb
 
 
@@ -32,7 +32,7 @@ def serve(node: ScriptedNode, streams: dict[int, list[pb.WatchResponse]]) -> lis
 
 
 def test_a_silent_watch_resumes_before_its_incomplete_revision(node, scripted, monkeypatch):
-    monkeypatch.setattr(_pipeline_channel, "_WATCH_SILENCE", 0.3)
+    monkeypatch.setattr(_times, "WATCH_SILENCE", 0.3)
     serve(node, {5: [message(node, 5, 5, 6)], 6: [message(node, 5, 6), message(node, 6, 6)], 7: []})
     items = ([change.revision for change in each.changes] for each in scripted.observe(from_revision=5) if each.changes)
     assert [next(items), next(items)] == [[5], [6, 6]]

@@ -9,6 +9,7 @@ from scripted import ScriptedNode, fail, granted, live
 from support import LIMIT, until
 
 import fencepost
+from fencepost import _times
 from fencepost.v1 import lease_pb2 as pb
 
 
@@ -236,7 +237,7 @@ def test_a_failure_after_a_possible_effect_has_an_unknown_outcome(node, scripted
 
 
 def test_endpoints_of_two_clusters_get_no_acquire(node, monkeypatch):
-    monkeypatch.setattr(fencepost._retry, "_SURVEY", LIMIT)
+    monkeypatch.setattr(_times, "SURVEY", LIMIT)
     with ScriptedNode() as foreign, fencepost.Client([node.address, foreign.address]) as client:
         foreign.header.update(cluster="other", incarnation="b", revision=900)
         with pytest.raises(fencepost.UnexpectedResponseError, match="two clusters"):

@@ -8,7 +8,7 @@ from scripted import abort, granted
 from support import LIMIT, until
 
 import fencepost
-from fencepost import _endpoints, _lifeline
+from fencepost import _times
 from fencepost.v1 import lease_pb2 as pb
 
 
@@ -35,7 +35,7 @@ def test_invalid_options(scripted, options):
 
 
 def test_an_unused_lifeline_closes_and_the_next_has_a_new_id(node, scripted, streams, monkeypatch):
-    monkeypatch.setattr(_lifeline, "_LINGER", 0)
+    monkeypatch.setattr(_times, "LIFELINE_LINGER", 0)
     with scripted.leases(["a", "b"], crash_grace=1):
         until(lambda: streams)
     assert streams[0].wait(LIMIT)
@@ -45,7 +45,7 @@ def test_an_unused_lifeline_closes_and_the_next_has_a_new_id(node, scripted, str
 
 
 def test_a_silent_stream_is_resumed(node, scripted, streams, monkeypatch):
-    monkeypatch.setattr(_endpoints, "_LIFELINE_SILENCE", 0.1)
+    monkeypatch.setattr(_times, "LIFELINE_SILENCE", 0.1)
     scripted.acquire("a", ttl=600, crash_grace=1)
     until(lambda: len(streams) > 1 and node.received["Renew"])
     assert [(each.number, each.resumed) for each in node.received["Lifeline"][:2]] == [(1, False), (2, True)]

@@ -16,7 +16,7 @@ from hyperframe.frame import GoAwayFrame
 from support import LIMIT
 
 import fencepost
-from fencepost import _engine, _fork
+from fencepost import _engine, _fork, _times
 from fencepost._grpc import channel, connection, resolver
 from fencepost._grpc.call import MAX_MESSAGE, TIMED_OUT
 from fencepost._grpc.link import Target
@@ -163,8 +163,8 @@ def test_a_deadline_is_sent_and_resets_its_stream(rig):
 
 
 def test_a_ping_without_a_response_ends_the_connection(rig, monkeypatch):
-    monkeypatch.setattr(connection, "_KEEPALIVE", 0.01)
-    monkeypatch.setattr(connection, "_PING_TIMEOUT", 0.01)
+    monkeypatch.setattr(_times, "KEEPALIVE", 0.01)
+    monkeypatch.setattr(_times, "KEEPALIVE_TIMEOUT", 0.01)
     result = rig.call()
     rig.accept().flush()
     assert "no response to a ping" in result().details

@@ -5,7 +5,7 @@ import math
 import uuid
 from collections.abc import Callable
 
-from . import _clock
+from . import _clock, _times
 from ._errors import ClusterError, FencepostError, NotGrantedError, UnexpectedResponseError
 from ._lifeline import Lifeline
 from ._options import DAY, LeaseRequest, milliseconds
@@ -13,13 +13,6 @@ from ._retry import Reply, Transport, pause
 from ._views import optional_lease_info, reason_of, ref_of
 from ._warnings import WaitWarnings, Warn
 from .v1 import lease_pb2 as pb
-
-_PAUSE = 0.2
-# The timeout of the long poll after a `queued` response, in seconds. A waiter without an open call keeps its position
-# for 5 s, so there is time to try another node if this one stops responding.
-_LONG_POLL = 4.0
-# The limit of a long wait's first call, in seconds. A wrong setting is then reported before `call_timeout` has passed.
-_FIRST_WARNING = 3.0
 
 
 class Acquisition:
@@ -92,8 +85,8 @@ class Acquisition:
                 self._give_up(request)
                 if _clock.now() >= self._ends_at:
                     message = f"{request.domain}: the request ended before its grant could be used."
-                    raise ClusterError(message, "TIMED_OUT", "unknown", _PAUSE)
-            await pause(_PAUSE)
+                    raise ClusterError(message, "TIMED_OUT", "unknown", _times.ACQUIRE_PAUSE)
+            await pause(_times.ACQUIRE_PAUSE)
 
     def _give_up(self, request: pb.AcquireRequest) -> None:
         self._withdrawn = True
@@ -102,7 +95,7 @@ class Acquisition:
     async def _read_revision(self) -> None:
         """The cluster needs a `seen_revision` to reject a delayed copy of a request that it has forgotten."""
         request = pb.GetRequest(domain=self._wanted.domain, freshness=pb.FRESHNESS_LOCAL)
-        limit = _FIRST_WARNING if self._wanted.wait > 2 * _FIRST_WARNING else math.inf
+        limit = _times.FIRST_WARNING if self._wanted.wait > 2 * _times.FIRST_WARNING else math.inf
         while not self._transport.seen_revision:
             try:
                 await self._transport.call(request, pb.GetResponse, min(limit, self._time_for_call()))
@@ -136,7 +129,7 @@ class Acquisition:
         queued, slack = False, 0.0
         while True:
             earlier, self._recorded = self._recorded, True
-            first_attempt = _LONG_POLL if queued else _clock.attempt_timeout(self._wanted.ttl)
+            first_attempt = _times.POLL_TIMEOUT if queued else _clock.attempt_timeout(self._wanted.ttl)
             timeout = self._time_for_call()
             try:
                 reply = await self._transport.call(
@@ -156,7 +149,7 @@ class Acquisition:
                 case "queued":
                     queued, slack = True, response.queued.slack_ms / 1000
                     # The cluster ends the wait itself, unless the request reached it late.
-                    if _clock.now() >= self._wait_ends_at + min(_LONG_POLL, self._call_timeout / 2):
+                    if _clock.now() >= self._wait_ends_at + min(_times.POLL_TIMEOUT, self._call_timeout / 2):
                         raise NotGrantedError(request.domain, "wait_over", optional_lease_info(response.queued.current))
                 case "not_granted":
                     reason = reason_of(response.not_granted)
@@ -216,7 +209,7 @@ class Acquisition:
         if not error.retryable or _clock.now() >= self._wait_ends_at:
             raise error
         self._warn(error)
-        await pause(_PAUSE)
+        await pause(_times.ACQUIRE_PAUSE)
 
     def _time_for_call(self) -> float:
         return max(0.001, min(self._call_timeout, self._ends_at - _clock.now()))

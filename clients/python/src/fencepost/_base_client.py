@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from datetime import timedelta
 
+from . import _times
 from ._engine import Engine
 from ._errors import ClosedError
 from ._fork import Process, this_process
@@ -32,7 +33,7 @@ class BaseClient:
         bearer_token: str | None = None,
         bearer_token_file: FilePath | None = None,
         bearer_token_callback: Callable[[], str] | None = None,
-        call_timeout: float | timedelta = 30,
+        call_timeout: float | timedelta = _times.CALL_TIMEOUT,
         listener: LeaseListener | None = None,
     ) -> None:
         """Validates the arguments, or raises `InvalidOptionsError`. The client connects at its first call.

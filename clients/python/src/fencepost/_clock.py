@@ -7,6 +7,8 @@ import contextlib
 import sys
 import time
 
+from . import _times
+
 _MONOTONIC = getattr(time, "CLOCK_MONOTONIC", None)
 _BOOTTIME = getattr(time, "CLOCK_BOOTTIME", None) if sys.platform == "linux" else _MONOTONIC
 _REALTIME = getattr(time, "CLOCK_REALTIME", None)
@@ -45,9 +47,9 @@ def safe_deadline(sent_at: float, ttl: float) -> float:
 
     One percent covers clock drift. The margin covers the time between the holder's check and its action.
     """
-    return sent_at + ttl * 0.99 - max(0.05, ttl * 0.02)
+    return sent_at + ttl * 0.99 - max(_times.MIN_MARGIN, ttl * 0.02)
 
 
 def attempt_timeout(ttl: float) -> float:
     """Returns when an Acquire or Renew is retried. It leaves time to try other nodes before the safe deadline."""
-    return min(max(ttl / 6, 0.4), 2.0)
+    return min(max(ttl / 6, _times.MIN_LEASE_ATTEMPT), _times.MAX_LEASE_ATTEMPT)

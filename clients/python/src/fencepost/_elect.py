@@ -5,6 +5,7 @@ import logging
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
+from . import _times
 from ._engine import Engine, Job
 from ._errors import FencepostError
 from ._holding import Holding
@@ -18,11 +19,7 @@ from .v1 import lease_pb2 as pb
 
 T = TypeVar("T")
 
-# All times are in seconds.
-RETRY_PAUSE = 1.0
-# A leader that still runs this long after its loss causes a warning.
-_STOP_TIMEOUT = 4.0
-# The leader is read again after this time, because a hung node looks like an idle one.
+# The leader is read again after this many seconds, because a hung node looks like an idle one.
 _WATCH = 5.0
 _WATCH_PAUSE = 0.2
 
@@ -36,7 +33,7 @@ async def persist(attempt: Callable[[], Awaitable[T]], warn: Warn) -> T:
             if not error.retryable:
                 raise
             warn(error)
-        await pause(RETRY_PAUSE)
+        await pause(_times.CAMPAIGN_PAUSE)
 
 
 async def campaign(engine: Engine, wanted: LeaseRequest, warn: Warn) -> Holding:
@@ -62,11 +59,11 @@ def _watch_leader(holding: Holding) -> None:
                 "The leader of %s still runs %g s after the loss of its lease, and blocks the next campaign. "
                 "Make the leader end with its lease.",
                 holding.info.domain,
-                _STOP_TIMEOUT,
+                _times.LEADER_STOP,
             )
 
     if holding.state() == "lost":
-        asyncio.get_running_loop().call_later(_STOP_TIMEOUT, check)
+        asyncio.get_running_loop().call_later(_times.LEADER_STOP, check)
 
 
 def next_leader(engine: Engine, domain: str, known: LeaseInfo | None) -> Job[LeaseInfo | None]:

@@ -2,16 +2,15 @@
 
 import asyncio
 import math
-import re
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 
 from google.protobuf.message import DecodeError, Message
 
-from . import _clock
+from . import _clock, _times
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError, UnreachableError
-from ._grpc.call import DENIED, TIMED_OUT, UNREADABLE, Failure
+from ._grpc.call import DENIED, TIMED_OUT, UNREADABLE, Cause, Failure
 from ._grpc.channel import Channel
 from ._grpc.link import Target
 from ._grpc.resolver import Resolver
@@ -21,23 +20,10 @@ from ._settings import Settings
 from ._token_callback import TokenCallback
 from .v1 import lease_pb2 as pb
 
-# An unresponsive endpoint is avoided for this many seconds. Each further failure doubles the time.
-_AVOID = 0.5
-_MAX_AVOID = 10.0
-_AVOID_UNAVAILABLE = 0.1
-# A connection is replaced after this many seconds of silence, just under a first attempt's timeout. The limit
-# doubles with each replacement, so that a slow link gets the time to complete its handshake.
-_SILENCE = 0.9
-_MAX_SILENCE = 8.0
 # Handshakes are costly for a node. A channel with an untrusted node is kept for this many seconds, during which its
 # backoff applies.
 _UNTRUSTED_PAUSE = 10.0
-# A node relies on both limits to tell whether its own delay has caused the close of a lifeline.
-_LIFELINE_OPEN = 3.0
-_LIFELINE_SILENCE = 25.0
 _LAST_LOOK = 0.05
-_UNTRUSTED = "CERTIFICATE_VERIFY_FAILED"
-_CLOSED_BY_PEER = re.compile(r"socket closed|connection reset", re.IGNORECASE)
 _SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
 _MOVED = Failure("UNAVAILABLE", "the node is silent or has no leader, and another node has one")
 _CANNOT_SERVE = {
@@ -76,7 +62,7 @@ class Endpoint:
         self._silent_since: float | None = None
         self._overdue_since: float | None = None
         """The send time of the first overdue renewal since the last response."""
-        self._silence_limit = _SILENCE
+        self._silence_limit = _times.CONNECTION_SILENCE
 
     async def send(self, request: Message, kind: type[M], timeout: float, unary: bool = False) -> M:
         """Makes one attempt."""
@@ -103,7 +89,7 @@ class Endpoint:
     async def watch(self, request: pb.WatchRequest, receive: Callable[[pb.WatchResponse], bool]) -> None:
         """Reads one watch until `receive` returns False, or raises the error that ends it."""
         if self._tokens:
-            await self._tokens.ready(_SILENCE)
+            await self._tokens.ready(_times.CONNECTION_SILENCE)
         channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._token()
 
         def on_message(message: pb.WatchResponse) -> bool:
@@ -123,11 +109,11 @@ class Endpoint:
         """Reads one attempt of a lifeline, on a connection of its own. Its keepalive never ends it before its limit."""
         try:
             if self._tokens:
-                await self._tokens.ready(_SILENCE)
+                await self._tokens.ready(_times.CONNECTION_SILENCE)
             token, channel = self._token(), self._new_channel()
         except FencepostError as error:
             return Failure("UNAVAILABLE", str(error))
-        loop, limit = asyncio.get_running_loop(), _LIFELINE_OPEN
+        loop, limit = asyncio.get_running_loop(), _times.LIFELINE_OPEN
         inbox: asyncio.Queue[bytes | Failure] = asyncio.Queue()
 
         async def read(timeout: float) -> bytes | Failure:
@@ -150,7 +136,7 @@ class Endpoint:
                     is_rotated = data.reason == "UNAUTHENTICATED" and self._replace_token(token)
                     return replace(data, retry_delay=0) if is_rotated else data
                 confirm(pb.LifelineResponse.FromString(data).header)
-                limit = _LIFELINE_SILENCE
+                limit = _times.LIFELINE_SILENCE
         except DecodeError:
             return UNREADABLE
         finally:
@@ -205,7 +191,7 @@ class Endpoint:
         try:
             context = context_for(self._settings.tls, Target(self.address, None).host) if self._settings.tls else None
         except OSError as error:
-            self.avoid(_AVOID)
+            self.avoid(_times.AVOID_SILENT)
             raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
         return Channel(Target(self.address, context), self._resolver)
 
@@ -219,7 +205,7 @@ class Endpoint:
     ) -> FencepostError:
         # A call keeps the token with which it began, and a node ends it when that token is removed.
         if failure.reason == "UNAUTHENTICATED" and self._replace_token(token):
-            self.avoid(_AVOID_UNAVAILABLE)
+            self.avoid(_times.AVOID_UNAVAILABLE)
             return UnreachableError(
                 f"{self.address}: the bearer token was denied, and is being replaced ({failure.details})."
             )
@@ -237,21 +223,21 @@ class Endpoint:
         if failure.status == "DEADLINE_EXCEEDED":
             return self._silent_too_long(sent_at)
         # A node that has responded may be changing its certificates, so the CA file is read again without a pause.
-        if self._responded_at == -math.inf and _UNTRUSTED in failure.details:
+        if self._responded_at == -math.inf and Cause.UNTRUSTED in failure.causes:
             return _clock.now() - self._connected_at >= _UNTRUSTED_PAUSE
         return True
 
     def _next_step(self, failure: Failure) -> str:
-        """Returns a suffix for the message, if the description points to a wrong setting."""
-        if "only HTTP/1" in failure.details:
+        """Returns a suffix for the message, if the cause points to a wrong setting."""
+        if Cause.HTTP1 in failure.causes:
             return ". The endpoint is an HTTP port. This client needs the node's clientAddress (port 7101 by default)."
-        if _UNTRUSTED in failure.details:
+        if Cause.UNTRUSTED in failure.causes:
             return f". If a private CA signs the node's certificate, {_SET_CA}"
         if self._responded_at > -math.inf:
             return ""
-        if self._settings.tls is None and _CLOSED_BY_PEER.search(failure.details):
+        if self._settings.tls is None and Cause.CLOSED_BY_PEER in failure.causes:
             return f". If the node uses TLS, {_SET_CA}"
-        if self._settings.default_endpoints and "connection refused" in failure.details.lower():
+        if self._settings.default_endpoints and Cause.REFUSED in failure.causes:
             return ". Start a cluster with `fencepost dev`, or set FENCEPOST_ENDPOINTS."
         return ""
 
@@ -261,7 +247,7 @@ class Endpoint:
         if code == "TIMED_OUT":
             self._avoid_unresponsive()
         elif code in _CANNOT_SERVE or code in DENIED:
-            self.avoid(_AVOID_UNAVAILABLE)
+            self.avoid(_times.AVOID_UNAVAILABLE)
         # A single address may be a load balancer, where only a new connection can reach a node that has a leader.
         stuck = code == "TIMED_OUT" or code in _CANNOT_SERVE
         if stuck and len(self._settings.addresses) == 1 and channel is self._channel:
@@ -275,10 +261,10 @@ class Endpoint:
         if channel is self._channel:
             self._responded_at = _clock.now()
             self._silent_since = self._overdue_since = None
-            self._silence_limit = _SILENCE
+            self._silence_limit = _times.CONNECTION_SILENCE
 
     def _avoid_unresponsive(self) -> None:
-        self.avoid(min(_AVOID * 2 ** min(self._failures, 10), _MAX_AVOID))
+        self.avoid(min(_times.AVOID_SILENT * 2 ** min(self._failures, 10), _times.MAX_AVOID_SILENT))
         self._failures += 1
 
     def _silent_too_long(self, sent_at: float) -> bool:
@@ -286,7 +272,7 @@ class Endpoint:
             self._silent_since = max(sent_at, self._responded_at)
         if _clock.now() - self._silent_since < self._silence_limit:
             return False
-        self._silence_limit = min(2 * self._silence_limit, _MAX_SILENCE)
+        self._silence_limit = min(2 * self._silence_limit, _times.MAX_CONNECTION_SILENCE)
         return True
 
     def _reconnect(self) -> None:

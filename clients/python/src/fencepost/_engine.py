@@ -12,9 +12,10 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from typing import Any, Generic, TypeVar
 
-from . import _clock
+from . import _clock, _times
 from ._acquire import Acquisition
 from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
+from ._gevent import native
 from ._grpc.tls import public_roots
 from ._holding import Holding
 from ._lifeline import Lifeline
@@ -24,18 +25,13 @@ from ._poller import Poller
 from ._renewer import Renewer
 from ._retry import Transport
 from ._settings import Settings
-from ._threads import Latch, Loop, log, native, resolve, start_thread
+from ._threads import Latch, Loop, log, resolve, start_thread
 from ._views import DomainInfo, domain_info, reason_of
 from ._warnings import Warn
 from .v1 import lease_pb2 as pb
 
 T = TypeVar("T")
 
-# An interrupt or the exit waits this many seconds for releases and withdrawals. A close waits again after progress.
-_CLEANUP_WAIT = 2.0
-# A close waits this many seconds for work. Renewals have ended by then, and a 3 s lease has about this much time left.
-_STOP_WAIT = 2.0
-_WITHDRAW_TIMEOUT = 30.0
 # A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
 POLL_INTERVAL = 0.1
 # A task wakes only to notice a stall, this many times within its limit. Thousands of tasks may wait.
@@ -147,7 +143,7 @@ class Engine:
             self.post(self.start, job)
         except ClosedError:
             return
-        job.done.wait(_CLEANUP_WAIT)
+        job.done.wait(_times.CLOSE_CLEANUP)
 
     def close(self, caller: object = None) -> Iterator[float]:
         """Ends all operations, releases all leases, and stops the thread. Returns the steps of a wait for `closed`.
@@ -158,7 +154,7 @@ class Engine:
             if not self._closing:
                 self._closing, self._closer = True, caller
                 self._loop.post(self._loop.stop)
-        return self._while_cleaning(_STOP_WAIT + _CLEANUP_WAIT)
+        return self._while_cleaning(_times.CLOSE_WORK + _times.CLOSE_CLEANUP)
 
     def close_when_idle(self) -> None:
         """Closes after the last lease has ended. A finalizer may call this method, because it takes no lock."""
@@ -290,7 +286,7 @@ class Engine:
         async def withdraw() -> None:
             request = pb.WithdrawRequest(domain=domain, request_id=request_id)
             with contextlib.suppress(FencepostError):
-                await self.transport.call(request, pb.WithdrawResponse, _WITHDRAW_TIMEOUT)
+                await self.transport.call(request, pb.WithdrawResponse, _times.WITHDRAW)
                 self._cleaned += 1
 
         self._spawn(withdraw(), self._cleanups)
@@ -317,7 +313,7 @@ class Engine:
         return self._spawn(release(), self._cleanups)
 
     def _stall_limit(self) -> float:
-        return self.call_timeout + 2 * _CLEANUP_WAIT
+        return self.call_timeout + 2 * _times.CLOSE_CLEANUP
 
     def _close_if_unused(self) -> None:
         if self._dropped and not self._tasks and not self._cleanups and self._renewer.is_empty():
@@ -371,7 +367,7 @@ class Engine:
         if self._cleanups:
             flushed = self._loop.create_future()
             self._flushes.add(flushed)
-            await asyncio.wait([flushed], timeout=_CLEANUP_WAIT)
+            await asyncio.wait([flushed], timeout=_times.CLOSE_CLEANUP)
             self._flushes.discard(flushed)
 
     def _while_cleaning(self, interval: float) -> Iterator[float]:
@@ -397,24 +393,24 @@ class Engine:
         for holding in holdings:
             holding.mark_closed()
         await asyncio.gather(*[self._release_after_work(each) for each in holdings if each.state() == "released"])
-        for _ in self._while_cleaning(_CLEANUP_WAIT):
+        for _ in self._while_cleaning(_times.CLOSE_CLEANUP):
             await self.await_cleanups()
         await _cancel_all(asyncio.all_tasks() - {asyncio.current_task()})
         if self._dispatcher:
             # The program may shut its exporters down next.
             self._dispatcher.stop()
-            await self._dispatcher.stopped.wait_async(_CLEANUP_WAIT)
+            await self._dispatcher.stopped.wait_async(_times.CLOSE_CLEANUP)
 
     async def _release_after_work(self, holding: Holding) -> None:
         work = holding.work if holding.closed else None
         if work is not None and work.stop is not None:
             work.stop()
         if work is not None and (work.owner is None or work.owner != self._closer):
-            await work.ended.wait_async(_STOP_WAIT)
+            await work.ended.wait_async(_times.CLOSE_WORK)
         release = self.start_release(holding)
         if work is not None and not work.ended.is_set:
             # The release goes first, because the code under a signal handler may hold the lock of a log handler.
-            await asyncio.wait([release], timeout=_CLEANUP_WAIT / 2)
+            await asyncio.wait([release], timeout=_times.CLOSE_CLEANUP / 2)
             log(
                 logging.WARNING,
                 "The work under the lease on %s still runs after the close of the client, and the lease is released. "

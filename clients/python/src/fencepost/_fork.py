@@ -5,7 +5,7 @@ import contextlib
 import os
 import socket
 
-from ._threads import native
+from ._gevent import native
 
 # The unpatched class. gevent's sockets belong to a hub, and the engine's thread has none.
 Socket = _socket.socket

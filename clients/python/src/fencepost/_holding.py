@@ -7,7 +7,7 @@ import os
 from collections.abc import Callable
 from typing import Literal
 
-from . import _clock
+from . import _clock, _times
 from ._errors import FencepostError, LeaseLostError
 from ._listener import Reporter
 from ._threads import Latch, is_logged, log
@@ -16,8 +16,6 @@ from .v1 import lease_pb2 as pb
 
 State = Literal["held", "lost", "released"]
 
-# The event loop's timers stop during a suspend, so the renewer reads the clocks at least this often, in seconds.
-CHECK_INTERVAL = 1.0
 
 # The end of a lease is its reason, an explanation, and perhaps who ended it.
 _RELEASED = ("released", "")
@@ -186,7 +184,7 @@ class Holding:
         return self.reporter.around_work(domains) if self.reporter else NO_SCOPE
 
     def _clocks_jumped(self, now: float, skew: float) -> bool:
-        paused = now - self._checked_at - CHECK_INTERVAL
+        paused = now - self._checked_at - _times.CLOCK_CHECK
         return max(paused, abs(skew - self._skew)) > self.info.ttl / 3
 
     def _finish(self, end: tuple[str, ...]) -> bool:

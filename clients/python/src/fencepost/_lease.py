@@ -12,8 +12,9 @@ from typing import NoReturn
 from . import _clock
 from ._engine import Engine
 from ._errors import ClosedError, LeaseLostError, UnreachableError
+from ._gevent import under_gevent
 from ._holding import Holding, State, Work
-from ._threads import on_this_loop, under_gevent
+from ._threads import on_this_loop
 from ._work import check_work, start_task
 
 

@@ -10,29 +10,15 @@ import random
 import uuid
 from collections.abc import Iterator
 
-from . import _clock
+from . import _clock, _times
 from ._holding import Holding
 from ._renewer import Renewer
 from ._retry import Transport
 from ._threads import log, on_this_loop, resolve, urgent_context
 from .v1 import lease_pb2 as pb
 
-# All times are in seconds. An acquire waits this long for the first attempt.
-_START = 1.0
-# An unused lifeline stays open this long, so that short leases do not cost a handshake each.
-_LINGER = 30.0
-_RETRY = 0.25
-_MAX_RETRY = 8.0
-# An attempt that fails this late may have met an overloaded node, so the next one backs off.
-_SLOW = 2.0
-_OLD_NODE = 60.0
 # These get the pause of an old node. A cluster below version 7 responds with the second.
 _LASTING_REJECTIONS = ("QUOTA_EXCEEDED", "INVALID_REQUEST")
-_MIN_PACE = 0.25
-# The leader ignores a renewal right after a close, because it may have been sent before a death.
-_SETTLE = 0.2
-# A shorter break cannot have used up a grace.
-_HARMLESS = 0.5
 
 
 class Lifeline:
@@ -65,7 +51,7 @@ class Lifeline:
             self._linger_if_unused()
 
     async def await_first_attempt(self, limit: float) -> None:
-        await asyncio.wait([self._tried], timeout=min(limit, _START))
+        await asyncio.wait([self._tried], timeout=min(limit, _times.LIFELINE_START))
 
     def add(self, holding: Holding, grace: float) -> None:
         """Keeps the lifeline until the lease ends."""
@@ -85,7 +71,7 @@ class Lifeline:
         if self._linger:
             self._linger.cancel()
         if self._task and not self._acquires and not self._graces:
-            self._linger = self._task.get_loop().call_later(_LINGER, self._stop, self._task)
+            self._linger = self._task.get_loop().call_later(_times.LIFELINE_LINGER, self._stop, self._task)
 
     def _stop(self, task: asyncio.Task[None]) -> None:
         task.cancel()
@@ -95,13 +81,18 @@ class Lifeline:
         endpoints = self._transport.rotation_from_follower()
         route = hashlib.sha256(",".join(sorted(each.address for each in endpoints)).encode()).hexdigest()
         request = pb.LifelineRequest(id=self.id, route=route)
-        last_confirmed, broken_at, backoff, pace = 0, math.inf, _RETRY, 0.0
+        last_confirmed, broken_at, backoff, pace = 0, math.inf, _times.LIFELINE_BACKOFF, 0.0
 
         def confirm(header: pb.ResponseHeader) -> None:
             nonlocal last_confirmed, broken_at, backoff, pace
-            if _clock.now() - broken_at > _HARMLESS:
+            if _clock.now() - broken_at > _times.LIFELINE_HARMLESS:
                 self._renewer.renew_now(self._graces)
-            last_confirmed, broken_at, backoff, pace = request.number, math.inf, _RETRY, header.pace_ms / 1000
+            last_confirmed, broken_at, backoff, pace = (
+                request.number,
+                math.inf,
+                _times.LIFELINE_BACKOFF,
+                header.pace_ms / 1000,
+            )
             request.resumed = False
             resolve(self._tried, None)
 
@@ -110,19 +101,24 @@ class Lifeline:
             started_at = _clock.now()
             failure = await endpoint.lifeline(request, confirm)
             resolve(self._tried, None)
-            jitter, spread = random.uniform(0.5, 1), max(pace - _MIN_PACE, self._transport.liveness.spread())
-            if failure.reason or (last_confirmed < request.number and _clock.now() - started_at >= _SLOW):
+            jitter, spread = random.uniform(0.5, 1), max(pace - _times.MIN_PACE, self._transport.liveness.spread())
+            if failure.reason or (
+                last_confirmed < request.number and _clock.now() - started_at >= _times.LIFELINE_SLOW
+            ):
                 if (failure.reason and failure.retry_delay is None) or failure.reason == "QUOTA_EXCEEDED":
                     cause = f"{endpoint.address}: {failure.details} ({failure.reason})"
                     self._warn_once("The lifeline was rejected, so the lease relies on its TTL: %s", cause)
-                delay, backoff = backoff * jitter + spread * random.random(), min(2 * backoff, _MAX_RETRY)
+                delay, backoff = (
+                    backoff * jitter + spread * random.random(),
+                    min(2 * backoff, _times.MAX_LIFELINE_BACKOFF),
+                )
                 if failure.reason in _LASTING_REJECTIONS:
-                    delay = _OLD_NODE * (jitter + 0.25)
+                    delay = _times.LIFELINE_REJECTED * (jitter + 0.25)
             elif failure.status == "UNIMPLEMENTED" and not last_confirmed:
                 self.warn_of_old_node()
-                delay = _OLD_NODE * (jitter + 0.25)
+                delay = _times.LIFELINE_REJECTED * (jitter + 0.25)
             else:
-                request.resumed, delay = last_confirmed > 0, _RETRY * jitter
+                request.resumed, delay = last_confirmed > 0, _times.LIFELINE_BACKOFF * jitter
                 if last_confirmed == request.number:
                     broken_at, delay = _clock.now(), 0
                     self._save_leases()
@@ -135,7 +131,7 @@ class Lifeline:
         for holding in self._graces:
             holding.doubt()
         if self._graces:
-            delay = random.uniform(_SETTLE, _HARMLESS)
+            delay = random.uniform(_times.LIFELINE_SETTLE, _times.LIFELINE_HARMLESS)
             asyncio.get_running_loop().call_later(delay, self._renewer.renew_now, self._graces)
             log(logging.WARNING, "The lifeline broke, so the leases with crash_grace are in jeopardy until renewed.")
 

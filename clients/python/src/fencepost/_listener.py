@@ -14,7 +14,8 @@ from typing import Any, Literal
 
 from . import _clock
 from ._errors import AbortedError, ClosedError, InvalidOptionsError, LeaseLostError, NotGrantedError
-from ._threads import Latch, log, start_thread, under_gevent
+from ._gevent import under_gevent
+from ._threads import Latch, log, start_thread
 from ._views import LeaseInfo
 
 EventType = Literal["acquired", "not_acquired", "released", "lost", "lost_before_release", "rejected"]

@@ -14,12 +14,12 @@ from typing import Any
 
 from google.protobuf.message import Message
 
+from . import _times
 from ._endpoints import Endpoint
 from ._errors import FencepostError
 from .v1 import lease_pb2 as pb
 
-_TICK = 0.25
-_CHECK_TIMEOUT = 4.0
+_TICK = _times.MIN_PACE
 # After this many quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next one.
 _CHECK_TICKS = 2
 # After this many times as long, an endpoint that responds promptly is better even if it names the same leader.
@@ -114,7 +114,7 @@ class Liveness:
         request = pb.VerifyRequest(lease=pb.LeaseRef(domain=domain, token=1), freshness=pb.FRESHNESS_LOCAL)
         sent_at = self._ticks
         with contextlib.suppress(FencepostError):
-            header = await endpoint.check(request, _CHECK_TIMEOUT)
+            header = await endpoint.check(request, _times.LIVENESS_CHECK)
             # A node without a leader must not erase the known leader.
             if header is not None and header.leader_id:
                 self._learn(endpoint, header)

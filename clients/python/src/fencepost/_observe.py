@@ -7,7 +7,7 @@ import itertools
 from collections.abc import Callable
 from typing import NamedTuple
 
-from . import _clock
+from . import _clock, _times
 from ._endpoints import Endpoint
 from ._engine import Engine, Job
 from ._errors import ClosedError, CompactedError, FencepostError, UnexpectedResponseError
@@ -17,11 +17,6 @@ from ._views import Change, Observation, change_of
 from .v1 import lease_pb2 as pb
 
 _PAGE_SIZE = 1_000
-# The pause between attempts, in seconds. It doubles after each round of failed endpoints.
-_PAUSE = 0.075
-_MAX_PAUSE = 2.0
-# A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds.
-_MAX_SPREAD = 1.5
 # Unread messages would delay the connection's renewals. So the watch of a slow reader ends at this many unread changes
 # and items, and resumes when the reader has taken them.
 _MAX_UNREAD = 10_000
@@ -81,8 +76,14 @@ class Watch:
                 untrack()
             if failures == 1:
                 # All watches of a node end together. Most of the call timeout is left for the attempts.
-                await spread(min(self._engine.transport.liveness.spread(), _MAX_SPREAD, self._engine.call_timeout / 4))
-            await pause(min(_PAUSE * 2 ** min(failures // len(self._endpoints), 10), _MAX_PAUSE))
+                await spread(
+                    min(
+                        self._engine.transport.liveness.spread(), _times.MAX_WATCH_SPREAD, self._engine.call_timeout / 4
+                    )
+                )
+            await pause(
+                min(_times.WATCH_PAUSE * 2 ** min(failures // len(self._endpoints), 10), _times.MAX_WATCH_PAUSE)
+            )
 
     def _raise_if_hopeless(self, error: FencepostError, failing_for: float) -> None:
         # Every endpoint is tried first. A restarted node may have lost changes that another node still retains.

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, TypedDict
 
+from . import _times
 from ._errors import InvalidOptionsError
 
 DAY = 86_400
-DEFAULT_TTL = 15
 MAX_SLOTS = 1_000
 _MAX_SHARED_BYTES = 247
 _MAX_METADATA_BYTES = 4_096
@@ -107,11 +107,17 @@ def lease_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:
         raise InvalidOptionsError(f"shared must be True or False, not {shared!r}.")
     wanted = LeaseRequest(
         domain=valid_domain(domain, allow_slot=False),
-        ttl=seconds("ttl", options.get("ttl", DEFAULT_TTL), 0.001, DAY, "the cluster's minimum (3 s by default)"),
-        wait=math.inf if wait == math.inf else seconds("wait, unless it is math.inf,", wait, 0, DAY),
-        cool_down=seconds("cool_down", options.get("cool_down", 0), 0, 600),
-        min_hold=seconds("min_hold", options.get("min_hold", 0), 0, DAY),
-        crash_grace=_optional_seconds("crash_grace", options, 1, 600),
+        ttl=seconds(
+            "ttl",
+            options.get("ttl", _times.DEFAULT_TTL),
+            0.001,
+            _times.MAX_TTL,
+            "the cluster's minimum (3 s by default)",
+        ),
+        wait=math.inf if wait == math.inf else seconds("wait, unless it is math.inf,", wait, 0, _times.MAX_WAIT),
+        cool_down=seconds("cool_down", options.get("cool_down", 0), 0, _times.MAX_COOL_DOWN),
+        min_hold=seconds("min_hold", options.get("min_hold", 0), 0, _times.MAX_MIN_HOLD),
+        crash_grace=_optional_seconds("crash_grace", options, _times.MIN_CRASH_GRACE, _times.MAX_CRASH_GRACE),
         progress_timeout=_optional_seconds("progress_timeout", options, 0.001, 30 * DAY),
         slots=integer("slots", options.get("slots", 1), 1, MAX_SLOTS),
         shared=shared,

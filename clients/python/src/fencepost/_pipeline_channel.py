@@ -6,6 +6,7 @@ from typing import Any, TypeVar
 
 from google.protobuf.message import DecodeError, Message
 
+from . import _times
 from ._grpc.call import TIMED_OUT, UNREADABLE, Failure
 from ._grpc.channel import Channel
 from ._pipeline_stream import FIELDS, PipelineStream
@@ -22,8 +23,6 @@ _MAX_PER_NAME = 8
 # They stay on the stream while this many unary calls are open. A node limits the calls of a connection, and a renewal
 # must never wait for one of them to end.
 _MAX_UNARY = 2_048
-# A node sends a message on each watch at least every ten seconds. A watch fails after this many without one.
-_WATCH_SILENCE = 15.0
 # Every release has Pipeline, but a proxy may forward only the methods on its list.
 _NOT_FORWARDED = {"UNIMPLEMENTED", "PERMISSION_DENIED"}
 
@@ -61,7 +60,7 @@ class PipelineChannel:
         self._watches.add(inbox)
         try:
             while True:
-                silence = loop.call_later(_WATCH_SILENCE, inbox.put_nowait, TIMED_OUT)
+                silence = loop.call_later(_times.WATCH_SILENCE, inbox.put_nowait, TIMED_OUT)
                 data = await inbox.get()
                 silence.cancel()
                 if isinstance(data, Failure):

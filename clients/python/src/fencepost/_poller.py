@@ -11,7 +11,7 @@ from collections.abc import Callable
 from . import _clock
 from ._errors import UnreachableError
 from ._fork import NO_SIGPIPE, Socket, this_process
-from ._threads import native
+from ._gevent import native
 
 # A busy loop looks at its sockets this often, in seconds. Each look gives up the interpreter's lock, and a thread that
 # computes then keeps that lock for as long.

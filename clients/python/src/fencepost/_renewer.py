@@ -7,9 +7,9 @@ from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from . import _clock
+from . import _clock, _times
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
-from ._holding import CHECK_INTERVAL, Holding
+from ._holding import Holding
 from ._retry import Transport
 from ._threads import urgent_context
 from .v1 import lease_pb2 as pb
@@ -17,9 +17,6 @@ from .v1 import lease_pb2 as pb
 _MAX_BATCH = 1_000
 # Leases that are due within this fraction of their TTL join the same call.
 _BATCH_WINDOW = 1 / 24
-# The delay after the second failure in a row, in seconds. It then doubles. The first is retried at once.
-_BACKOFF = 0.05
-_MAX_BACKOFF = 1.0
 # Up to this many denied leases are split again at each retry, because the role for some may have returned.
 _MAX_SPLIT_AGAIN = 32
 
@@ -141,7 +138,11 @@ class Renewer:
         for entry in batch:
             entry.holding.renewal_error = error
             entry.denied = entry.denied or denied
-            backoff = min(_BACKOFF * 2 ** min(entry.failures - 1, 10), _MAX_BACKOFF) if entry.failures else 0
+            backoff = (
+                min(_times.RENEW_BACKOFF * 2 ** min(entry.failures - 1, 10), _times.MAX_RENEW_BACKOFF)
+                if entry.failures
+                else 0
+            )
             entry.due_at = now + backoff * jitter
             entry.failures += 1
         self._schedule(batch)
@@ -152,7 +153,7 @@ class Renewer:
         due_at = math.inf
         for entry in entries:
             if left := entry.holding.remaining():
-                due_at = min(due_at, entry.due_at, entry.holding.hangs_at, now + left, now + CHECK_INTERVAL)
+                due_at = min(due_at, entry.due_at, entry.holding.hangs_at, now + left, now + _times.CLOCK_CHECK)
         if due_at < self._timer_due_at:
             if self._timer is not None:
                 self._timer.cancel()

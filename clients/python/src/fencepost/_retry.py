@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 
 from google.protobuf.message import Message
 
-from . import _clock
+from . import _clock, _times
 from ._endpoints import Endpoint
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
 from ._liveness import Liveness
@@ -30,23 +30,14 @@ Response = TypeVar(
     pb.VerifyResponse,
 )
 
-# All times are in seconds. An attempt's timeout doubles after a slow failure, so retries do not load a slow cluster.
-_FIRST_ATTEMPT = 1.0
-_MAX_ATTEMPT = 8.0
-# No retry starts with less time left, because its timeout would hide the real error.
-_MIN_ATTEMPT = 0.15
-_ROUND_PAUSE = 0.1
 # An overdue renewal stays open until it has taken this many times as long.
 _LATE_FACTOR = 5
-_AVOID_WRONG = 60.0
-# The first acquire waits at most this long for the cluster names behind all endpoints.
-_SURVEY = 0.5
 # This many attempts of each method are in flight at a time. A larger burst would spend its timeouts in the node's
 # queue and delay the renewals. Four such windows fit into the 2 048 operations at which a node stops reading a stream.
 _WINDOW = 500
 # The withdrawals from one long queue are unary calls, which cost a node several times as much.
 _WITHDRAW_WINDOW = 100
-# A node does not report that it has queued an acquire. One that may wait leaves the window after this time.
+# A node does not report that it has queued an acquire. One that may wait leaves the window after this many seconds.
 _PRESUME_QUEUED = 0.25
 _FIRST_READS = 8
 
@@ -99,7 +90,7 @@ class Transport:
 
         async def identify(endpoint: Endpoint) -> None:
             with contextlib.suppress(FencepostError):
-                await self._attempt(endpoint, probe, pb.GetResponse, min(timeout, _SURVEY))
+                await self._attempt(endpoint, probe, pb.GetResponse, min(timeout, _times.SURVEY))
 
         if self.agreed:
             return
@@ -118,7 +109,7 @@ class Transport:
         request: Message,
         kind: type[Response],
         timeout: float,
-        first_attempt: float = _FIRST_ATTEMPT,
+        first_attempt: float = _times.FIRST_ATTEMPT,
         queued: bool = False,
         yields_to_quota: bool = False,
         slack: float = 0,
@@ -160,19 +151,19 @@ class Transport:
             # A node's own explanation says more than another node's silence.
             if isinstance(error, ClusterError) or not isinstance(reported, ClusterError):
                 reported = error
-            if attempts == 1 and limit > _FIRST_ATTEMPT:
-                limit = _FIRST_ATTEMPT
+            if attempts == 1 and limit > _times.FIRST_ATTEMPT:
+                limit = _times.FIRST_ATTEMPT
             elif _clock.now() - started_at >= limit / 2:
-                limit = min(2 * limit, _MAX_ATTEMPT)
+                limit = min(2 * limit, _times.MAX_ATTEMPT)
             delay = self._retry_delay(error, attempts)
-            if not hopeless and _clock.now() + delay + _MIN_ATTEMPT < ends_at:
+            if not hopeless and _clock.now() + delay + _times.MIN_ATTEMPT < ends_at:
                 if slack and attempts == 1:
                     # The choice is made now, because the failed endpoint is no longer avoided after the delay.
                     self._choose()
                     # All waiters of a node fail together. A delay within the poll's own timeout keeps the position.
                     await spread(min(slack, started_at + allowed - _clock.now()))
                 await pause(delay)
-                if _clock.now() + _MIN_ATTEMPT < ends_at:
+                if _clock.now() + _times.MIN_ATTEMPT < ends_at:
                     continue
             reported.outcome = "unknown" if unknown else "not-done"
             raise reported
@@ -226,13 +217,13 @@ class Transport:
     def learn(self, endpoint: Endpoint, header: pb.ResponseHeader) -> None:
         """Records a response header, or rejects one from a superseded cluster, whose tokens are stale."""
         if not header.incarnation:
-            endpoint.avoid(_AVOID_WRONG)
+            endpoint.avoid(_times.AVOID_WRONG_CLUSTER)
             raise UnexpectedResponseError(f"{endpoint.address} responded without the header of a Fencepost node.")
         endpoint.cluster = header.cluster
         self._cluster = self._cluster or header.cluster
         self._reject_foreign(endpoint)
         if header.incarnation != self._incarnation and header.revision < self.seen_revision:
-            endpoint.avoid(_AVOID_WRONG)
+            endpoint.avoid(_times.AVOID_WRONG_CLUSTER)
             raise UnexpectedResponseError(
                 f"{endpoint.address} belongs to incarnation {header.incarnation}, which is older than "
                 f"{self._incarnation}. Stop that node, or remove it from the endpoints."
@@ -245,7 +236,7 @@ class Transport:
 
     def _reject_foreign(self, endpoint: Endpoint) -> None:
         if endpoint.cluster not in (None, self._cluster):
-            endpoint.avoid(_AVOID_WRONG)
+            endpoint.avoid(_times.AVOID_WRONG_CLUSTER)
             raise UnexpectedResponseError(
                 f"The endpoints lead to two clusters, {self._cluster} and {endpoint.cluster} ({endpoint.address}). "
                 "List the nodes of only one."
@@ -273,6 +264,6 @@ class Transport:
         delay = (error.retry_delay or 0) if isinstance(error, ClusterError) else 0
         # A node's delay applies to that node, so it is capped until each endpoint could have been tried.
         if attempts < len(self._endpoints):
-            delay = min(delay, _ROUND_PAUSE)
+            delay = min(delay, _times.ROUND_PAUSE)
         now = _clock.now()
-        return delay if any(each.avoid_until <= now for each in self._endpoints) else max(delay, _ROUND_PAUSE)
+        return delay if any(each.avoid_until <= now for each in self._endpoints) else max(delay, _times.ROUND_PAUSE)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
 
-from . import _clock
+from . import _clock, _times
 from ._errors import InvalidOptionsError
 from ._folder import FOLDER_VARIABLE, ClientFolder
 from ._fork import this_process
@@ -23,7 +23,6 @@ _DEFAULT_ENDPOINTS = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
 _ENDPOINT = re.compile(r"(?:(https?|grpcs?)://)?(\[[0-9a-f:.%]+\]|[^\s:/@?#\[\]]*)(?::([0-9]{1,5}))?/?", re.IGNORECASE)
 TOKEN = re.compile(r"fpbt_[\w-]{43}|\be[wy][\w-]{16,}\.e[wy][\w-]{16,}\.[\w-]*", re.ASCII)
 _A_TOKEN = "a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token"
-_REREAD_SECONDS = 1.0
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,7 +48,7 @@ class BearerToken:
         self._read_at = _clock.now()
 
     def current(self, reread: bool = False) -> str:
-        if self._path is not None and (reread or _clock.now() - self._read_at >= _REREAD_SECONDS):
+        if self._path is not None and (reread or _clock.now() - self._read_at >= _times.BEARER_REREAD):
             self._read_at = _clock.now()
             with contextlib.suppress(InvalidOptionsError):
                 self._token = _read_token(self._path)
@@ -114,7 +113,7 @@ def resolve_settings(
         holder,
         tls,
         bearer,
-        seconds("call_timeout", call_timeout, 0.1, 3_600),
+        seconds("call_timeout", call_timeout, _times.MIN_CALL_TIMEOUT, _times.MAX_CALL),
         default_endpoints,
         token_callback,
     )

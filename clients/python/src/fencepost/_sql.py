@@ -7,6 +7,7 @@ from datetime import timedelta
 from typing import Any
 from weakref import WeakSet
 
+from . import _times
 from ._errors import FenceRejectedError, InvalidOptionsError, NoTransactionError
 from ._guard.django import from_test_case, is_django
 from ._guard.driver import is_mysql
@@ -17,7 +18,7 @@ from ._guard.sql_errors import typed_errors
 from ._guard.sqlalchemy import unscoped
 from ._guard.support import is_a, warn_once
 from ._lease import BaseLease
-from ._options import DAY, DEFAULT_TTL, milliseconds, seconds
+from ._options import DAY, milliseconds, seconds
 from ._views import Successor
 
 # Each library has its own autocommit settings, so the server decides: this mark lasts until its transaction ends, and
@@ -130,7 +131,7 @@ def _values(
     connection: Any, lease: BaseLease | Successor | Grant, limit: float | timedelta | None
 ) -> dict[str, object]:
     check_lease(lease)
-    ttl = lease.ttl if isinstance(lease, BaseLease) else DEFAULT_TTL
+    ttl = lease.ttl if isinstance(lease, BaseLease) else _times.DEFAULT_TTL
     duration = ttl if limit is None else seconds("limit", limit, 0.1, DAY)
     # The transaction of a test lasts until its end, which a limit must not cut short.
     in_test = is_in_test(connection) or any(map(from_test_case, getattr(connection, "atomic_blocks", ())))

@@ -15,30 +15,18 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _clock
 from ._errors import InvalidOptionsError
-
-if TYPE_CHECKING:
-    from ._poller import Poller
+from ._gevent import native, under_gevent
+from ._poller import Poller
 
 _log = logging.getLogger("fencepost")
 
 _STEPS_PER_TURN = 16
 _MIN_POSTS = 128
 _URGENT = contextvars.ContextVar("urgent", default=False)
-
-
-def under_gevent() -> bool:
-    monkey = sys.modules.get("gevent.monkey")
-    return monkey is not None and any(map(monkey.is_module_patched, ("threading", "socket")))
-
-
-def native(module: str, name: str) -> Any:
-    """Returns a member of the standard library as it was before gevent's patches."""
-    monkey = sys.modules.get("gevent.monkey")
-    return monkey.get_original(module, name) if monkey else getattr(importlib.import_module(module), name)
 
 
 def check_server() -> None:
@@ -83,7 +71,7 @@ class Loop(asyncio.BaseEventLoop):
 
     _ready: deque[asyncio.Handle]
 
-    def __init__(self, poller: "Poller") -> None:
+    def __init__(self, poller: Poller) -> None:
         super().__init__()
         self.poller = poller
         self.hub = sys.modules["gevent"].get_hub() if under_gevent() else None

@@ -12,20 +12,10 @@ import math
 import random
 from collections.abc import Callable
 
-from . import _clock
+from . import _clock, _times
 from ._errors import UnreachableError
 from ._settings import TOKEN, valid_token
 from ._threads import log, start_thread
-
-# All times are in seconds. A run of the callback is abandoned after this time.
-_LIMIT = 30
-# The least pause between two runs. It doubles with each failure.
-_PAUSE = 1.0
-_MAX_PAUSE = 16.0
-# The lifetime of a token without an expiry, or with one that this machine's clock has already passed.
-_ASSUMED_LIFETIME = 120.0
-# A denial is final if its token has replaced a denied one within this time.
-_FINAL = 5.0
 
 
 class TokenCallback:
@@ -38,7 +28,7 @@ class TokenCallback:
         self._arrival: asyncio.Future[None] | None = None
         self._running_since: float | None = None
         self._problem: str | None = None
-        self._pause = _PAUSE
+        self._pause = _times.BEARER_PAUSE
         self._denied = False
         self._expires_at = -math.inf
         """A Unix time, unlike the others."""
@@ -50,8 +40,8 @@ class TokenCallback:
         Without a usable token, it waits for half of that time, and then raises `UnreachableError`.
         """
         now, usable = _clock.now(), self._is_usable()
-        if self._running_since is not None and now - self._running_since >= _LIMIT:
-            self._fail(f"it has not returned within {_LIMIT} s")
+        if self._running_since is not None and now - self._running_since >= _times.BEARER_CALLBACK:
+            self._fail(f"it has not returned within {_times.BEARER_CALLBACK} s")
         due = not usable or self._denied or now >= self._refresh_at
         if due and self._running_since is None and now >= self._paused_until:
             self._start(now)
@@ -102,10 +92,10 @@ class TokenCallback:
         now, expiry = _clock.now(), _expiry_of(token)
         left = expiry - _clock.unix_time()
         # This machine's clock may be wrong, so the nodes decide about a token that seems to have expired already.
-        self._expires_at, lifetime = (expiry, left) if left > 0 else (math.inf, _ASSUMED_LIFETIME)
-        self._refresh_at, self._paused_until = now + lifetime * random.uniform(0.4, 0.6), now + _PAUSE
-        self._final_until = now + _FINAL if self._denied else -math.inf
-        self.token, self._pause, self._denied = token, _PAUSE, False
+        self._expires_at, lifetime = (expiry, left) if left > 0 else (math.inf, _times.BEARER_LIFETIME)
+        self._refresh_at, self._paused_until = now + lifetime * random.uniform(0.4, 0.6), now + _times.BEARER_PAUSE
+        self._final_until = now + _times.FINAL_DENIAL if self._denied else -math.inf
+        self.token, self._pause, self._denied = token, _times.BEARER_PAUSE, False
         if self._arrival is not None:
             self._arrival.set_result(None)
         self._running_since = self._problem = self._arrival = None
@@ -113,7 +103,7 @@ class TokenCallback:
     def _fail(self, why: str) -> None:
         is_first, self._problem = self._problem is None, f"The source of bearer tokens failed: {why}"
         self._running_since, self._paused_until = None, _clock.now() + self._pause * random.uniform(1, 1.5)
-        self._pause = min(2 * self._pause, _MAX_PAUSE)
+        self._pause = min(2 * self._pause, _times.MAX_BEARER_PAUSE)
         if is_first:
             log(logging.WARNING, "%s", self._problem)
 

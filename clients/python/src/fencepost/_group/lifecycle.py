@@ -6,7 +6,8 @@ from collections import Counter
 from collections.abc import Coroutine, Iterable
 from typing import Any
 
-from .._elect import RETRY_PAUSE, campaign, persist
+from .. import _times
+from .._elect import campaign, persist
 from .._errors import FencepostError, InvalidOptionsError
 from .._observe import Watch
 from .._retry import pause
@@ -71,7 +72,7 @@ async def _serve(worker: Worker, health: Health, shards: Shards) -> None:
             except FencepostError as error:
                 # Even a denial is not final, because the watch may have outlived a rotated bearer token.
                 worker.report(error)
-            await pause(RETRY_PAUSE)
+            await pause(_times.CAMPAIGN_PAUSE)
             workers, position = await list_group(worker, worker.members_prefix)
             target.replace(workers)
     finally:

@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import uuid
 
+from .. import _times
 from .._errors import FencepostError
 from .._holding import Holding
 from .._observe import Position, Watch
@@ -15,11 +16,6 @@ from .._views import Granted, Observation
 from .listing import list_group, list_leases
 from .worker import Worker
 
-# All times are in seconds.
-_MIN_POLL = 0.05
-_MAX_POLL = 1.0
-# The shortest time between two responses, so that one response serves many workers that start together.
-_RESPONSE_GAP = 0.1
 # Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room.
 _MARKS_PER_PERIOD = 3
 
@@ -41,7 +37,7 @@ async def call_roll(worker: Worker, workers: int) -> None:
                 return
             if len((await list_group(worker, worker.members_prefix))[0]) <= too_few:
                 return
-            poll = min(waited + _MIN_POLL, _MAX_POLL, worker.period - waited)
+            poll = min(waited + _times.MIN_ROLL_CALL_POLL, _times.MAX_ROLL_CALL_POLL, worker.period - waited)
             await asyncio.sleep(poll)
             waited += poll
 
@@ -57,7 +53,7 @@ async def attend(worker: Worker) -> None:
                 previous = mark
                 mark = await worker.hold_optional(f"{worker.present_prefix}{uuid.uuid4()}")
                 worker.discard(previous)
-                await asyncio.sleep(_RESPONSE_GAP)
+                await asyncio.sleep(_times.ROLL_CALL_GAP)
                 await _until_due(worker, mark)
         finally:
             worker.discard(mark)

@@ -11,9 +11,10 @@ from typing import Any, Generic, TypeVar
 
 from .._engine import POLL_INTERVAL, Engine, Job
 from .._errors import ClosedError, UnreachableError
+from .._gevent import under_gevent
 from .._holding import Holding, Work
 from .._lease import AsyncLease, Lease
-from .._threads import Latch, under_gevent
+from .._threads import Latch
 from .._work import run_for_effect, run_for_effect_async, start_task
 from .lifecycle import take_part
 from .worker import Done, Worker

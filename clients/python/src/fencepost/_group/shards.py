@@ -5,8 +5,8 @@ import math
 import random
 from typing import Any
 
-from .. import _clock
-from .._elect import RETRY_PAUSE, campaign
+from .. import _clock, _times
+from .._elect import campaign
 from .._errors import AbortedError, InvalidOptionsError, LeaseLostError, NotGrantedError
 from .._holding import Holding
 from .._retry import pause
@@ -16,11 +16,6 @@ from .worker import Worker
 
 # The limit of open acquires. Without it, the first of many starting workers would ask for every shard at once.
 MAX_WAITING = 16
-# The pause after the work's first failure, in seconds. It doubles, and starts over after a run of the longest pause.
-_BACKOFF = 0.2
-_MAX_BACKOFF = 30.0
-# A shard is failing until its next run has lasted this long, which exceeds the usual timeouts of a connect.
-_RECOVERY = 60.0
 _RETURNED_EARLY = (
     "The work returned before its stop signal, so its shard stays with this worker and is idle. "
     "Make the work run until that signal."
@@ -105,7 +100,7 @@ class Shards:
                 # A semaphore that an operator has grown has slots that are not shards. The lowest free slot is granted
                 # first, so a later attempt gets a shard once one is free.
                 await self._release(holding)
-                await pause(RETRY_PAUSE)
+                await pause(_times.CAMPAIGN_PAUSE)
             await self._hold(holding)
         except Exception as error:
             resized = isinstance(error, NotGrantedError) and error.reason == "slots_differ"
@@ -130,7 +125,7 @@ class Shards:
                 self._worker.report(error, shard)
                 return
             # Work may release its own lease. The pause keeps such work from spinning.
-            loop.call_later(0 if holding.state() == "lost" else RETRY_PAUSE, self._drop, claim)
+            loop.call_later(0 if holding.state() == "lost" else _times.CAMPAIGN_PAUSE, self._drop, claim)
 
         holding.listen(on_this_loop(on_end))
         # A lost shard may come back while its earlier work is still stopping.
@@ -145,11 +140,11 @@ class Shards:
     def _record_hang(self, shard: int, started_at: float) -> float:
         """Counts a progress timeout as a failure. Returns the time for the next acquire."""
         now, timeout = _clock.now(), self._worker.shard_request.progress_timeout
-        has_worked = now - started_at - timeout >= _MAX_BACKOFF
-        backoff = _BACKOFF if has_worked else self._hang_backoffs.get(shard, _BACKOFF)
-        self._hang_backoffs[shard] = min(2 * backoff, _MAX_BACKOFF)
+        has_worked = now - started_at - timeout >= _times.MAX_SHARD_BACKOFF
+        backoff = _times.SHARD_BACKOFF if has_worked else self._hang_backoffs.get(shard, _times.SHARD_BACKOFF)
+        self._hang_backoffs[shard] = min(2 * backoff, _times.MAX_SHARD_BACKOFF)
         # The next run cannot prove to be healthy before its own timeout.
-        self._failures[shard] = started_at, now + self._worker.stop_timeout + backoff + timeout + _RECOVERY
+        self._failures[shard] = started_at, now + self._worker.stop_timeout + backoff + timeout + _times.SHARD_RECOVERY
         return now + backoff * random.uniform(0.5, 1)
 
     async def _release(self, holding: Holding) -> None:
@@ -159,7 +154,7 @@ class Shards:
 
 async def _run_work(worker: Worker, shard: int, holding: Holding, stop: Claim, failures: Failures) -> None:
     """Returns once the shard must go, and the work has ended or has exceeded the stop timeout."""
-    backoff, returned = _BACKOFF, None
+    backoff, returned = _times.SHARD_BACKOFF, None
     while not stop.done() and holding.remaining():
         started_at, returned = _clock.now(), _start_work(worker, shard, holding, stop)
         await asyncio.wait([returned, stop], return_when=asyncio.FIRST_COMPLETED)
@@ -168,11 +163,11 @@ async def _run_work(worker: Worker, shard: int, holding: Holding, stop: Claim, f
         if stop.done() or returned.result():
             failures.pop(shard, None)
             break
-        if _clock.now() - started_at >= _MAX_BACKOFF:
-            backoff = _BACKOFF
-        failures[shard] = started_at, _clock.now() + backoff + _RECOVERY
+        if _clock.now() - started_at >= _times.MAX_SHARD_BACKOFF:
+            backoff = _times.SHARD_BACKOFF
+        failures[shard] = started_at, _clock.now() + backoff + _times.SHARD_RECOVERY
         await asyncio.wait([stop], timeout=backoff * random.uniform(0.5, 1))
-        backoff = min(2 * backoff, _MAX_BACKOFF)
+        backoff = min(2 * backoff, _times.MAX_SHARD_BACKOFF)
     await asyncio.wait([stop])
     if returned is None:
         return

@@ -16,11 +16,11 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from .. import _times
 from .._engine import Engine
 from .._errors import InvalidOptionsError
 from .._holding import Holding
 from .._options import (
-    DEFAULT_TTL,
     MAX_SLOTS,
     GroupOptions,
     campaign_request,
@@ -37,8 +37,6 @@ Done = Callable[[BaseException | None], object]
 
 _MAX_NAME_BYTES = 210
 _MAX_DELAY = 3_600
-# A long TTL must not keep a new worker waiting, or a failing one in place, for as long.
-_MAX_PERIOD = 30
 
 
 class Worker(abc.ABC):
@@ -52,10 +50,10 @@ class Worker(abc.ABC):
         self.name = name
         self.shards = integer("shards", shards, 1, MAX_SLOTS)
         self.rebalance_delay = seconds("rebalance_delay", options.get("rebalance_delay", 0), 0, _MAX_DELAY)
-        self.stop_timeout = seconds("stop_timeout", options.get("stop_timeout", 4), 0.001, _MAX_DELAY)
+        self.stop_timeout = seconds("stop_timeout", options.get("stop_timeout", _times.SHARD_STOP), 0.001, _MAX_DELAY)
         self.id = worker_id = str(uuid.uuid4())
         terms = {
-            "ttl": options.get("ttl", DEFAULT_TTL),
+            "ttl": options.get("ttl", _times.DEFAULT_TTL),
             "crash_grace": options.get("crash_grace", 0),
             "metadata": {"member": worker_id, "shards": str(shards)},
         }
@@ -66,7 +64,7 @@ class Worker(abc.ABC):
         )
         self.calling_prefix = f"{name}/calling/"
         self.present_prefix = f"{name}/present/"
-        self.period = min(seconds("ttl", terms["ttl"], 0, math.inf), _MAX_PERIOD)
+        self.period = min(seconds("ttl", terms["ttl"], 0, math.inf), _times.MAX_GROUP_PERIOD)
         """The unit of time for roll calls and rests."""
         self._last_warning = ""
         self._on_error = options.get("on_error", self._warn)

@@ -4,6 +4,7 @@ import math
 import struct
 from collections.abc import Callable
 from dataclasses import dataclass
+from enum import Flag, auto
 from urllib.parse import unquote_to_bytes
 
 from .._errors import Outcome
@@ -40,6 +41,16 @@ _HTTP_STATUSES = {
 }
 
 
+class Cause(Flag):
+    """Why a connection has failed, if that points to a wrong setting. Each address of a name may add one."""
+
+    OTHER = 0
+    REFUSED = auto()
+    CLOSED_BY_PEER = auto()
+    HTTP1 = auto()
+    UNTRUSTED = auto()
+
+
 @dataclass(frozen=True)
 class Failure:
     """The end of a call without the expected response."""
@@ -52,11 +63,13 @@ class Failure:
     outcome: Outcome = "unknown"
     retry_delay: float | None = None
     revision: int = 0
+    causes: Cause = Cause.OTHER
 
 
 TIMED_OUT = Failure("DEADLINE_EXCEEDED", "no response in time")
 UNREADABLE = Failure("INTERNAL", "the response cannot be decoded")
 CANCELLED = Failure("CANCELLED", "the call was cancelled")
+SOCKET_CLOSED = Failure("UNAVAILABLE", "Socket closed", causes=Cause.CLOSED_BY_PEER)
 DENIED = {"UNAUTHENTICATED", "PERMISSION_DENIED"}
 
 Receive = Callable[[bytes | Failure], object]

@@ -7,9 +7,9 @@ from collections import OrderedDict
 from typing import cast
 
 from .._threads import Loop
-from .call import CANCELLED, Call, Failure, Receive
+from .call import CANCELLED, Call, Cause, Failure, Receive
 from .connection import Connection
-from .link import Address, Target, describe
+from .link import Address, Target, failure_of
 from .resolver import Found, Resolver
 
 # All times are in seconds. The next address of a name is tried after this time, while earlier attempts continue.
@@ -35,7 +35,7 @@ class Channel:
         self._attempts: set[Connection] = set()
         self._untried: list[Address] = []
         self._stagger: asyncio.TimerHandle | None = None
-        self._problems: list[str] = []
+        self._problems: list[Failure] = []
         self._failure = CANCELLED
         self._fails_until = -math.inf
         self._backoff = _BACKOFF
@@ -83,7 +83,7 @@ class Channel:
         if not self._dialing:
             return
         if isinstance(found, Failure):
-            self._problems.append(found.details)
+            self._problems.append(found)
         else:
             self._untried = list(found)
         self._try_next()
@@ -95,20 +95,19 @@ class Channel:
             try:
                 self._attempts.add(Connection(self._loop, self._target, self._untried.pop(0), self._on_change))
             except (OSError, ValueError) as error:
-                self._problems.append(describe(error))
+                self._problems.append(failure_of(error))
             else:
                 self._stagger = self._loop.call_later(_STAGGER, self._try_next)
                 return
         if not self._attempts:
-            failure = Failure("UNAVAILABLE", f"failed to connect: {'; '.join(dict.fromkeys(self._problems))}")
-            self._give_up(failure, self._backoff * random.uniform(0.8, 1.2))
+            self._give_up(_combined(self._problems), self._backoff * random.uniform(0.8, 1.2))
             self._backoff = min(2 * self._backoff, _MAX_BACKOFF)
 
     def _on_change(self, connection: Connection) -> None:
         if connection in self._attempts:
             self._attempts.remove(connection)
             if connection.failure:
-                self._problems.append(connection.failure.details)
+                self._problems.append(connection.failure)
                 self._try_next()
             else:
                 self._stop_dialing()
@@ -129,3 +128,11 @@ class Channel:
             self._stagger.cancel()
         while self._attempts:
             self._attempts.pop().close(CANCELLED)
+
+
+def _combined(problems: list[Failure]) -> Failure:
+    causes = Cause.OTHER
+    for problem in problems:
+        causes |= problem.causes
+    distinct = dict.fromkeys(problem.details for problem in problems)
+    return Failure("UNAVAILABLE", f"failed to connect: {'; '.join(distinct)}", causes=causes)

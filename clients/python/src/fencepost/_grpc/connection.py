@@ -9,15 +9,16 @@ from h2.errors import ErrorCodes
 from h2.exceptions import H2Error, NoSuchStreamError
 from h2.settings import SettingCodes
 
+from .. import _times
 from .._threads import Loop
-from .call import Call, Failure
+from .call import SOCKET_CLOSED, Call, Cause, Failure
 from .http2 import LAST_STREAM_ID, FrameReader, GoAway, start_http2
 from .link import Address, Link, Target
 
-# All times are in seconds. Only a silent connection with open calls gets a ping.
+# The limit of the TCP, TLS and HTTP/2 handshakes together, in seconds.
 _CONNECT_TIMEOUT = 20.0
-_KEEPALIVE = 20.0
-_PING_TIMEOUT = 5.0
+_NO_CONNECTION = Failure("UNAVAILABLE", f"no connection within {_CONNECT_TIMEOUT:g} s")
+_ONLY_HTTP1 = Failure("UNAVAILABLE", "the peer speaks only HTTP/1", causes=Cause.HTTP1)
 _TLS_ALERT = b"\x15\x03"
 _RESETS: dict[int, str] = {
     ErrorCodes.REFUSED_STREAM: "UNAVAILABLE",
@@ -46,7 +47,7 @@ class Connection:
         self._heard_at = loop.time()
         self._pinged = False
         self._link = Link(loop, target, to, self._receive, self._fail)
-        self._timer = loop.call_later(_CONNECT_TIMEOUT, self._fail, f"no connection within {_CONNECT_TIMEOUT:g} s")
+        self._timer = loop.call_later(_CONNECT_TIMEOUT, self._fail, _NO_CONNECTION)
         self._http = start_http2()
         self._reader = FrameReader(self._http)
         self._flush()
@@ -71,8 +72,8 @@ class Connection:
                 call.end(failure)
             self._report()
 
-    def _fail(self, details: str) -> None:
-        self.close(self.failure or Failure("UNAVAILABLE", details))
+    def _fail(self, failure: Failure) -> None:
+        self.close(self.failure or failure)
 
     def _report(self) -> None:
         self._loop.call_next(self._on_change, self)
@@ -125,13 +126,13 @@ class Connection:
     def _receive(self, data: bytes) -> None:
         self._heard_at, self._pinged = self._loop.time(), False
         if not self.ready and data.startswith((b"HTTP/1", _TLS_ALERT)):
-            self._fail("Socket closed" if data.startswith(_TLS_ALERT) else "the peer speaks only HTTP/1")
+            self._fail(SOCKET_CLOSED if data.startswith(_TLS_ALERT) else _ONLY_HTTP1)
             return
         try:
             for event in self._reader.read(data):
                 self._handle(event)
         except H2Error as error:
-            self._fail(f"the peer violated HTTP/2: {error!r}")
+            self._fail(Failure("UNAVAILABLE", f"the peer violated HTTP/2: {error!r}"))
         self._flush()
 
     def _handle(self, event: object) -> None:
@@ -165,12 +166,13 @@ class Connection:
         self._report()
 
     def _keep_alive(self) -> None:
-        left = self._heard_at + _KEEPALIVE - self._loop.time()
+        """Only a silent connection with open calls gets a ping."""
+        left = self._heard_at + _times.KEEPALIVE - self._loop.time()
         if self._pinged:
-            self._fail(f"no response to a ping within {_PING_TIMEOUT:g} s")
+            self._fail(Failure("UNAVAILABLE", f"no response to a ping within {_times.KEEPALIVE_TIMEOUT:g} s"))
         elif left > 0 or not self._calls:
-            self._timer = self._loop.call_later(left if left > 0 else _KEEPALIVE, self._keep_alive)
+            self._timer = self._loop.call_later(left if left > 0 else _times.KEEPALIVE, self._keep_alive)
         else:
-            self._pinged, self._timer = True, self._loop.call_later(_PING_TIMEOUT, self._keep_alive)
+            self._pinged, self._timer = True, self._loop.call_later(_times.KEEPALIVE_TIMEOUT, self._keep_alive)
             self._http.ping(bytes(8))
             self._flush()

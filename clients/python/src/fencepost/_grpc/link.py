@@ -10,7 +10,8 @@ from typing import Any
 
 from .._fork import NO_SIGPIPE, this_process
 from .._threads import Loop
-from .tls import TlsSession
+from .call import SOCKET_CLOSED, Cause, Failure
+from .tls import TlsSession, UntrustedError
 
 _READ_BYTES = 64 * 1024
 
@@ -37,7 +38,7 @@ class Link:
     """No method blocks. The constructor raises `OSError`, and later errors go to `fail`, which must close the link."""
 
     def __init__(
-        self, loop: Loop, target: Target, to: Address, receive: Callable[[bytes], None], fail: Callable[[str], None]
+        self, loop: Loop, target: Target, to: Address, receive: Callable[[bytes], None], fail: Callable[[Failure], None]
     ) -> None:
         self._poller = loop.poller
         self._receive = receive
@@ -60,7 +61,7 @@ class Link:
         try:
             self._unsent += self._tls.encrypt(data) if self._tls else data
         except OSError as error:
-            self._fail(describe(error))
+            self._fail(failure_of(error))
             return
         if self._unsent and not self._blocked:
             self._write()
@@ -91,20 +92,21 @@ class Link:
         except BlockingIOError:
             return
         except OSError as error:
-            self._fail(describe(error))
+            self._fail(failure_of(error))
             return
         if data:
             self._receive(data)
         if not received or (self._tls and self._tls.closed_by_peer):
-            self._fail("Socket closed")
+            self._fail(SOCKET_CLOSED)
         elif not data:
             self.send(b"")
 
 
-def describe(error: Exception) -> str:
-    # The hints of an endpoint depend on these two texts, which Windows words differently.
+def failure_of(error: Exception) -> Failure:
+    # Windows words the first two errors differently.
     if isinstance(error, ConnectionRefusedError):
-        return "Connection refused"
+        return Failure("UNAVAILABLE", "Connection refused", causes=Cause.REFUSED)
     if isinstance(error, ConnectionError):
-        return "Connection reset by peer"
-    return getattr(error, "strerror", None) or str(error)
+        return Failure("UNAVAILABLE", "Connection reset by peer", causes=Cause.CLOSED_BY_PEER)
+    details = getattr(error, "strerror", None) or str(error)
+    return Failure("UNAVAILABLE", details, causes=Cause.UNTRUSTED if isinstance(error, UntrustedError) else Cause.OTHER)

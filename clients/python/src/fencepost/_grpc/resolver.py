@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 from .._threads import on_this_loop, start_thread
 from .call import Failure
-from .link import Address, Target, describe
+from .link import Address, Target, failure_of
 
 Found = list[Address] | Failure
 
@@ -50,7 +50,7 @@ def _literal(target: Target) -> Address | None:
 
 
 def _failure(target: Target, error: Exception) -> Failure:
-    return Failure("UNAVAILABLE", f"DNS resolution failed for {target.host}: {describe(error)}")
+    return Failure("UNAVAILABLE", f"DNS resolution failed for {target.host}: {failure_of(error).details}")
 
 
 def _addresses(target: Target) -> Found:

@@ -16,6 +16,10 @@ _WRONG_NAME = 62
 _RECORD_BYTES = 16 * 1024
 
 
+class UntrustedError(OSError):
+    """The chain of the peer's certificate cannot be verified."""
+
+
 def context_for(tls: Tls, host: str) -> ssl.SSLContext:
     """Returns a context with the current content of the files, or raises `OSError`."""
     ca_file = tls.ca_file or _default_roots()
@@ -95,8 +99,10 @@ class TlsSession:
         except ssl.SSLWantReadError:
             return b""
         except ssl.SSLCertVerificationError as error:
-            cause = "" if error.verify_code == _WRONG_NAME else "CERTIFICATE_VERIFY_FAILED: "
-            raise OSError(f"the TLS handshake failed: {cause}{error.verify_message}") from None
+            problem = error.verify_message
+            if error.verify_code == _WRONG_NAME:
+                raise OSError(f"the TLS handshake failed: {problem}") from None
+            raise UntrustedError(f"the TLS handshake failed: CERTIFICATE_VERIFY_FAILED: {problem}") from None
         except ssl.SSLError as error:
             raise OSError(f"the TLS handshake failed: {error.reason or error}") from None
         self._has_read = bool(data)

@@ -7,7 +7,7 @@ from datetime import timedelta
 from types import TracebackType
 from typing import Any, Generic, Literal, get_args
 
-from .. import _clock
+from .. import _clock, _times
 from .._errors import (
     FenceBusyError,
     FenceMovedBackError,
@@ -18,7 +18,7 @@ from .._errors import (
     WorkTimeoutError,
 )
 from .._lease import BaseLease
-from .._options import DAY, DEFAULT_TTL, milliseconds, seconds
+from .._options import DAY, milliseconds, seconds
 from .committed import CommittedTokens
 from .django import Django
 from .driver import Driver
@@ -83,7 +83,7 @@ def checked_limit(lease: Leases, limit: float | timedelta | None, isolation: Iso
     """Validates the options, and returns the limit in seconds."""
     if isolation is not None and isolation not in get_args(Isolation):
         raise InvalidOptionsError(f"isolation must be one of {get_args(Isolation)}, not {isolation!r}.")
-    ttl = min((each.ttl for each in listed(lease) if isinstance(each, BaseLease)), default=DEFAULT_TTL)
+    ttl = min((each.ttl for each in listed(lease) if isinstance(each, BaseLease)), default=_times.DEFAULT_TTL)
     return ttl if limit is None else seconds("limit", limit, 0.1, DAY)
 
 

@@ -9,15 +9,8 @@ import java.util.UUID;
 
 /** Repeats Acquire until a grant or the end of the wait. A grant is either returned or withdrawn, never both. */
 final class Acquire {
-  private static final long PAUSE_MS = 200;
-  /** A waiter without an open call keeps its position for this long. */
-  private static final long GRACE_MS = 5_000;
-  /** This timeout leaves time to try another node before the position is lost. */
-  private static final long LONG_POLL_MS = 4_000;
   /** The caller may exit or acquire again at once, so it waits this long for a withdrawal. */
   private static final long WITHDRAW_WAIT_MS = 1_000;
-  /** The limit of a long wait's first call. A wrong endpoint is then reported before the call timeout has passed. */
-  private static final long FIRST_WARNING_MS = 3_000;
 
   /** Hears of a wait. Each method may throw, which ends the acquire. */
   interface Listener {
@@ -85,7 +78,7 @@ final class Acquire {
       } finally {
         if (recorded) withdraw(request);
       }
-      retry.scope.pause(PAUSE_MS);
+      retry.scope.pause(Times.ACQUIRE_PAUSE_MS);
     }
   }
 
@@ -93,7 +86,7 @@ final class Acquire {
     boolean warnsEarly = retry.endpoints.seenRevision() == 0 && options.waitMs > settings.callTimeoutMs;
     while (true) {
       try {
-        if (warnsEarly) retry.call(Rpc.GET, Retry.probe(domain), Math.min(FIRST_WARNING_MS, callMs()));
+        if (warnsEarly) retry.call(Rpc.GET, Retry.probe(domain), Math.min(Times.FIRST_WARNING_MS, callMs()));
         retry.requireOneCluster(domain, callMs());
         return;
       } catch (FencepostException error) {
@@ -125,7 +118,7 @@ final class Acquire {
       recorded = true;
       Retry.Reply<AcquireResponse> reply;
       try {
-        long firstAttemptMs = queued ? LONG_POLL_MS : Clock.attemptMs(request.getTtlMs());
+        long firstAttemptMs = queued ? Times.POLL_TIMEOUT_MS : Clock.attemptMs(request.getTtlMs());
         reply = retry.call(Rpc.ACQUIRE, request, callMs(), firstAttemptMs, listener.yieldsToQuota(), slackMs);
       } catch (FencepostException error) {
         recorded = earlier || error.isOutcomeUnknown();
@@ -144,7 +137,7 @@ final class Acquire {
       queued = true;
       slackMs = response.getQueued().getSlackMs();
       // The cluster ends the wait itself, unless the request reached it late.
-      if (Clock.ms() >= waitEndsAt + Math.min(LONG_POLL_MS, settings.callTimeoutMs / 2)) {
+      if (Clock.ms() >= waitEndsAt + Math.min(Times.POLL_TIMEOUT_MS, settings.callTimeoutMs / 2)) {
         throw new NotGrantedException(domain, "wait_over", Views.optionalLease(response.getQueued().getCurrent()));
       }
     }
@@ -195,13 +188,13 @@ final class Acquire {
   private void withdraw(AcquireRequest request) {
     recorded = false;
     var withdrawal = WithdrawRequest.newBuilder().setDomain(domain).setRequestId(request.getRequestId()).build();
-    Task.await(cleanup.prepare(Rpc.WITHDRAW, withdrawal, request.getTtlMs() + GRACE_MS).start(), WITHDRAW_WAIT_MS);
+    Task.await(cleanup.prepare(Rpc.WITHDRAW, withdrawal, request.getTtlMs() + Times.WAITER_GRACE_MS).start(), WITHDRAW_WAIT_MS);
   }
 
   private void pauseOrThrow(FencepostException error) throws InterruptedException {
     if (!error.isRetryable() || Clock.ms() >= waitEndsAt) throw error.withOutcome(recorded);
     listener.onRetry(error);
-    retry.scope.pause(PAUSE_MS);
+    retry.scope.pause(Times.ACQUIRE_PAUSE_MS);
   }
 
   private long callMs() {

@@ -19,14 +19,7 @@ import java.util.regex.Pattern;
  * token. docs/operations/access.md has the rules, which all four clients share.
  */
 final class CallbackTokens {
-  private static final long LIMIT_SECONDS = 30;
-  /** The least pause between two runs. It doubles with each failure. */
-  private static final long PAUSE_MS = 1_000;
-  private static final long MAX_PAUSE_MS = 16_000;
-  /** The lifetime of a token without an expiry, or with one that this machine's clock has already passed. */
-  private static final long ASSUMED_LIFETIME_MS = 120_000;
-  /** A denial is final if its token has replaced a denied one within this time. */
-  private static final long FINAL_MS = 5_000;
+  private static final long LIMIT_SECONDS = Times.BEARER_CALLBACK_MS / 1_000;
   /** The JDK has no JSON parser. A nested claim of this name only mistimes a refresh, which a denial corrects. */
   private static final Pattern EXPIRY = Pattern.compile("[{,]\\s*\"exp\"\\s*:\\s*(\\d{1,15})");
 
@@ -37,7 +30,7 @@ final class CallbackTokens {
   private String token;
   private boolean running;
   private boolean denied;
-  private long pauseMs = PAUSE_MS;
+  private long pauseMs = Times.BEARER_PAUSE_MS;
   /** A Unix time, unlike the others. */
   private long expiresAt;
   private long refreshAt;
@@ -101,10 +94,10 @@ final class CallbackTokens {
     token = fetched;
     // This machine's clock may be wrong, so the nodes decide about a token that seems to have expired already.
     expiresAt = leftMs > 0 ? expiry : Long.MAX_VALUE;
-    refreshAt = now + scaled(leftMs > 0 ? leftMs : ASSUMED_LIFETIME_MS, 0.4, 0.6);
-    finalUntil = denied ? now + FINAL_MS : 0;
-    pausedUntil = now + PAUSE_MS;
-    pauseMs = PAUSE_MS;
+    refreshAt = now + scaled(leftMs > 0 ? leftMs : Times.BEARER_LIFETIME_MS, 0.4, 0.6);
+    finalUntil = denied ? now + Times.FINAL_DENIAL_MS : 0;
+    pausedUntil = now + Times.BEARER_PAUSE_MS;
+    pauseMs = Times.BEARER_PAUSE_MS;
     problem = null;
     denied = false;
     running = false;
@@ -115,7 +108,7 @@ final class CallbackTokens {
     boolean isFirst = problem == null;
     problem = "The source of bearer tokens failed: " + why;
     pausedUntil = Clock.ms() + scaled(pauseMs, 1, 1.5);
-    pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
+    pauseMs = Math.min(2 * pauseMs, Times.MAX_BEARER_PAUSE_MS);
     running = false;
     if (isFirst) Task.warn(problem, null);
   }

@@ -24,7 +24,7 @@ final class Checks {
     return value;
   }
 
-  static int millis(String name, Duration value, int min, int max) {
+  static int millis(String name, Duration value, long min, long max) {
     return (int) longMillis(name, value, min, max);
   }
 

@@ -11,8 +11,6 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Sends releases and withdrawals. Their retries have their own threads, which no interrupt or timeout stops. */
 final class Cleanup {
   private static final int THREADS = 128;
-  /** A close gives up when no call has ended for this long. The remaining leases then expire. */
-  private static final long STALL_MS = 3_000;
 
   private final Retry retry;
   private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
@@ -55,7 +53,7 @@ final class Cleanup {
     /** Makes the first attempt on this thread, which saves a caller that would wait anyway two switches of threads. */
     void startHere() {
       try {
-        response.complete(retry.attempt(retry.endpoints.choose(), rpc, request, Retry.FIRST_ATTEMPT_MS).body());
+        response.complete(retry.attempt(retry.endpoints.choose(), rpc, request, Times.FIRST_ATTEMPT_MS).body());
         done.complete(null);
       } catch (InterruptedException error) {
         Thread.currentThread().interrupt();
@@ -79,11 +77,12 @@ final class Cleanup {
     return done;
   }
 
+  /** Gives up when no call has ended within the limit. The remaining leases then expire. */
   void close() {
     List<CompletableFuture<?>> awaited;
     do {
       awaited = new ArrayList<>(pending);
-      Task.await(Task.all(awaited), STALL_MS);
+      Task.await(Task.all(awaited), Times.CLOSE_CLEANUP_MS);
     } while (awaited.stream().anyMatch(CompletableFuture::isDone));
     retry.scope.close();
   }

@@ -31,7 +31,7 @@ public final class ClientBuilder {
   @Nullable String bearerToken;
   @Nullable Path bearerTokenFile;
   @Nullable BearerTokenCallback bearerTokenCallback;
-  long callTimeoutMs = 30_000;
+  long callTimeoutMs = Times.CALL_TIMEOUT_MS;
   @Nullable LeaseListener listener;
 
   ClientBuilder() {}
@@ -136,7 +136,7 @@ public final class ClientBuilder {
   /** Sets the time limit of one call including its retries, from 100 ms to an hour. Default: 30 s. */
   @NullUnmarked
   public @NonNull ClientBuilder callTimeout(Duration timeout) {
-    this.callTimeoutMs = Checks.millis("callTimeout", timeout, 100, Checks.HOUR_MS);
+    this.callTimeoutMs = Checks.millis("callTimeout", timeout, Times.MIN_CALL_TIMEOUT_MS, Times.MAX_CALL_MS);
     return this;
   }
 

@@ -54,12 +54,12 @@ final class Clock {
 
   /** Returns how long a confirmed call keeps a lease safe, counted from its send (rule 1 in lease.proto). */
   static long safeMs(long ttlMs) {
-    return ttlMs * 99 / 100 - Math.max(50, ttlMs / 50);
+    return ttlMs * 99 / 100 - Math.max(Times.MIN_MARGIN_MS, ttlMs / 50);
   }
 
   /** Returns when an Acquire or a Renew is retried, which leaves time to try other nodes. */
   static long attemptMs(long ttlMs) {
-    return Math.max(100, Math.min(ttlMs / 6, 2_000));
+    return Math.max(Times.MIN_LEASE_ATTEMPT_MS, Math.min(ttlMs / 6, Times.MAX_LEASE_ATTEMPT_MS));
   }
 
   /** Returns half to all of a pause, so that clients do not retry in step. */

@@ -4,9 +4,6 @@ import java.util.concurrent.ExecutionException;
 
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
 final class Elect {
-  private static final long PAUSE_MS = 1_000;
-  private static final long STOP_MS = 4_000;
-
   private Elect() {}
 
   /** The work has its own thread, so that the caller's interrupt and that of a loss cannot be confused. */
@@ -40,9 +37,9 @@ final class Elect {
   private static void depose(Task<?> term, Lease lease, LeaseLostException loss) {
     term.interrupt();
     if (loss.reason().equals("closed")) return;
-    Task.await(term.result, STOP_MS);
+    Task.await(term.result, Times.LEADER_STOP_MS);
     if (term.result.isDone()) return;
-    Task.warn("The leader of " + lease.domain() + " still runs " + STOP_MS + " ms after the loss of its lease, and "
+    Task.warn("The leader of " + lease.domain() + " still runs " + Times.LEADER_STOP_MS + " ms after the loss of its lease, and "
         + "blocks the next campaign. Make the leader end on an interrupt.", null);
   }
 
@@ -67,7 +64,7 @@ final class Elect {
   }
 
   static void pause() throws InterruptedException {
-    Thread.sleep(Clock.jitter(PAUSE_MS));
+    Thread.sleep(Clock.jitter(Times.CAMPAIGN_PAUSE_MS));
   }
 
   /** Returns whether an error is the usual way in which work ends after it was told to stop. */

@@ -6,11 +6,6 @@ import java.util.Set;
 
 /** One address: its current connection, its health, and single attempts. */
 final class Endpoint {
-  private static final long AVOID_MS = 500;
-  private static final long MAX_AVOID_MS = 10_000;
-  private static final long AVOID_UNAVAILABLE_MS = 100;
-  /** A connection without a response for less than this is merely slow. */
-  private static final long SILENCE_MS = 900;
   private static final long HANDSHAKE_MS = 1_000;
   private static final long MAX_HANDSHAKE_MS = 8_000;
   private static final Set<String> CANNOT_SERVE = Set.of(
@@ -28,7 +23,7 @@ final class Endpoint {
   /** Whether a connection has failed, so that the name may have a new IP address. */
   private volatile boolean hasFailed;
   private Link link;
-  private long avoidMs = AVOID_MS;
+  private long avoidMs = Times.AVOID_SILENT_MS;
   /** The time that a new connection gets for its first response. It doubles, so that a slow link succeeds at last. */
   private long handshakeMs = HANDSHAKE_MS;
 
@@ -126,7 +121,7 @@ final class Endpoint {
       try {
         link = newLink();
       } catch (FencepostException error) {
-        avoid(AVOID_MS);
+        avoid(Times.AVOID_SILENT_MS);
         throw error;
       }
     }
@@ -136,7 +131,7 @@ final class Endpoint {
 
   private synchronized void onResponse() {
     avoidUntil = 0;
-    avoidMs = AVOID_MS;
+    avoidMs = Times.AVOID_SILENT_MS;
     handshakeMs = HANDSHAKE_MS;
   }
 
@@ -146,7 +141,7 @@ final class Endpoint {
     if (unresponsive || error.is("TIMED_OUT")) {
       avoidUnresponsive();
     } else if (cannotServe || error.is("UNAUTHENTICATED", "PERMISSION_DENIED")) {
-      avoid(AVOID_UNAVAILABLE_MS);
+      avoid(Times.AVOID_UNAVAILABLE_MS);
     }
     if (used != link) return;
     // A single address may be a load balancer, where only a new connection can reach a node that has a leader.
@@ -156,7 +151,7 @@ final class Endpoint {
 
   private synchronized void avoidUnresponsive() {
     avoid(avoidMs);
-    avoidMs = Math.min(2 * avoidMs, MAX_AVOID_MS);
+    avoidMs = Math.min(2 * avoidMs, Times.MAX_AVOID_SILENT_MS);
   }
 
   /** An overdue renewal has not timed out, so its retry checks the silence. */
@@ -168,7 +163,7 @@ final class Endpoint {
     if (used != link || used.respondedAt >= sentAt) return;
     noteFailure(used);
     if (used.silentSince <= used.respondedAt) used.silentSince = sentAt;
-    if (timedOut && Clock.ms() - used.silentSince < SILENCE_MS) return;
+    if (timedOut && Clock.ms() - used.silentSince < Times.CONNECTION_SILENCE_MS) return;
     if (timedOut && used.respondedAt < 0) {
       if (Clock.ms() - used.openedAt < handshakeMs) return;
       handshakeMs = Math.min(2 * handshakeMs, MAX_HANDSHAKE_MS);

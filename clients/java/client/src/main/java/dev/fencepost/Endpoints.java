@@ -9,8 +9,6 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /** Chooses the endpoint of each attempt, and keeps the client with one cluster. */
 final class Endpoints {
-  private static final long AVOID_WRONG_MS = 60_000;
-
   final List<Endpoint> all;
   final Liveness liveness;
   private Endpoint preferred;
@@ -88,7 +86,7 @@ final class Endpoints {
   }
 
   private static FencepostException wrong(Endpoint endpoint, String problem) {
-    endpoint.avoid(AVOID_WRONG_MS);
+    endpoint.avoid(Times.AVOID_WRONG_CLUSTER_MS);
     return FencepostException.unexpected(endpoint.address + " " + problem);
   }
 }

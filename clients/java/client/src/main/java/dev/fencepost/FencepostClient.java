@@ -184,7 +184,7 @@ public final class FencepostClient implements AutoCloseable {
    * @throws FencepostException if the check fails
    */
   public void ping(Duration timeout) throws InterruptedException {
-    Ping.run(retry, Checks.millis("timeout", timeout, 100, Checks.HOUR_MS));
+    Ping.run(retry, Checks.millis("timeout", timeout, Times.MIN_CALL_TIMEOUT_MS, Times.MAX_CALL_MS));
   }
 
   /** Starts a watch of the changes under a prefix. It reports every change after this call has returned. */

@@ -22,8 +22,6 @@ import java.util.stream.Stream;
 /** One worker of a group: its member lease and its view of the other workers. See docs/group-protocol.md. */
 final class Group implements Acquire.Listener {
   private static final int MAX_NAME_BYTES = 210;
-  /** A long TTL must not keep a new worker waiting, or a failing one in place, for as long. */
-  private static final long MAX_PERIOD_MS = 30_000;
 
   final GroupOptions options;
   final FencepostClient.ShardWork work;
@@ -54,7 +52,7 @@ final class Group implements Acquire.Listener {
     leaseOptions = terms.withProgressTimeout(Duration.ZERO);
     // A shard's progress timeout starts with its work.
     shardOptions = leaseOptions.withSlots(options.shards);
-    periodMs = Math.min(leaseOptions.template.getTtlMs(), MAX_PERIOD_MS);
+    periodMs = Math.min(leaseOptions.template.getTtlMs(), Times.MAX_GROUP_PERIOD_MS);
   }
 
   /** The worker has its own thread, so that a failure on any other thread can interrupt it. */

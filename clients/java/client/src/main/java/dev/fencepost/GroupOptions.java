@@ -22,7 +22,8 @@ public final class GroupOptions {
 
   /** Describes a group of 1 to 1 000 shards. All workers must name the same number. */
   public GroupOptions(int shards) {
-    this(Checks.range("shards", shards, 1, Checks.MAX_SLOTS), new LeaseOptions(), 0, 4_000, GroupOptions::warn);
+    this(Checks.range("shards", shards, 1, Checks.MAX_SLOTS), new LeaseOptions(), 0, (int) Times.SHARD_STOP_MS,
+        GroupOptions::warn);
   }
 
   private GroupOptions(

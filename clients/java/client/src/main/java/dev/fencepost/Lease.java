@@ -39,8 +39,6 @@ public final class Lease implements AutoCloseable, FencedLease {
     RELEASED
   }
 
-  /** How long a close waits for work. Renewals have ended by then, and a 3 s lease has about this much time left. */
-  private static final long STOP_MS = 2_000;
   private static final long NEVER = Long.MAX_VALUE;
 
   final LeaseRef ref;
@@ -188,7 +186,7 @@ public final class Lease implements AutoCloseable, FencedLease {
    */
   @Override
   public void close() {
-    release(releaseWaitMs >= Retry.FIRST_ATTEMPT_MS).join();
+    release(releaseWaitMs >= Times.FIRST_ATTEMPT_MS).join();
   }
 
   /**
@@ -396,10 +394,10 @@ public final class Lease implements AutoCloseable, FencedLease {
 
   private CompletableFuture<Void> releaseAfter(CompletableFuture<Boolean> work) {
     var pending = cleanup.begin();
-    return work.completeOnTimeout(false, STOP_MS, MILLISECONDS).thenComposeAsync(inTime -> {
+    return work.completeOnTimeout(false, Times.CLOSE_WORK_MS, MILLISECONDS).thenComposeAsync(inTime -> {
       var sent = sendRelease();
       if (!inTime) {
-        Task.warnNow("The work under the " + this + " still runs " + STOP_MS + " ms after the close of the client, "
+        Task.warnNow("The work under the " + this + " still runs " + Times.CLOSE_WORK_MS + " ms after the close of the client, "
             + "and the lease is released. Make the work end on an interrupt, or close the client after the work.");
       }
       pending.complete(null);

@@ -25,7 +25,7 @@ public final class LeaseOptions {
 
   /** Describes an exclusive lease with a TTL of 15 s, for which the caller does not wait. */
   public LeaseOptions() {
-    this(AcquireRequest.newBuilder().setTtlMs(15_000).setSlots(1), 0, ENDLESS_MS, 0);
+    this(AcquireRequest.newBuilder().setTtlMs((int) Times.DEFAULT_TTL_MS).setSlots(1), 0, ENDLESS_MS, 0);
   }
 
   private LeaseOptions(AcquireRequest.Builder template, long waitMs, long callTimeoutMs, long progressTimeoutMs) {
@@ -38,13 +38,13 @@ public final class LeaseOptions {
   /** Sets how long the lease lasts after its last renewal, from the cluster's minimum (3 s by default) to a day. */
   @NullUnmarked
   public @NonNull LeaseOptions withTtl(Duration ttl) {
-    return with(template.toBuilder().setTtlMs(Checks.millis("ttl", ttl, 1, Checks.DAY_MS)));
+    return with(template.toBuilder().setTtlMs(Checks.millis("ttl", ttl, 1, Times.MAX_TTL_MS)));
   }
 
   /** Sets how long to wait in the queue, or for the cluster to start, up to a day. */
   @NullUnmarked
   public @NonNull LeaseOptions withWait(Duration wait) {
-    return withWaitMs(Checks.millis("wait", wait, 0, Checks.DAY_MS));
+    return withWaitMs(Checks.millis("wait", wait, 0, Times.MAX_WAIT_MS));
   }
 
   /** Waits until the grant, an interrupt or the close of the client. */
@@ -55,7 +55,7 @@ public final class LeaseOptions {
   /** Limits how long the acquire may take beyond its wait, from 100 ms to a day. A shorter limit of the client wins. */
   @NullUnmarked
   public @NonNull LeaseOptions withCallTimeout(Duration timeout) {
-    int timeoutMs = Checks.millis("callTimeout", timeout, 100, Checks.DAY_MS);
+    int timeoutMs = Checks.millis("callTimeout", timeout, Times.MIN_CALL_TIMEOUT_MS, Checks.DAY_MS);
     return new LeaseOptions(template.toBuilder(), waitMs, timeoutMs, progressTimeoutMs);
   }
 
@@ -67,13 +67,13 @@ public final class LeaseOptions {
   /** Sets how long the domain stays unavailable if the lease expires, up to 10 minutes. */
   @NullUnmarked
   public @NonNull LeaseOptions withCoolDown(Duration coolDown) {
-    return with(template.toBuilder().setCoolDownMs(Checks.millis("coolDown", coolDown, 0, 600_000)));
+    return with(template.toBuilder().setCoolDownMs(Checks.millis("coolDown", coolDown, 0, Times.MAX_COOL_DOWN_MS)));
   }
 
   /** Sets how long after the grant the domain stays unavailable even if the lease ends, up to a day. */
   @NullUnmarked
   public @NonNull LeaseOptions withMinHold(Duration minHold) {
-    return with(template.toBuilder().setMinHoldMs(Checks.millis("minHold", minHold, 0, Checks.DAY_MS)));
+    return with(template.toBuilder().setMinHoldMs(Checks.millis("minHold", minHold, 0, Times.MAX_MIN_HOLD_MS)));
   }
 
   /**
@@ -83,7 +83,8 @@ public final class LeaseOptions {
    * TTL. See docs/guides/takeover.md.
    */
   public LeaseOptions withCrashGrace(Duration grace) {
-    int graceMs = grace.isZero() ? 0 : Checks.millis("crashGrace", grace, 1_000, 600_000);
+    int graceMs =
+        grace.isZero() ? 0 : Checks.millis("crashGrace", grace, Times.MIN_CRASH_GRACE_MS, Times.MAX_CRASH_GRACE_MS);
     return with(template.toBuilder().setCrashGraceMs(graceMs));
   }
 

@@ -21,25 +21,8 @@ import java.util.concurrent.atomic.AtomicReference;
  * the process has died. docs/other-languages.md states the rules for all clients.
  */
 final class Lifeline {
-  /** How long an acquire waits for the first attempt. */
-  private static final long START_MS = 1_000;
-  /** How long an unused lifeline stays open, so that short leases do not cost a handshake each. */
-  private static final long LINGER_MS = 30_000;
-  /** A node relies on this limit and the next to tell whether its own delay has caused a close. */
-  private static final long OPEN_MS = 3_000;
-  private static final long SILENCE_MS = 25_000;
-  private static final long RETRY_MS = 250;
-  private static final long MAX_RETRY_MS = 8_000;
-  /** An attempt that fails this late may have met an overloaded node, so the next one backs off. */
-  private static final long SLOW_MS = 2_000;
-  private static final long OLD_NODE_MS = 80_000;
-  /** The leader ignores a renewal right after a close, because it may have been sent before a death. */
-  private static final long SETTLE_MS = 200;
-  /** A shorter break cannot have used up a grace. */
-  private static final long HARMLESS_MS = 500;
-
   /** Tests shorten it. */
-  volatile long lingerMs = LINGER_MS;
+  volatile long lingerMs = Times.LIFELINE_LINGER_MS;
   private final Settings settings;
   private final Retry retry;
   private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
@@ -63,7 +46,7 @@ final class Lifeline {
     var used = retain();
     Lease lease;
     try {
-      retry.scope.await(used.tried.copy(), Math.min(START_MS, limitMs));
+      retry.scope.await(used.tried.copy(), Math.min(Times.LIFELINE_START_MS, limitMs));
       lease = acquisition.run(used.id);
     } catch (Throwable error) {
       release();
@@ -132,7 +115,7 @@ final class Lifeline {
     /** The number of the last attempt that got a message, or 0. */
     private int confirmed;
     private long brokenAt = Long.MAX_VALUE;
-    private long backoffMs = RETRY_MS;
+    private long backoffMs = Times.LIFELINE_BACKOFF_MS;
     private long paceMs;
 
     void keepOpen() {
@@ -156,24 +139,24 @@ final class Lifeline {
       request.setNumber(request.getNumber() + 1);
       Link link = null;
       try {
-        String token = settings.awaitToken(Retry.FIRST_ATTEMPT_MS, scope);
+        String token = settings.awaitToken(Times.FIRST_ATTEMPT_MS, scope);
         link = endpoint.newLifelineLink();
         long startedAt = Clock.ms();
         var end = listen(link, token);
         scope.requireOpen();
         if (link.unimplemented && confirmed == 0) {
           warnOfOldNode();
-          return Clock.jitter(OLD_NODE_MS);
+          return Clock.jitter(Times.LIFELINE_REJECTED_MS);
         }
         // A node does not report a stream that it has ended itself.
         if (!end.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED)) {
           return afterRejection(endpoint.classify(end, token));
         }
         endpoint.noteFailure(link);
-        return confirmed < request.getNumber() && Clock.ms() - startedAt >= SLOW_MS ? backOff() : afterBreak();
+        return confirmed < request.getNumber() && Clock.ms() - startedAt >= Times.LIFELINE_SLOW_MS ? backOff() : afterBreak();
       } catch (FencepostException error) {
         // Without a token or valid TLS files, nothing was sent.
-        return Clock.jitter(RETRY_MS);
+        return Clock.jitter(Times.LIFELINE_BACKOFF_MS);
       } catch (OutOfMemoryError error) {
         // A JVM survives a lack of heap. Without this thread, it would look dead.
         return afterBreak();
@@ -194,7 +177,7 @@ final class Lifeline {
       call.sendMessage(request.build());
       call.halfClose();
       try {
-        for (long timeoutMs = OPEN_MS; end.get() == null; timeoutMs = SILENCE_MS) {
+        for (long timeoutMs = Times.LIFELINE_OPEN_MS; end.get() == null; timeoutMs = Times.LIFELINE_SILENCE_MS) {
           call.request(1);
           var message = scope.await(wanted.get(), timeoutMs);
           if (message == null) return FencepostException.unreachable(link.address + ": the lifeline is silent.");
@@ -210,7 +193,7 @@ final class Lifeline {
     /** The header's revision and leader are old, so the client must not learn them. */
     private void onMessage(LifelineResponse message) {
       // A renewal reveals whether the break has outlasted the grace.
-      if (Clock.ms() - brokenAt > HARMLESS_MS) {
+      if (Clock.ms() - brokenAt > Times.LIFELINE_HARMLESS_MS) {
         long now = retry.clock.get().monotonicMs();
         leases.forEach(lease -> lease.renewAt(now));
       }
@@ -218,7 +201,7 @@ final class Lifeline {
       confirmed = request.getNumber();
       request.setResumed(false);
       brokenAt = Long.MAX_VALUE;
-      backoffMs = RETRY_MS;
+      backoffMs = Times.LIFELINE_BACKOFF_MS;
       tried.complete(null);
     }
 
@@ -227,18 +210,18 @@ final class Lifeline {
         Task.warnNow("The lifeline was rejected, so a lease with crashGrace relies on its TTL: " + error.getMessage());
       }
       // A cluster below version 7 responds with the second.
-      return error.is("QUOTA_EXCEEDED", "INVALID_REQUEST") ? Clock.jitter(OLD_NODE_MS) : backOff();
+      return error.is("QUOTA_EXCEEDED", "INVALID_REQUEST") ? Clock.jitter(Times.LIFELINE_REJECTED_MS) : backOff();
     }
 
     private long backOff() {
       long delayMs = Clock.jitter(backoffMs) + upTo(spreadMs());
-      backoffMs = Math.min(2 * backoffMs, MAX_RETRY_MS);
+      backoffMs = Math.min(2 * backoffMs, Times.MAX_LIFELINE_BACKOFF_MS);
       return delayMs;
     }
 
     private long afterBreak() {
       request.setResumed(confirmed > 0);
-      long pauseMs = Clock.jitter(RETRY_MS);
+      long pauseMs = Clock.jitter(Times.LIFELINE_BACKOFF_MS);
       if (confirmed == request.getNumber()) {
         pauseMs = 0;
         brokenAt = Clock.ms();
@@ -251,15 +234,15 @@ final class Lifeline {
     /** A renewal saves the leases even if no lifeline can be opened. */
     private void saveLeases() {
       long now = retry.clock.get().monotonicMs();
-      long delayMs = SETTLE_MS + upTo(HARMLESS_MS - SETTLE_MS);
+      long delayMs = Times.LIFELINE_SETTLE_MS + upTo(Times.LIFELINE_HARMLESS_MS - Times.LIFELINE_SETTLE_MS);
       for (var lease : leases) {
         lease.renewAt(now + delayMs);
-        lease.doubtUntil(now + SETTLE_MS);
+        lease.doubtUntil(now + Times.LIFELINE_SETTLE_MS);
       }
     }
 
     private long spreadMs() {
-      return Math.max(paceMs - Liveness.TICK_MS, retry.endpoints.liveness.spreadMs());
+      return Math.max(paceMs - Times.MIN_PACE_MS, retry.endpoints.liveness.spreadMs());
     }
   }
 }

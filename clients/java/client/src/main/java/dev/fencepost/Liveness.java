@@ -28,9 +28,8 @@ import java.util.concurrent.Executor;
  * docs/other-languages.md states the rule for all clients.
  */
 final class Liveness {
-  static final int TICK_MS = 250;
+  private static final int TICK_MS = (int) Times.MIN_PACE_MS;
   private static final Executor NEXT_TICK = CompletableFuture.delayedExecutor(TICK_MS, MILLISECONDS, Task.POOL);
-  private static final long CHECK_MS = 4_000;
   /** After this many quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next. */
   private static final int CHECK_TICKS = 2;
   /** After this many times as long, an endpoint that responds promptly is better even if it names the same leader. */
@@ -142,7 +141,7 @@ final class Liveness {
     var lease = LeaseRef.newBuilder().setDomain(domain).setToken(1);
     var request = VerifyRequest.newBuilder().setLease(lease).setFreshness(Freshness.FRESHNESS_LOCAL).build();
     try {
-      var header = endpoint.check(request, CHECK_MS, scope);
+      var header = endpoint.check(request, Times.LIVENESS_CHECK_MS, scope);
       // A node without a leader must not erase the known leader.
       if (header.getLeaderId().isEmpty()) {
         backOffIfSlow(sentAt);

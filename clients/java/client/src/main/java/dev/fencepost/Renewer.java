@@ -17,8 +17,7 @@ import java.util.stream.Collectors;
 /** Renews all leases of a client in batches, and notices their deadlines even while a call hangs. */
 final class Renewer {
   /** A fixed tick batches the renewals. Unlike a timer for each deadline, it also notices a suspend at once. */
-  private static final long TICK_MS = 50;
-  private static final long MAX_BACKOFF_MS = 1_000;
+  private static final long TICK_MS = Times.CLOCK_CHECK_MS;
   private static final int MAX_BATCH = 1_000;
   /** Up to this many denied leases are split again at each retry, because the role for some may have returned. */
   private static final int MAX_SPLIT_AGAIN = 32;
@@ -159,7 +158,7 @@ final class Renewer {
       long delayMs = Math.min(entry.backoffMs, entry.lease.ttlMs / 12);
       entry.lease.renewalError = error;
       entry.denied |= denied;
-      entry.backoffMs = Math.min(2 * entry.backoffMs + TICK_MS, MAX_BACKOFF_MS);
+      entry.backoffMs = Math.min(2 * entry.backoffMs + Times.RENEW_BACKOFF_MS, Times.MAX_RENEW_BACKOFF_MS);
       entry.notBefore = Clock.ms() + delayMs;
     }
   }

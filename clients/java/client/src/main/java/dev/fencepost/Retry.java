@@ -11,13 +11,6 @@ import java.util.function.Supplier;
 
 /** Retries calls across the endpoints. Every call is safe to repeat (rule 3 in lease.proto). */
 final class Retry {
-  static final long FIRST_ATTEMPT_MS = 1_000;
-  private static final long MAX_ATTEMPT_MS = 8_000;
-  /** No retry starts with less time left, because its timeout would hide the real error. */
-  private static final long MIN_ATTEMPT_MS = 150;
-  private static final long ROUND_PAUSE_MS = 100;
-  private static final long SURVEY_MS = 500;
-
   /** A response, the time just before its attempt, and whether an earlier attempt may still take effect. */
   record Reply<R>(R body, ResponseHeader header, Clock.Moment sentAt, boolean earlierUnknown) {}
 
@@ -34,7 +27,7 @@ final class Retry {
   }
 
   <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs) throws InterruptedException {
-    return call(rpc, request, timeoutMs, FIRST_ATTEMPT_MS);
+    return call(rpc, request, timeoutMs, Times.FIRST_ATTEMPT_MS);
   }
 
   <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs) throws InterruptedException {
@@ -66,14 +59,14 @@ final class Retry {
         // A node's own explanation says more than another node's silence.
         if (reported == null || isFromNode(error) || !isFromNode(reported)) reported = error;
         // The timeout doubles after a slow failure, so that retries do not load a slow cluster.
-        if (attempts == 1 && limitMs > FIRST_ATTEMPT_MS) limitMs = FIRST_ATTEMPT_MS;
-        else if (Clock.ms() - startedAt >= limitMs / 2) limitMs = Math.min(2 * limitMs, MAX_ATTEMPT_MS);
+        if (attempts == 1 && limitMs > Times.FIRST_ATTEMPT_MS) limitMs = Times.FIRST_ATTEMPT_MS;
+        else if (Clock.ms() - startedAt >= limitMs / 2) limitMs = Math.min(2 * limitMs, Times.MAX_ATTEMPT_MS);
         // The choice is made now, because the failed endpoint is no longer avoided after the delay.
         if (slackMs > 0) endpoints.choose();
         // All waiters of a node fail together. A delay within the poll's own timeout keeps the position.
         if (attempts == 1) scope.spread(Math.min(slackMs, startedAt + allowedMs - Clock.ms()));
         long delayMs = delayMs(error, attempts);
-        if (Clock.ms() + delayMs + MIN_ATTEMPT_MS >= endsAt) throw reported.withOutcome(unknown);
+        if (Clock.ms() + delayMs + Times.MIN_ATTEMPT_MS >= endsAt) throw reported.withOutcome(unknown);
         scope.pause(delayMs);
       }
     }
@@ -104,7 +97,7 @@ final class Retry {
       if (agreed) return;
       var probes = endpoints.all.stream()
           .filter(each -> !endpoints.isOurs(each))
-          .map(each -> new Task<>(() -> attempt(each, Rpc.GET, probe(domain), SURVEY_MS)).result)
+          .map(each -> new Task<>(() -> attempt(each, Rpc.GET, probe(domain), Times.SURVEY_MS)).result)
           .toList();
       Task.await(Task.all(probes), timeoutMs / 4);
       endpoints.all.forEach(endpoints::rejectForeign);
@@ -116,8 +109,8 @@ final class Retry {
 
   private long delayMs(FencepostException error, int attempts) {
     // A node's delay applies to that node, so it is capped until each endpoint could have been tried.
-    long delayMs = attempts < endpoints.all.size() ? Math.min(error.retryDelayMs, ROUND_PAUSE_MS) : error.retryDelayMs;
-    return endpoints.areAllAvoided() ? Math.max(delayMs, ROUND_PAUSE_MS) : delayMs;
+    long delayMs = attempts < endpoints.all.size() ? Math.min(error.retryDelayMs, Times.ROUND_PAUSE_MS) : error.retryDelayMs;
+    return endpoints.areAllAvoided() ? Math.max(delayMs, Times.ROUND_PAUSE_MS) : delayMs;
   }
 
   private static boolean isFromNode(FencepostException error) {

@@ -10,10 +10,6 @@ import java.util.concurrent.CompletableFuture;
  * a worker calls the roll. A dead newcomer cannot, so its next start waits.
  */
 final class RollCall {
-  private static final long MIN_POLL_MS = 50;
-  private static final long MAX_POLL_MS = 1_000;
-  /** Separates two responses, so that one response serves many workers that start together. */
-  private static final long RESPONSE_GAP_MS = 100;
   /** Under a full quota no worker can call, so only a replacement of its own tells a newcomer to make room. */
   private static final long MARKS_PER_PERIOD = 3;
 
@@ -37,7 +33,7 @@ final class RollCall {
       call.close();
       long waitedMs = 0;
       while (waitedMs < group.periodMs && hasMarkBefore(call.token()) && group.listWorkers().size() > tooFew) {
-        long pollMs = Math.min(Math.min(waitedMs + MIN_POLL_MS, MAX_POLL_MS), group.periodMs - waitedMs);
+        long pollMs = Math.min(Math.min(waitedMs + Times.MIN_ROLL_CALL_POLL_MS, Times.MAX_ROLL_CALL_POLL_MS), group.periodMs - waitedMs);
         Thread.sleep(pollMs);
         waitedMs += pollMs;
       }
@@ -51,7 +47,7 @@ final class RollCall {
     var mark = acquireMark();
     try {
       while (true) {
-        Thread.sleep(RESPONSE_GAP_MS);
+        Thread.sleep(Times.ROLL_CALL_GAP_MS);
         awaitDue(mark);
         // The marks overlap, so a crash at any moment leaves one behind.
         var previous = mark;

@@ -1,6 +1,6 @@
 package dev.fencepost;
 
-import static java.util.concurrent.TimeUnit.SECONDS;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.grpc.ChannelCredentials;
 import io.grpc.Grpc;
@@ -30,7 +30,6 @@ final class Settings {
   private static final Pattern LOOPBACK = Pattern.compile("127(\\.(25[0-5]|2[0-4]\\d|1?\\d?\\d)){3}|\\[::1]");
   private static final Pattern TOKEN =
       Pattern.compile("fpbt_[\\w-]{43}|\\be[wy][\\w-]{16,}\\.e[wy][\\w-]{16,}\\.[\\w-]*");
-  private static final long REREAD_MS = 1_000;
 
   final List<String> addresses;
   final String holder;
@@ -96,7 +95,7 @@ final class Settings {
 
   /** Returns the fixed token or the last valid one of the file, or null if the client has neither. */
   String token() {
-    return Clock.ms() - tokenReadAt >= REREAD_MS ? rereadToken() : token;
+    return Clock.ms() - tokenReadAt >= Times.BEARER_REREAD_MS ? rereadToken() : token;
   }
 
   private String rereadToken() {
@@ -121,7 +120,7 @@ final class Settings {
           .disableRetry()
           .disableServiceConfigLookUp()
           .proxyDetector(target -> null)
-          .keepAliveTime(pings ? 20 : Long.MAX_VALUE, SECONDS)
+          .keepAliveTime(pings ? Times.KEEPALIVE_MS : Long.MAX_VALUE, MILLISECONDS)
           .build();
     } catch (RuntimeException error) {
       throw new IllegalArgumentException("Cannot create a channel to " + address + ": " + error + ".", error);

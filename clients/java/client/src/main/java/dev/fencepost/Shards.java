@@ -19,10 +19,6 @@ import java.util.stream.LongStream;
 final class Shards {
   static final long NOT_FAILING = Long.MIN_VALUE;
   static final int MAX_OPEN = 16;
-  private static final long RESTART_MS = 200;
-  private static final long MAX_RESTART_MS = 30_000;
-  /** A shard is failing until its next run has lasted this long, which exceeds the usual timeouts of a connect. */
-  private static final long RECOVERY_MS = 60_000;
   private static final String RETURNED_EARLY = "The work returned before its interrupt, so its shard stays with this "
       + "worker and is idle. Make the work run until it is interrupted.";
 
@@ -122,10 +118,10 @@ final class Shards {
   /** The claim outlasts its lease, so that the shard counts as failing and is not taken again at once. */
   private synchronized void onHang(Shard shard, long startedAt, LeaseLostException loss) {
     long timeoutMs = group.options.lease.progressTimeoutMs;
-    var last = Clock.ms() - startedAt - timeoutMs >= MAX_RESTART_MS ? null : failures.get(shard.number());
-    long pauseMs = Math.max(RESTART_MS, last == null ? 0 : Math.min(2 * last.pauseMs(), MAX_RESTART_MS));
+    var last = Clock.ms() - startedAt - timeoutMs >= Times.MAX_SHARD_BACKOFF_MS ? null : failures.get(shard.number());
+    long pauseMs = Math.max(Times.SHARD_BACKOFF_MS, last == null ? 0 : Math.min(2 * last.pauseMs(), Times.MAX_SHARD_BACKOFF_MS));
     // The next run cannot prove to be healthy before its own timeout.
-    long until = Clock.ms() + group.options.stopTimeoutMs + pauseMs + timeoutMs + RECOVERY_MS;
+    long until = Clock.ms() + group.options.stopTimeoutMs + pauseMs + timeoutMs + Times.SHARD_RECOVERY_MS;
     failures.put(shard.number(), new FailedRun(startedAt, until, pauseMs));
     group.report(loss, OptionalInt.of(shard.number()));
     stopWork(shard);
@@ -151,7 +147,7 @@ final class Shards {
   }
 
   private void work(int number, Lease lease, AtomicBoolean stopping) throws InterruptedException {
-    for (long pauseMs = RESTART_MS; !stopping.get(); pauseMs = Math.min(2 * pauseMs, MAX_RESTART_MS)) {
+    for (long pauseMs = Times.SHARD_BACKOFF_MS; !stopping.get(); pauseMs = Math.min(2 * pauseMs, Times.MAX_SHARD_BACKOFF_MS)) {
       long startedAt = Clock.ms();
       lease.requireProgress(group.options.lease);
       lease.clearFailure();
@@ -168,8 +164,8 @@ final class Shards {
         lease.suspendProgress();
       }
       if (lease.hasHung()) return;
-      if (Clock.ms() - startedAt >= MAX_RESTART_MS) pauseMs = RESTART_MS;
-      if (!stopping.get()) failures.put(number, new FailedRun(startedAt, Clock.ms() + pauseMs + RECOVERY_MS, 0));
+      if (Clock.ms() - startedAt >= Times.MAX_SHARD_BACKOFF_MS) pauseMs = Times.SHARD_BACKOFF_MS;
+      if (!stopping.get()) failures.put(number, new FailedRun(startedAt, Clock.ms() + pauseMs + Times.SHARD_RECOVERY_MS, 0));
       // An interrupt that the work has left behind must not end the restarts.
       Thread.interrupted();
       if (isReleased(lease)) return;

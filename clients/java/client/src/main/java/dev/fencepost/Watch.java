@@ -22,14 +22,6 @@ import org.jspecify.annotations.Nullable;
  */
 @NullMarked
 public final class Watch implements AutoCloseable {
-  /** A node reports progress at least every 10 s. */
-  private static final long SILENCE_MS = 15_000;
-  private static final long FIRST_MESSAGE_MS = 2_000;
-  private static final long PAUSE_MS = 100;
-  private static final long MAX_PAUSE_MS = 2_000;
-  /** A node forgets its changes when it restarts, so a watch must resume faster than a rolling restart proceeds. */
-  private static final long MAX_SPREAD_MS = 1_500;
-
   /**
    * The changes since the previous observation, oldest first.
    *
@@ -93,7 +85,7 @@ public final class Watch implements AutoCloseable {
       int rounds = failures / count + 1;
       try {
         var current = connect();
-        return advance(current, current.take(Math.min(rounds * FIRST_MESSAGE_MS, SILENCE_MS)));
+        return advance(current, current.take(Math.min(rounds * Times.WATCH_FIRST_MESSAGE_MS, Times.WATCH_SILENCE_MS)));
       } catch (InterruptedException error) {
         disconnect();
         throw error;
@@ -108,9 +100,9 @@ public final class Watch implements AutoCloseable {
         givesUpAt = Math.min(givesUpAt, Clock.ms() + settings.callTimeoutMs);
         if (Clock.ms() >= givesUpAt) throw error;
         // All watches of a node end together. Most of the call timeout is left for the attempts.
-        long spreadMs = Math.min(endpoints.liveness.spreadMs(), MAX_SPREAD_MS);
+        long spreadMs = Math.min(endpoints.liveness.spreadMs(), Times.MAX_WATCH_SPREAD_MS);
         if (failures == 0) scope.spread(Math.min(spreadMs, settings.callTimeoutMs / 4));
-        scope.pause(Math.min(rounds * PAUSE_MS, MAX_PAUSE_MS));
+        scope.pause(Math.min(rounds * Times.WATCH_PAUSE_MS, Times.MAX_WATCH_PAUSE_MS));
       }
     }
   }
@@ -142,7 +134,7 @@ public final class Watch implements AutoCloseable {
       scope.requireOpen();
       if (reader != null) return reader;
     }
-    return open(settings.awaitToken(Retry.FIRST_ATTEMPT_MS, scope));
+    return open(settings.awaitToken(Times.FIRST_ATTEMPT_MS, scope));
   }
 
   private synchronized Reader open(String token) {
@@ -184,7 +176,7 @@ public final class Watch implements AutoCloseable {
       try {
         if (end != null) throw end;
         call.request(1);
-        long timeoutMs = link.respondedAt < 0 ? firstTimeoutMs : SILENCE_MS;
+        long timeoutMs = link.respondedAt < 0 ? firstTimeoutMs : Times.WATCH_SILENCE_MS;
         var message = endpoints.liveness.await(endpoint, request, wanted, timeoutMs, scope);
         if (message == null) throw FencepostException.unreachable(endpoint.address + ": the watch is silent.");
         return message;
