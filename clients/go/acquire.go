@@ -141,8 +141,8 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 		RequestID:    newRequestID(),
 		Holder:       a.transport.holder,
 		TTLMs:        toMillis(a.options.TTL),
-		WaitMs:       toMillis(min(max(a.waitLeft(), 0), day)),
-		WaitForever:  a.waitLeft() > day,
+		WaitMs:       toMillis(min(max(a.waitLeft(), 0), times.MaxWait)),
+		WaitForever:  a.waitLeft() > times.MaxWait,
 		Metadata:     a.options.Metadata,
 		CoolDownMs:   toMillis(a.options.CoolDown),
 		Slots:        uint32(a.options.Slots),
@@ -167,7 +167,8 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 	var poll, slack time.Duration
 	for {
 		limits := a.timing()
-		limits.longPoll, limits.slack, poll = poll, slack, 0
+		limits.longPoll, limits.slack = poll, slack
+		poll = 0
 		got, err := call[pb.AcquireResponse](ctx, a.transport, r, limits)
 		if err != nil {
 			failure := callError(err)
@@ -188,7 +189,9 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			live = true
 			return a.accept(ctx, request, got)
 		case body.Queued != nil:
-			live, poll, slack, r.lane = true, times.PollTimeout, fromMillis(body.Queued.SlackMs), polls
+			live = true
+			poll, slack = times.PollTimeout, fromMillis(body.Queued.SlackMs)
+			r.lane = polls
 			// The cluster ends the wait with wait_over, unless WaitForever or a failover has extended it.
 			if a.waitLeft() <= 0 {
 				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: infoOf(body.Queued.Current, body.Header)}
@@ -199,7 +202,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			waitOver := reasonOf(body.NotGranted.Reason) == "wait_over"
 			live = !waitOver && (live || got.earlierUnknown)
 			// A node of an older release limits the wait of one id to a day.
-			return nil, waitOver && request.WaitMs == toMillis(day) && a.waitLeft() > 0, rejection
+			return nil, waitOver && request.WaitMs == toMillis(times.MaxWait) && a.waitLeft() > 0, rejection
 		case body.Ended != nil:
 			live = false
 			return nil, true, a.timedOut("the request ended (" + reasonOf(body.Ended.Reason) + ") before its grant arrived")
@@ -308,7 +311,8 @@ func (a *acquisition) withdraw(request *pb.AcquireRequest) {
 	go func() {
 		defer a.pending.Done()
 		// If the withdrawal fails, the lease expires or the waiter leaves the queue by itself.
-		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, timing{total: times.Withdraw, attempt: times.FirstAttempt})
+		limits := timing{total: times.Withdraw, attempt: times.FirstAttempt}
+		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, limits)
 	}()
 }
 

@@ -46,8 +46,8 @@ func newClient(s settings, now clock) *Client {
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
 	t.liveness.connected = c.connected
 	c.lifeline = &lifeline{transport: t, renewer: c.renewer, connected: c.connected, linger: times.LifelineLinger}
-	if s.tokens != nil {
-		s.tokens.connected = c.connected
+	if s.bearerCallback != nil {
+		s.bearerCallback.connected = c.connected
 	}
 	go c.renewer.run(c.open)
 	// A finalizer runs outside the bubble, where the bubble's channels must not be used.

@@ -59,7 +59,10 @@ func forceRelease(t *testing.T, address string, lease *Lease) {
 	got, err := http.Post("http://"+address+"/fencepost.v1.ClusterService/ForceRelease", "application/json", bytes.NewReader(body))
 	must(t, err)
 	defer got.Body.Close()
-	equal(t, got.StatusCode, http.StatusOK)
+	if got.StatusCode != http.StatusOK {
+		text, _ := io.ReadAll(got.Body)
+		t.Fatalf("ForceRelease got %s: %s", got.Status, text)
+	}
 }
 
 func TestClusterHandsALeaseToTheNextWaiter(t *testing.T) {

@@ -85,8 +85,8 @@ type settings struct {
 	tls *reloading[*tls.Config]
 	// bearer is nil without a fixed token or a token file.
 	bearer *reloading[string]
-	// tokens is nil without a callback.
-	tokens *tokenCallback
+	// bearerCallback is nil without a callback.
+	bearerCallback *tokenCallback
 }
 
 func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
@@ -123,7 +123,7 @@ func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {
 	}
 	if c.hasBearer() {
 		if c.BearerTokenCallback != nil {
-			resolved.tokens = &tokenCallback{fetch: c.BearerTokenCallback, arrived: make(chan struct{})}
+			resolved.bearerCallback = &tokenCallback{fetch: c.BearerTokenCallback, arrived: make(chan struct{})}
 			if c.BearerToken != "" || c.BearerTokenFile != "" {
 				problems = append(problems, "give only one of BearerToken, BearerTokenFile and BearerTokenCallback")
 			}

@@ -31,8 +31,8 @@ func (s *settings) url(address, method string) string {
 
 // bearerToken returns "" if the client has none.
 func (s *settings) bearerToken() string {
-	if s.tokens != nil {
-		return s.tokens.latest()
+	if s.bearerCallback != nil {
+		return s.bearerCallback.latest()
 	}
 	if s.bearer == nil {
 		return ""

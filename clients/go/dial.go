@@ -83,7 +83,7 @@ func (s settings) dial(ctx context.Context, host, address string) (net.Conn, err
 		config.ServerName = cmp.Or(config.ServerName, host)
 		conn, err = (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, "tcp", address)
 	} else {
-		if s.bearer != nil || s.tokens != nil {
+		if s.bearer != nil || s.bearerCallback != nil {
 			dialer.Control = requireLoopback
 		}
 		conn, err = dialer.DialContext(ctx, "tcp", address)

@@ -95,7 +95,8 @@ func (s *shards) recordHang(shard int, started time.Time) time.Duration {
 		backoff = times.ShardBackoff
 	}
 	// The next run cannot prove to be healthy before its own timeout.
-	s.failures[shard] = failedRun{started, time.Now().Add(s.StopTimeout + backoff + s.ProgressTimeout + times.ShardRecovery), backoff}
+	failingFor := s.StopTimeout + backoff + s.ProgressTimeout + times.ShardRecovery
+	s.failures[shard] = failedRun{started: started, until: time.Now().Add(failingFor), backoff: backoff}
 	return backoff
 }
 
@@ -161,7 +162,7 @@ func (s *shards) serve(ctx context.Context, c *claim) {
 		}
 	}
 	if err := lease.Release(context.Background()); errors.Is(err, ErrLost) {
-		s.report(&ShardError{shard, err})
+		s.report(&ShardError{Shard: shard, Err: err})
 	}
 }
 
@@ -209,15 +210,18 @@ func (s *shards) hold(ctx context.Context, c *claim, shard int, lease *Lease) (b
 	}
 	if lease.hasHung() {
 		backoff = s.recordHang(shard, started)
-		s.report(&ShardError{shard, lease.Err()})
+		s.report(&ShardError{Shard: shard, Err: lease.Err()})
 	} else {
 		s.replace(c)
 	}
 	select {
 	case <-ended:
 	case <-time.After(s.StopTimeout):
-		s.report(&ShardError{shard, fmt.Errorf("fencepost: the work still runs %v after its context ended, and its shard "+
-			"is released: make the work return when the context ends, or raise StopTimeout", s.StopTimeout)})
+		s.report(&ShardError{
+			Shard: shard,
+			Err: fmt.Errorf("fencepost: the work still runs %v after its context ended, and its shard "+
+				"is released: make the work return when the context ends, or raise StopTimeout", s.StopTimeout),
+		})
 	}
 	return backoff
 }
@@ -240,7 +244,7 @@ func (s *shards) runUntilSuccess(ctx context.Context, shard int, lease *Lease) {
 		if !isFailure(ctx, err) {
 			return
 		}
-		s.report(&ShardError{shard, err})
+		s.report(&ShardError{Shard: shard, Err: err})
 		if time.Since(started) >= times.MaxShardBackoff {
 			backoff = times.ShardBackoff
 		}

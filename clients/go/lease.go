@@ -165,7 +165,8 @@ func (l *Lease) update(change func()) (left time.Duration, cause error) {
 	wasHeld := l.cause == nil
 	if wasHeld {
 		now := l.client.transport.now()
-		if l.progressTimeout > 0 && l.progressAt+l.progressTimeout <= min(now, l.deadline) {
+		hangsAt := l.progressAt + l.progressTimeout
+		if l.progressTimeout > 0 && hangsAt <= min(now, l.deadline) {
 			l.cause = &LostError{Domain: l.ref.Domain, Token: l.ref.Token, Reason: reasonNoProgress}
 		} else if now >= l.deadline {
 			l.cause = &LostError{Domain: l.ref.Domain, Token: l.ref.Token, Reason: "deadline", RenewalErr: l.renewalErr}
@@ -226,7 +227,9 @@ func (l *Lease) settle(cause error) {
 	}
 	// After either deadline the cluster may still have the lease, and a release spares the next holder the wait. A
 	// lease with a cool-down must expire instead, because only an expiry starts the cool-down.
-	if lost, ok := cause.(*LostError); ok && ((lost.Reason != "deadline" && lost.Reason != reasonNoProgress) || l.hasCoolDown) {
+	lost, isLost := cause.(*LostError)
+	endedByCluster := isLost && lost.Reason != "deadline" && lost.Reason != reasonNoProgress
+	if endedByCluster || (isLost && l.hasCoolDown) {
 		return
 	}
 	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}

@@ -103,12 +103,13 @@ func (l *lifeline) warnOfOldNode() {
 
 func (r *lifelineRun) keepOpen(ctx context.Context) {
 	t, all := r.transport, r.transport.endpoints.all
-	route := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(t.addresses)), ",")))
+	addresses := slices.Sorted(slices.Values(t.addresses))
+	route := sha256.Sum256([]byte(strings.Join(addresses, ",")))
 	request := pb.LifelineRequest{ID: r.id, Route: fmt.Sprintf("%x", route)}
 	backoff, wasEverConfirmed := times.LifelineBackoff, false
 	var brokenAt time.Time
 	for turn := t.endpoints.chooseFollower(); ctx.Err() == nil; turn++ {
-		if t.tokens.await(ctx, times.FirstAttempt) != nil {
+		if t.bearerCallback.await(ctx, times.FirstAttempt) != nil {
 			continue
 		}
 		request.Number++

@@ -91,7 +91,8 @@ func (l *liveness) heard(at *endpoint, h pb.ResponseHeader) {
 	if h.LeaderID != "" {
 		at.health.quiet, at.health.node, at.health.leader = 0, h.NodeID, h.LeaderID
 		// The pace falls gradually, because a node that has few clients may be about to get all of them.
-		l.pace = max(int((fromMillis(h.PaceMs)+livenessTick-1)/livenessTick), (l.pace+1)/2)
+		statedTicks := int((fromMillis(h.PaceMs) + livenessTick - 1) / livenessTick)
+		l.pace = max(statedTicks, (l.pace+1)/2)
 	}
 }
 
@@ -148,11 +149,14 @@ func (l *liveness) tick(ctx context.Context) bool {
 		}
 		l.running = true
 		h.quiet++
-		overdue, pace, candidates := h.quiet-l.checkTicks(), l.pace, len(all)
+		overdue := h.quiet - l.checkTicks()
+		candidates := len(all)
+		interval := l.pace
 		if h.quiet > outageTicks {
-			pace = max(pace, outagePace)
+			interval = max(interval, outagePace)
 		}
-		if l.pace >= crowdedPace || overdue < 0 || overdue%pace != 0 {
+		isDue := overdue >= 0 && overdue%interval == 0
+		if l.pace >= crowdedPace || !isDue {
 			continue
 		}
 		if overdue == 0 {
@@ -200,7 +204,7 @@ func (l *liveness) check(ctx context.Context, at *endpoint, domain string, sentA
 func (l *liveness) askForLeader(ctx context.Context, at *endpoint, domain string) string {
 	ctx, cancel := context.WithTimeout(ctx, times.LivenessCheck)
 	defer cancel()
-	if l.transport.tokens.await(ctx, times.LivenessCheck) != nil {
+	if l.transport.bearerCallback.await(ctx, times.LivenessCheck) != nil {
 		return ""
 	}
 	x := l.transport.newExchange(ctx, at, probes)

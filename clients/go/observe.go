@@ -199,7 +199,7 @@ func changesOf(message *pb.WatchResponse) (changes []Change) {
 
 // watch passes the messages of one Watch stream to handle, until handle returns false or the stream ends.
 func (t *transport) watch(ctx context.Context, to *endpoint, request pb.WatchRequest, handle func(*pb.WatchResponse) bool) *Error {
-	if failure := t.tokens.await(ctx, times.FirstAttempt); failure != nil {
+	if failure := t.bearerCallback.await(ctx, times.FirstAttempt); failure != nil {
 		return failure
 	}
 	ctx, untrack := t.liveness.track(ctx, to, request)

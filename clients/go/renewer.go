@@ -301,7 +301,9 @@ func (e *renewal) confirmed(sentAt time.Duration) {
 
 // renewBy asks for a renewal that is sent at this time, even if an earlier one succeeds.
 func (e *renewal) renewBy(at time.Duration) {
-	e.extraAt, e.earliest, e.due = at, min(e.earliest, at), min(e.due, at)
+	e.extraAt = at
+	e.earliest = min(e.earliest, at)
+	e.due = min(e.due, at)
 }
 
 func (e *renewal) failed(failure *Error, now time.Duration) {

@@ -58,7 +58,9 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 		// All waiters of a node fail together. The spread ends within the poll's own timeout, so the position is kept.
 		var spread time.Duration
 		if count == 1 {
-			spread = jitter(max(min(limits.slack, r.timeout-time.Since(started), time.Until(r.deadline)/2), 0))
+			pollLeft := r.timeout - time.Since(started)
+			longest := min(limits.slack, pollLeft, time.Until(r.deadline)/2)
+			spread = jitter(max(longest, 0))
 		}
 		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(r.deadline) < delay+times.MinAttempt {
 			return result, t.withNextStep(failures.summary())

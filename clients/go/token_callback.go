@@ -88,7 +88,8 @@ func (c *tokenCallback) isUsable() bool {
 
 // run does not rely on the callback to observe its context.
 func (c *tokenCallback) run() {
-	ctx, cancel := context.WithTimeoutCause(c.connected, times.BearerCallback, fmt.Errorf("it has not returned within %v", times.BearerCallback))
+	abandoned := fmt.Errorf("it has not returned within %v", times.BearerCallback)
+	ctx, cancel := context.WithTimeoutCause(c.connected, times.BearerCallback, abandoned)
 	defer cancel()
 	tokens, failures := make(chan string, 1), make(chan error, 1)
 	go func() {
@@ -121,7 +122,9 @@ func (c *tokenCallback) accept(token string) {
 	if c.denied {
 		c.finalUntil = now.Add(times.FinalDenial)
 	}
-	c.refreshAt, c.pausedUntil = now.Add(lifetime/5*2+jitter(lifetime/5)), now.Add(times.BearerPause)
+	aboutHalf := lifetime/5*2 + jitter(lifetime/5)
+	c.refreshAt = now.Add(aboutHalf)
+	c.pausedUntil = now.Add(times.BearerPause)
 	c.token, c.problem, c.pause = token, "", 0
 	c.running, c.denied = false, false
 	close(c.arrived)
@@ -133,7 +136,8 @@ func (c *tokenCallback) fail(err error) {
 	c.mu.Lock()
 	isFirst := c.problem == ""
 	c.pause = min(max(2*c.pause, times.BearerPause), times.MaxBearerPause)
-	c.running, c.problem, c.pausedUntil = false, problem, time.Now().Add(c.pause+jitter(c.pause/2))
+	c.running, c.problem = false, problem
+	c.pausedUntil = time.Now().Add(c.pause + jitter(c.pause/2))
 	c.mu.Unlock()
 	if isFirst && c.connected.Err() == nil {
 		slog.Warn("fencepost: " + problem)

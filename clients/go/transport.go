@@ -116,7 +116,7 @@ func attempt[R response](ctx context.Context, t *transport, r *rpc) (reply[R], *
 }
 
 func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) (reply[R], *Error) {
-	if failure := t.tokens.await(ctx, r.timeLeft()); failure != nil {
+	if failure := t.bearerCallback.await(ctx, r.timeLeft()); failure != nil {
 		return reply[R]{}, failure
 	}
 	ctx, untrack := t.liveness.track(ctx, to, r.request)
@@ -285,7 +285,7 @@ func checkHeader[R response](x *exchange, body *R) *Error {
 
 func (x *exchange) fail(failure *Error) *Error {
 	failure.Message = x.to.address + ": " + failure.Message
-	if failure.Code == codeUnauthenticated && (x.wasRotated(x.sentBearer) || x.tokens != nil && x.tokens.replace(x.sentBearer)) {
+	if failure.Code == codeUnauthenticated && x.replaceBearer() {
 		failure.Retryable = true
 	}
 	switch {
@@ -320,6 +320,14 @@ func (x *exchange) operationFailed(err error) *Error {
 		return &failure
 	}
 	return x.fail(&failure)
+}
+
+// replaceBearer follows a denial, and reports whether a retry may have another bearer token.
+func (x *exchange) replaceBearer() bool {
+	if x.wasRotated(x.sentBearer) {
+		return true
+	}
+	return x.bearerCallback != nil && x.bearerCallback.replace(x.sentBearer)
 }
 
 // broken reports an error of the network, a timeout or a cancellation.

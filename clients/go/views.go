@@ -51,7 +51,11 @@ func domainInfoOf(domain pb.Domain, from pb.ResponseHeader) DomainInfo {
 		QueueLength:  int(domain.QueueLength),
 	}
 	for _, each := range domain.Waiters {
-		info.Waiters = append(info.Waiters, Waiter{each.Holder, each.Metadata, time.UnixMilli(each.QueuedAtUnixMs)})
+		info.Waiters = append(info.Waiters, Waiter{
+			Holder:   each.Holder,
+			Metadata: each.Metadata,
+			QueuedAt: time.UnixMilli(each.QueuedAtUnixMs),
+		})
 	}
 	return info
 }
@@ -84,7 +88,10 @@ func (c *Client) List(ctx context.Context, prefix string) (Listing, error) {
 		}
 		listing.Revision = cmp.Or(listing.Revision, page.Header.Revision)
 		for _, each := range page.Domains {
-			listing.Domains = append(listing.Domains, ListedDomain{each.Name, domainInfoOf(each, page.Header)})
+			listing.Domains = append(listing.Domains, ListedDomain{
+				Name:       each.Name,
+				DomainInfo: domainInfoOf(each, page.Header),
+			})
 		}
 		if request.PageToken = page.NextPageToken; request.PageToken == "" {
 			return listing, nil

@@ -100,7 +100,8 @@ func (g *Guard) apply(ctx context.Context, leases fences.Leases, w work) (any, e
 	}
 	if leases.AllShared() {
 		// A script that cannot write cannot raise a fence either.
-		if slices.ContainsFunc(leases, func(lease fencepost.LeaseInfo) bool { return g.committed.Reached(nil, lease) == 0 }) {
+		needsRaise := func(lease fencepost.LeaseInfo) bool { return g.committed.Reached(nil, lease) == 0 }
+		if slices.ContainsFunc(leases, needsRaise) {
 			if _, err := g.run(ctx, leases, work{source: commandScript, isEmpty: true}); err != nil {
 				return nil, err
 			}

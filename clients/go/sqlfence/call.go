@@ -46,7 +46,7 @@ func (g *GuardOf[Tx]) newCall(ctx context.Context, kind callKind, lease Lease, w
 	if outer, ok := ctx.Value(workOn{g.dialect.pool()}).(context.Context); ok && outer.Err() == nil && kind == fencedCall {
 		return call[Tx]{}, errNested
 	}
-	return call[Tx]{request, g.dialect, work}, nil
+	return call[Tx]{request: request, dialect: g.dialect, work: work}, nil
 }
 
 func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) error {
@@ -56,7 +56,8 @@ func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work
 	}
 	for attempt := 1; ; attempt++ {
 		worked, err := c.attempt(ctx)
-		if err != nil && worked != nil && worked.flush != nil && worked.flush(ctx) {
+		failedAfterEarlyRaise := err != nil && worked != nil && worked.flush != nil
+		if failedAfterEarlyRaise && worked.flush(ctx) {
 			c.remember(worked)
 		}
 		// A rejection that the work returns belongs to another call, which has reported it.

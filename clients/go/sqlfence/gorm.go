@@ -28,7 +28,7 @@ func Gorm[DB gormDB[DB]](db DB) (*GuardOf[DB], error) {
 	if err != nil {
 		return nil, fmt.Errorf("sqlfence: GORM must be opened on a *sql.DB: %w", err)
 	}
-	return &GuardOf[DB]{dialect: gorm[DB]{newGuard(pool).dialect, db, pool}}, nil
+	return &GuardOf[DB]{dialect: gorm[DB]{dialect: newGuard(pool).dialect, db: db, source: pool}}, nil
 }
 
 // gormTx hides the pool. GORM finds it behind a bare *sql.Tx, and tx.Connection would then write outside the fence.
@@ -62,7 +62,7 @@ func (g gorm[DB]) begin(ctx context.Context, r request) (DB, *transaction, error
 	tx, open, err := g.dialect.begin(ctx, r)
 	if err == nil {
 		connPool(session, "Statement").Set(reflect.ValueOf(&gormTx{tx}))
-		connPool(session, "Config").Set(reflect.ValueOf(&gormConfigTx{tx, g.source}))
+		connPool(session, "Config").Set(reflect.ValueOf(&gormConfigTx{Tx: tx, source: g.source}))
 	}
 	return session, open, err
 }

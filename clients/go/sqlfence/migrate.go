@@ -84,7 +84,13 @@ func (m Migration) protections() (tables []protection, problems error) {
 	names := slices.Concat(keysOf(m.Protect), keysOf(m.ProtectColumn), keysOf(m.OnlyColumns), keysOf(m.OnlyOperations))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		table := protection{name, m.Protect[name], m.ProtectColumn[name], m.OnlyColumns[name], m.OnlyOperations[name]}
+		table := protection{
+			Table:        name,
+			Domain:       m.Protect[name],
+			DomainColumn: m.ProtectColumn[name],
+			Columns:      m.OnlyColumns[name],
+			Operations:   m.OnlyOperations[name],
+		}
 		switch {
 		case table.Domain != "" && table.DomainColumn != "":
 			problems = errors.Join(problems, fmt.Errorf("the table %q is in both Protect and ProtectColumn: remove one", name))

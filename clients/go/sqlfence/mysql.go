@@ -125,7 +125,9 @@ func (s *mysqlSession) enter(r request, open *transaction) error {
 	if err := s.tx.QueryRowContext(s.ctx, statement).Scan(&status, &unused, &fence, &unused, &unused, &unused, &workMs); err != nil {
 		return err
 	}
-	open.found, open.started, open.workLimit = []int64{fence.Int64}, time.Now(), time.Duration(workMs.Int64)*time.Millisecond
+	open.found = []int64{fence.Int64}
+	open.started = time.Now()
+	open.workLimit = time.Duration(workMs.Int64) * time.Millisecond
 	return r.rejection(status, fence.Int64)
 }
 

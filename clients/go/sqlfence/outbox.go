@@ -57,7 +57,10 @@ func EnqueueStatement(entry OutboxEntry) (Statement, error) {
 			return Statement{}, errors.New("sqlfence: the Payload is nil, or has a string that is not UTF-8: correct the value")
 		}
 	}
-	return Statement{enqueueQuery, []any{entry.Queue, entry.Domain, string(payload), entry.CancelIfSuperseded}}, nil
+	return Statement{
+		SQL:  enqueueQuery,
+		Args: []any{entry.Queue, entry.Domain, string(payload), entry.CancelIfSuperseded},
+	}, nil
 }
 
 func (g *GuardOf[Tx]) enqueue(ctx context.Context, tx Tx, statement Statement) (id string, err error) {

@@ -52,7 +52,7 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		var options Options
 		fields := reflect.ValueOf(&options).Elem()
 		fields.FieldByName("IsoLevel").SetString(isolationNames[r.isolation])
-		from := borrowedConn{pool, func() {}}
+		from := borrowedConn{conn: pool, release: func() {}}
 		var commitChecks func() bool
 		// Older versions of pgx lack this option.
 		if query := fields.FieldByName("CommitQuery"); query.IsValid() && borrow != nil && r.kind == fencedCall {
@@ -90,7 +90,14 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		}
 		query := func(statement string, arguments ...any) row { return tx.QueryRow(ctx, statement, arguments...) }
 		exec := func(statement string, arguments ...any) error { return query(statement, arguments...).Scan(nil) }
-		session := &postgresSession[Tx]{tx, query, exec, commit, release, commitChecks, nil}
+		session := &postgresSession[Tx]{
+			tx:           tx,
+			query:        query,
+			exec:         exec,
+			commit:       commit,
+			release:      release,
+			commitChecks: commitChecks,
+		}
 		if borrow != nil {
 			session.raiseAndStart = func(r request, open *transaction) (string, error) {
 				return borrowedConn{conn: tx.Conn()}.raiseAndStart(ctx, r, open)
@@ -105,7 +112,13 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 	if fmt.Sprintf("%T", pool) == "*pgxpool.Pool" {
 		source = pool
 	}
-	dialect := postgres[Tx]{source, begin, execPgx[Tx], queryRow, borrow}
+	dialect := postgres[Tx]{
+		source:       source,
+		beginSession: begin,
+		execIn:       execPgx[Tx],
+		queryIn:      queryRow,
+		borrow:       borrow,
+	}
 	// Before pgx 5.7.2, which added this option, a statement that cannot be prepared leaves the earlier ones of its batch
 	// unusable on that connection.
 	if _, ok := reflect.TypeFor[Options]().FieldByName("CommitQuery"); !ok {

@@ -31,7 +31,7 @@ func borrower[Conn pgxConn[Wire], Wire pgxWire](source any) func(context.Context
 			if err != nil {
 				return borrowedConn{}, err
 			}
-			return borrowedConn{taken.Conn(), taken.Release}, nil
+			return borrowedConn{conn: taken.Conn(), release: taken.Release}, nil
 		}
 	case "*pgxpool.Conn", "*pgx.Conn":
 		return func(context.Context, request) (borrowedConn, error) {
@@ -39,9 +39,9 @@ func borrower[Conn pgxConn[Wire], Wire pgxWire](source any) func(context.Context
 				return borrowedConn{}, errInTransaction
 			}
 			if taken, ok := source.(pooled); ok {
-				return borrowedConn{taken.Conn(), func() {}}, nil
+				return borrowedConn{conn: taken.Conn(), release: func() {}}, nil
 			}
-			return borrowedConn{source, func() {}}, nil
+			return borrowedConn{conn: source, release: func() {}}, nil
 		}
 	}
 	return nil
@@ -53,13 +53,14 @@ func earlyRaise(r request) []Statement {
 }
 
 func raiseOf(r request) Statement {
-	return Statement{startQuery, []any{r.limit.Milliseconds(), r.raiseJSON()}}
+	return Statement{SQL: startQuery, Args: []any{r.limit.Milliseconds(), r.raiseJSON()}}
 }
 
 // raiseAndStart takes one round trip.
 func (b borrowedConn) raiseAndStart(ctx context.Context, r request, open *transaction) (id string, err error) {
 	sent := time.Now()
-	_, reports, err := b.sendBatch(ctx, append(earlyRaise(r), Statement{startQuery, []any{r.limit.Milliseconds(), r.leasesJSON()}}))
+	start := Statement{SQL: startQuery, Args: []any{r.limit.Milliseconds(), r.leasesJSON()}}
+	_, reports, err := b.sendBatch(ctx, append(earlyRaise(r), start))
 	var raise startReport
 	if err == nil {
 		err = json.Unmarshal(reports[0], &raise)

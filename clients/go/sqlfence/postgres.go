@@ -34,7 +34,13 @@ func Postgres(db *sql.DB) *Guard {
 			return err
 		}
 		// A rollback fails only if the transaction has ended or its connection is broken, which also ends it.
-		session := &postgresSession[*sql.Tx]{tx, query, exec, tx.Commit, func() { _ = tx.Rollback() }, nil, nil}
+		session := &postgresSession[*sql.Tx]{
+			tx:      tx,
+			query:   query,
+			exec:    exec,
+			commit:  tx.Commit,
+			release: func() { _ = tx.Rollback() },
+		}
 		if driver == "*pq.Driver" || driver == "*stdlib.Driver" {
 			session.raiseAndStart = func(r request, open *transaction) (string, error) {
 				if err := exec(startQuery+"; "+commitAndChain, r.limit.Milliseconds(), r.raiseJSON()); err != nil {
@@ -45,7 +51,7 @@ func Postgres(db *sql.DB) *Guard {
 		}
 		return session, nil
 	}
-	return &Guard{dialect: postgres[*sql.Tx]{db, begin, execSQL, querySQL, nil}}
+	return &Guard{dialect: postgres[*sql.Tx]{source: db, beginSession: begin, execIn: execSQL, queryIn: querySQL}}
 }
 
 // withLiterals replaces up to nine parameters by their integers or strings.
@@ -149,7 +155,8 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 		lock, finish = session.start, session.finish
 	}
 	if r.isNew() && session.raiseAndStart != nil {
-		lock, open.flush = session.raiseAndStart, func(ctx context.Context) bool { return p.flush(ctx, r) }
+		lock = session.raiseAndStart
+		open.flush = func(ctx context.Context) bool { return p.flush(ctx, r) }
 	}
 	id, err := lock(r, open)
 	if err != nil {
@@ -238,7 +245,9 @@ func (s *postgresSession[Tx]) enter(r request, open *transaction) (id string, er
 	if err != nil {
 		return "", err
 	}
-	open.found, open.started, open.workLimit = []int64{entered.Found}, time.Now(), time.Duration(entered.WorkMs)*time.Millisecond
+	open.found = []int64{entered.Found}
+	open.started = time.Now()
+	open.workLimit = time.Duration(entered.WorkMs) * time.Millisecond
 	return id, r.rejection(entered.Status, entered.Fence)
 }
 

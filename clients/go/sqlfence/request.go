@@ -51,13 +51,15 @@ func (g *GuardOf[Tx]) request(kind callKind, lease Lease) (request, error) {
 		return request{}, fmt.Errorf("sqlfence: %w", err)
 	}
 	incomplete := func(lease fencepost.LeaseInfo) bool {
-		return lease.Domain == "" || lease.Token < 1 || lease.Issuer == "" || lease.Incarnation == "" && kind != fencedCall
+		lacksIncarnation := lease.Incarnation == "" && kind != fencedCall
+		return lease.Domain == "" || lease.Token < 1 || lease.Issuer == "" || lacksIncarnation
 	}
 	least, most := minLimit, maxLimit
 	if kind != fencedCall {
 		least, most = g.dialect.minRunLimit(), maxRunLimit
 	}
-	limit := cmp.Or(g.Limit, min(max(cmp.Or(shortestTTL(leases), defaultLimit), least), most))
+	ttl := cmp.Or(shortestTTL(leases), defaultLimit)
+	limit := cmp.Or(g.Limit, min(max(ttl, least), most))
 	switch {
 	case 0 < limit && limit < time.Millisecond:
 		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v (a number without a unit counts "+

@@ -98,7 +98,8 @@ func (c call[Tx]) expectsReady() bool {
 
 func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int64, error) {
 	p, _ := c.dialect.(postgres[Tx])
-	if p.borrow == nil || !c.hasNewToken() && !c.expectsReady() {
+	canBatch := p.borrow != nil && (c.hasNewToken() || c.expectsReady())
+	if !canBatch {
 		return nil, errLeftToFenced
 	}
 	conn, err := p.borrow(ctx, c.request)
@@ -123,9 +124,10 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 	if isNew {
 		before = append(before, earlyRaise(c.request)...)
 	}
-	before = append(before, Statement{startBatch, []any{c.limit.Milliseconds(), c.leasesJSON()}})
+	before = append(before, Statement{SQL: startBatch, Args: []any{c.limit.Milliseconds(), c.leasesJSON()}})
 	sent := time.Now()
-	counts, reports, err := conn.sendBatch(ctx, slices.Concat(before, statements, []Statement{{SQL: finishBatch}, {SQL: "commit"}}))
+	after := []Statement{{SQL: finishBatch}, {SQL: "commit"}}
+	counts, reports, err := conn.sendBatch(ctx, slices.Concat(before, statements, after))
 	if err == nil {
 		c.remember(&transaction{database: string(reports[len(reports)-1])})
 		return counts[len(before):][:len(statements)], nil

@@ -34,7 +34,7 @@ type entry struct {
 func (m *Memory) Reached(store any, lease fencepost.LeaseInfo) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if element := m.entries[key{store, lease.Issuer, lease.Domain}]; element != nil {
+	if element := m.entries[key{store: store, issuer: lease.Issuer, domain: lease.Domain}]; element != nil {
 		if token := element.Value.(entry).token; token >= lease.Token {
 			return token
 		}
@@ -49,7 +49,7 @@ func (m *Memory) Remember(store any, lease fencepost.LeaseInfo) {
 	if m.entries == nil {
 		m.entries = map[key]*list.Element{}
 	}
-	latest := entry{key{store, lease.Issuer, lease.Domain}, lease.Token}
+	latest := entry{key: key{store: store, issuer: lease.Issuer, domain: lease.Domain}, token: lease.Token}
 	if element := m.entries[latest.key]; element != nil {
 		latest.token = max(latest.token, m.order.Remove(element).(entry).token)
 	}

@@ -41,7 +41,7 @@ class Endpoint:
     """Only the engine's thread uses an endpoint."""
 
     def __init__(
-        self, address: str, settings: Settings, tokens: TokenCallback | None, has_met_node: Callable[[], bool]
+        self, address: str, settings: Settings, bearer_callback: TokenCallback | None, has_met_node: Callable[[], bool]
     ) -> None:
         self.address = address
         self.node = ""
@@ -50,7 +50,7 @@ class Endpoint:
         """The cluster name in the last response."""
         self.avoid_until = -math.inf
         self._settings = settings
-        self._tokens = tokens
+        self._bearer_callback = bearer_callback
         self._has_met_node = has_met_node
         self._resolver = Resolver()
         self._channel: PipelineChannel | None = None
@@ -66,12 +66,12 @@ class Endpoint:
 
     async def send(self, request: Message, kind: type[M], timeout: float, unary: bool = False) -> M:
         """Makes one attempt."""
-        if self._tokens:
-            timeout = await self._tokens.ready(timeout)
+        if self._bearer_callback:
+            timeout = await self._bearer_callback.ready(timeout)
         # An overdue renewal has not timed out, so the next call checks the silence.
         if self._overdue_since is not None and self._silent_too_long(self._overdue_since):
             self._reconnect()
-        channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._token()
+        channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._bearer_token()
         self._calls[channel] += 1
         try:
             result = await channel.send(request, kind, timeout, token, unary)
@@ -88,9 +88,9 @@ class Endpoint:
 
     async def watch(self, request: pb.WatchRequest, receive: Callable[[pb.WatchResponse], bool]) -> None:
         """Reads one watch until `receive` returns False, or raises the error that ends it."""
-        if self._tokens:
-            await self._tokens.ready(_times.CONNECTION_SILENCE)
-        channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._token()
+        if self._bearer_callback:
+            await self._bearer_callback.ready(_times.CONNECTION_SILENCE)
+        channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._bearer_token()
 
         def on_message(message: pb.WatchResponse) -> bool:
             self._on_response(channel)
@@ -108,9 +108,9 @@ class Endpoint:
     async def lifeline(self, request: pb.LifelineRequest, confirm: Callable[[pb.ResponseHeader], None]) -> Failure:
         """Reads one attempt of a lifeline, on a connection of its own. Its keepalive never ends it before its limit."""
         try:
-            if self._tokens:
-                await self._tokens.ready(_times.CONNECTION_SILENCE)
-            token, channel = self._token(), self._new_channel()
+            if self._bearer_callback:
+                await self._bearer_callback.ready(_times.CONNECTION_SILENCE)
+            token, channel = self._bearer_token(), self._new_channel()
         except FencepostError as error:
             return Failure("UNAVAILABLE", str(error))
         loop, limit = asyncio.get_running_loop(), _times.LIFELINE_OPEN
@@ -133,7 +133,7 @@ class Endpoint:
                     # After a long wait for the GIL, timers run before the loop sees what has arrived meanwhile.
                     data = await read(_LAST_LOOK)
                 if isinstance(data, Failure):
-                    is_rotated = data.reason == "UNAUTHENTICATED" and self._replace_token(token)
+                    is_rotated = data.reason == "UNAUTHENTICATED" and self._replace_bearer_token(token)
                     return replace(data, retry_delay=0) if is_rotated else data
                 confirm(pb.LifelineResponse.FromString(data).header)
                 limit = _times.LIFELINE_SILENCE
@@ -144,12 +144,12 @@ class Endpoint:
 
     async def check(self, request: pb.VerifyRequest, timeout: float) -> pb.ResponseHeader | None:
         """Makes a liveness check. A failure is only a suspicion, so the endpoint is not avoided."""
-        if self._tokens:
-            timeout = await self._tokens.ready(timeout)
+        if self._bearer_callback:
+            timeout = await self._bearer_callback.ready(timeout)
         channel, sent_at = self._channel or self._connect(), _clock.now()
         self._calls[channel] += 1
         try:
-            result = await channel.send(request, pb.VerifyResponse, timeout, self._token(), True)
+            result = await channel.send(request, pb.VerifyResponse, timeout, self._bearer_token(), True)
         finally:
             self._calls[channel] -= 1
             self._close_replaced()
@@ -178,14 +178,16 @@ class Endpoint:
         for channel in self._calls:
             channel.close()
 
-    def _token(self, reread: bool = False) -> str | None:
-        if self._tokens:
-            return self._tokens.token
+    def _bearer_token(self, reread: bool = False) -> str | None:
+        if self._bearer_callback:
+            return self._bearer_callback.token
         return self._settings.bearer.current(reread) if self._settings.bearer else None
 
-    def _replace_token(self, denied: str | None) -> bool:
+    def _replace_bearer_token(self, denied: str | None) -> bool:
         """Returns whether a retry may have another token."""
-        return self._tokens.replace(denied) if self._tokens else self._token(reread=True) != denied
+        if self._bearer_callback:
+            return self._bearer_callback.replace(denied)
+        return self._bearer_token(reread=True) != denied
 
     def _new_channel(self) -> Channel:
         try:
@@ -204,7 +206,7 @@ class Endpoint:
         self, failure: Failure, channel: PipelineChannel, sent_at: float, token: str | None
     ) -> FencepostError:
         # A call keeps the token with which it began, and a node ends it when that token is removed.
-        if failure.reason == "UNAUTHENTICATED" and self._replace_token(token):
+        if failure.reason == "UNAUTHENTICATED" and self._replace_bearer_token(token):
             self.avoid(_times.AVOID_UNAVAILABLE)
             return UnreachableError(
                 f"{self.address}: the bearer token was denied, and is being replaced ({failure.details})."

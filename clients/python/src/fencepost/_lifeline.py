@@ -81,18 +81,19 @@ class Lifeline:
         endpoints = self._transport.rotation_from_follower()
         route = hashlib.sha256(",".join(sorted(each.address for each in endpoints)).encode()).hexdigest()
         request = pb.LifelineRequest(id=self.id, route=route)
-        last_confirmed, broken_at, backoff, pace = 0, math.inf, _times.LIFELINE_BACKOFF, 0.0
+        last_confirmed = 0
+        broken_at = math.inf
+        backoff = _times.LIFELINE_BACKOFF
+        pace = 0.0
 
         def confirm(header: pb.ResponseHeader) -> None:
             nonlocal last_confirmed, broken_at, backoff, pace
             if _clock.now() - broken_at > _times.LIFELINE_HARMLESS:
                 self._renewer.renew_now(self._graces)
-            last_confirmed, broken_at, backoff, pace = (
-                request.number,
-                math.inf,
-                _times.LIFELINE_BACKOFF,
-                header.pace_ms / 1000,
-            )
+            last_confirmed = request.number
+            broken_at = math.inf
+            backoff = _times.LIFELINE_BACKOFF
+            pace = header.pace_ms / 1000
             request.resumed = False
             resolve(self._tried, None)
 
@@ -101,17 +102,18 @@ class Lifeline:
             started_at = _clock.now()
             failure = await endpoint.lifeline(request, confirm)
             resolve(self._tried, None)
-            jitter, spread = random.uniform(0.5, 1), max(pace - _times.MIN_PACE, self._transport.liveness.spread())
-            if failure.reason or (
-                last_confirmed < request.number and _clock.now() - started_at >= _times.LIFELINE_SLOW
-            ):
-                if (failure.reason and failure.retry_delay is None) or failure.reason == "QUOTA_EXCEEDED":
+            jitter = random.uniform(0.5, 1)
+            spread = max(pace - _times.MIN_PACE, self._transport.liveness.spread())
+            was_confirmed = last_confirmed == request.number
+            was_rejected = failure.reason != ""
+            failed_slowly = not was_confirmed and _clock.now() - started_at >= _times.LIFELINE_SLOW
+            if was_rejected or failed_slowly:
+                is_final = was_rejected and failure.retry_delay is None
+                if is_final or failure.reason == "QUOTA_EXCEEDED":
                     cause = f"{endpoint.address}: {failure.details} ({failure.reason})"
                     self._warn_once("The lifeline was rejected, so the lease relies on its TTL: %s", cause)
-                delay, backoff = (
-                    backoff * jitter + spread * random.random(),
-                    min(2 * backoff, _times.MAX_LIFELINE_BACKOFF),
-                )
+                delay = backoff * jitter + spread * random.random()
+                backoff = min(2 * backoff, _times.MAX_LIFELINE_BACKOFF)
                 if failure.reason in _LASTING_REJECTIONS:
                     delay = _times.LIFELINE_REJECTED * (jitter + 0.25)
             elif failure.status == "UNIMPLEMENTED" and not last_confirmed:
@@ -119,7 +121,7 @@ class Lifeline:
                 delay = _times.LIFELINE_REJECTED * (jitter + 0.25)
             else:
                 request.resumed, delay = last_confirmed > 0, _times.LIFELINE_BACKOFF * jitter
-                if last_confirmed == request.number:
+                if was_confirmed:
                     broken_at, delay = _clock.now(), 0
                     self._save_leases()
                 # The cap narrows the range. A cap on the result would make most of a fleet return at the same moment.

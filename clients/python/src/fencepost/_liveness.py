@@ -94,8 +94,9 @@ class Liveness:
         for index, (_, health) in enumerate(everyone):
             quiet = health.quiet = health.quiet + 1 if health.open else 0
             overdue = quiet - self._check_ticks()
-            pace = max(self._pace, _OUTAGE_PACE) if quiet > _OUTAGE_TICKS else self._pace
-            if self.is_crowded() or overdue < 0 or overdue % pace:
+            interval = max(self._pace, _OUTAGE_PACE) if quiet > _OUTAGE_TICKS else self._pace
+            is_due = overdue >= 0 and overdue % interval == 0
+            if self.is_crowded() or not is_due:
                 continue
             if not overdue:
                 health.turn = index
@@ -126,7 +127,8 @@ class Liveness:
         ticks = self._check_ticks()
         for endpoint, health in self._health.items():
             outdated = health.leader and leader not in (health.leader, endpoint.node)
-            if health.quiet >= (ticks + 1 if outdated else _SILENT_FACTOR * ticks + _SLOW_FACTOR * took):
+            limit = ticks + 1 if outdated else _SILENT_FACTOR * ticks + _SLOW_FACTOR * took
+            if health.quiet >= limit:
                 health.quiet = 0
                 endpoint.move_calls()
 

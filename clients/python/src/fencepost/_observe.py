@@ -76,14 +76,10 @@ class Watch:
                 untrack()
             if failures == 1:
                 # All watches of a node end together. Most of the call timeout is left for the attempts.
-                await spread(
-                    min(
-                        self._engine.transport.liveness.spread(), _times.MAX_WATCH_SPREAD, self._engine.call_timeout / 4
-                    )
-                )
-            await pause(
-                min(_times.WATCH_PAUSE * 2 ** min(failures // len(self._endpoints), 10), _times.MAX_WATCH_PAUSE)
-            )
+                fleet_spread = self._engine.transport.liveness.spread()
+                await spread(min(fleet_spread, _times.MAX_WATCH_SPREAD, self._engine.call_timeout / 4))
+            failed_rounds = failures // len(self._endpoints)
+            await pause(min(_times.WATCH_PAUSE * 2 ** min(failed_rounds, 10), _times.MAX_WATCH_PAUSE))
 
     def _raise_if_hopeless(self, error: FencepostError, failing_for: float) -> None:
         # Every endpoint is tried first. A restarted node may have lost changes that another node still retains.

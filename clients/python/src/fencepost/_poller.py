@@ -24,7 +24,7 @@ class Poller:
 
     def __init__(self) -> None:
         try:
-            self._bell, self._ear = this_process().open_pair()
+            self._wake_sender, self._wake_receiver = this_process().open_pair()
         except OSError as error:
             raise UnreachableError(f"The client cannot open a socket: {error}. Check `ulimit -n`.") from None
         self._pid = os.getpid()
@@ -35,7 +35,7 @@ class Poller:
         self._wait: object = None
         """Identifies the current wait, if there is one."""
         self._ended_wait: object = None
-        self.watch(self._ear, lambda: self._ear.recv(4096))
+        self.watch(self._wake_receiver, lambda: self._wake_receiver.recv(4096))
 
     def watch(self, sock: Socket, callback: Callable[[], object], writable: bool = False) -> None:
         """Reports `callback` while the socket is readable or broken, and optionally while it is writable."""
@@ -54,7 +54,8 @@ class Poller:
             self._woken = False
             return []
         self._wait = None if timeout == 0 else object()
-        ready = self._poll.poll(0 if self._woken else timeout and timeout * 1000)
+        timeout_ms = None if timeout is None else timeout * 1000
+        ready = self._poll.poll(0 if self._woken else timeout_ms)
         self._wait, self._woken, self._polled_at = None, False, _clock.monotonic()
         return [self._callbacks[descriptor] for descriptor, _ in ready]
 
@@ -63,13 +64,13 @@ class Poller:
         self._woken = True
         if (wait := self._wait) and wait is not self._ended_wait and self._pid == os.getpid():
             with contextlib.suppress(OSError):
-                self._bell.send(b"\0", NO_SIGPIPE)
+                self._wake_sender.send(b"\0", NO_SIGPIPE)
             # The record comes last, so that an interrupt before the send cannot suppress the next one.
             self._ended_wait = wait
 
     def close(self) -> None:
-        self.discard(self._bell)
-        self.discard(self._ear)
+        self.discard(self._wake_sender)
+        self.discard(self._wake_receiver)
 
 
 class _Select:

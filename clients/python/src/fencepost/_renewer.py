@@ -138,11 +138,8 @@ class Renewer:
         for entry in batch:
             entry.holding.renewal_error = error
             entry.denied = entry.denied or denied
-            backoff = (
-                min(_times.RENEW_BACKOFF * 2 ** min(entry.failures - 1, 10), _times.MAX_RENEW_BACKOFF)
-                if entry.failures
-                else 0
-            )
+            doublings = min(entry.failures - 1, 10)
+            backoff = min(_times.RENEW_BACKOFF * 2**doublings, _times.MAX_RENEW_BACKOFF) if entry.failures else 0
             entry.due_at = now + backoff * jitter
             entry.failures += 1
         self._schedule(batch)

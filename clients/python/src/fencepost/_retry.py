@@ -73,9 +73,10 @@ class Transport:
         """Lets a few acquires of a new client read the revision and the cluster names for all."""
         self._windows: defaultdict[type[Message], Window] = defaultdict(lambda: Window(_WINDOW))
         self._windows[pb.WithdrawResponse] = Window(_WITHDRAW_WINDOW)
-        tokens = None if settings.token_callback is None else TokenCallback(settings.token_callback)
+        bearer_callback = None if settings.token_callback is None else TokenCallback(settings.token_callback)
         self._endpoints = [
-            Endpoint(address, settings, tokens, lambda: self.seen_revision > 0) for address in settings.addresses
+            Endpoint(address, settings, bearer_callback, lambda: self.seen_revision > 0)
+            for address in settings.addresses
         ]
         self.liveness = Liveness(self._endpoints, self.learn)
         self._preferred = random.choice(self._endpoints)
@@ -190,8 +191,14 @@ class Transport:
     def rotation_from_follower(self) -> list[Endpoint]:
         """Returns all endpoints for a lifeline. A follower can report a holder that dies together with the leader."""
         now = _clock.now()
+
+        def drawbacks(endpoint: Endpoint) -> tuple[bool, bool]:
+            is_avoided = endpoint.avoid_until > now
+            is_leader = self._leader != "" and endpoint.node == self._leader
+            return is_avoided, is_leader
+
         shuffled = random.sample(self._endpoints, len(self._endpoints))
-        return sorted(shuffled, key=lambda each: (each.avoid_until > now, each.node == self._leader != ""))
+        return sorted(shuffled, key=drawbacks)
 
     def close(self) -> None:
         for endpoint in self._endpoints:

@@ -21,7 +21,7 @@ FilePath = str | os.PathLike[str]
 
 _DEFAULT_ENDPOINTS = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
 _ENDPOINT = re.compile(r"(?:(https?|grpcs?)://)?(\[[0-9a-f:.%]+\]|[^\s:/@?#\[\]]*)(?::([0-9]{1,5}))?/?", re.IGNORECASE)
-TOKEN = re.compile(r"fpbt_[\w-]{43}|\be[wy][\w-]{16,}\.e[wy][\w-]{16,}\.[\w-]*", re.ASCII)
+BEARER_TOKEN = re.compile(r"fpbt_[\w-]{43}|\be[wy][\w-]{16,}\.e[wy][\w-]{16,}\.[\w-]*", re.ASCII)
 _A_TOKEN = "a token from `fencepost token create`, which starts with fpbt_, or a JSON Web Token"
 
 
@@ -44,7 +44,7 @@ class BearerToken:
         if token is not None and path is not None:
             raise InvalidOptionsError("Give either a bearer token or a bearer token file, not both.")
         self._path = path
-        self._token = valid_token("The bearer token", token) if path is None else _read_token(path)
+        self._token = valid_bearer_token("The bearer token", token) if path is None else _read_token(path)
         self._read_at = _clock.now()
 
     def current(self, reread: bool = False) -> str:
@@ -203,16 +203,16 @@ def _validate_callback(callback: object, bearer: BearerToken | None) -> None:
 
 
 def _read_token(path: FilePath) -> str:
-    if TOKEN.search(str(path)):
+    if BEARER_TOKEN.search(str(path)):
         raise InvalidOptionsError("The bearer token file must be the path of a file, not the token itself.")
     try:
         text = Path(path).read_text("utf-8", "replace")
     except (OSError, TypeError) as error:
         raise InvalidOptionsError(f"The bearer token file cannot be read: {error}") from None
-    return valid_token(f"The content of {path}", text)
+    return valid_bearer_token(f"The content of {path}", text)
 
 
-def valid_token(name: str, token: object) -> str:
-    if isinstance(token, str) and TOKEN.fullmatch(token.strip()):
+def valid_bearer_token(name: str, token: object) -> str:
+    if isinstance(token, str) and BEARER_TOKEN.fullmatch(token.strip()):
         return token.strip()
     raise InvalidOptionsError(f"{name} must be {_A_TOKEN}.")

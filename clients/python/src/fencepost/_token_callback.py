@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 from . import _clock, _times
 from ._errors import UnreachableError
-from ._settings import TOKEN, valid_token
+from ._settings import BEARER_TOKEN, valid_bearer_token
 from ._threads import log, start_thread
 
 
@@ -75,9 +75,9 @@ class TokenCallback:
         def run() -> None:
             outcome: tuple[Callable[[str], None], str]
             try:
-                outcome = self._accept, valid_token("Its result", self._callback())
+                outcome = self._accept, valid_bearer_token("Its result", self._callback())
             except Exception as error:
-                outcome = self._fail, TOKEN.sub("***", f"{type(error).__name__}: {error}")
+                outcome = self._fail, BEARER_TOKEN.sub("***", f"{type(error).__name__}: {error}")
             # The client may have closed its loop.
             with contextlib.suppress(RuntimeError):
                 loop.call_soon_threadsafe(end, *outcome)
@@ -101,8 +101,10 @@ class TokenCallback:
         self._running_since = self._problem = self._arrival = None
 
     def _fail(self, why: str) -> None:
-        is_first, self._problem = self._problem is None, f"The source of bearer tokens failed: {why}"
-        self._running_since, self._paused_until = None, _clock.now() + self._pause * random.uniform(1, 1.5)
+        is_first = self._problem is None
+        self._problem = f"The source of bearer tokens failed: {why}"
+        self._running_since = None
+        self._paused_until = _clock.now() + self._pause * random.uniform(1, 1.5)
         self._pause = min(2 * self._pause, _times.MAX_BEARER_PAUSE)
         if is_first:
             log(logging.WARNING, "%s", self._problem)
@@ -111,6 +113,8 @@ class TokenCallback:
 def _expiry_of(token: str) -> float:
     """Returns the unverified expiry of a JSON Web Token as a Unix time, or 0 if the token shows none."""
     try:
-        return float(math.floor(json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["exp"]))
+        encoded_claims = token.split(".")[1]
+        claims = json.loads(base64.urlsafe_b64decode(encoded_claims + "=="))
+        return float(math.floor(claims["exp"]))
     except (LookupError, OverflowError, TypeError, ValueError):
         return 0

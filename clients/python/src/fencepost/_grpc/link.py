@@ -71,14 +71,16 @@ class Link:
 
     def _write(self) -> None:
         try:
-            del self._unsent[: self._socket.send(self._unsent, NO_SIGPIPE)]
+            sent_bytes = self._socket.send(self._unsent, NO_SIGPIPE)
+            del self._unsent[:sent_bytes]
         except BlockingIOError:
             pass
         except OSError:
             # A read reports the end too, but only after the peer's last responses or its TLS alert.
             self._unsent.clear()
-        if self._blocked != bool(self._unsent):
-            self._blocked = not self._blocked
+        is_blocked = bool(self._unsent)
+        if is_blocked != self._blocked:
+            self._blocked = is_blocked
             self._poller.watch(self._socket, self._on_ready, self._blocked)
 
     def _on_ready(self) -> None:

@@ -56,7 +56,8 @@ def _marking(refresh: Callable[..., object]) -> Callable[..., object]:
     @functools.wraps(refresh)
     def refresh_from_db(self: Any, *arguments: object, **named: object) -> object:
         result = refresh(self, *arguments, **named)
-        if (arguments[1] if len(arguments) > 1 else named.get("fields")) is None:
+        fields = arguments[1] if len(arguments) > 1 else named.get("fields")
+        if fields is None:
             _mark(self)
         return result
 
@@ -67,7 +68,10 @@ def _dating(iterate: Callable[[Any], Iterator[Any]]) -> Callable[[Any], Iterator
     @functools.wraps(iterate)
     def instances(self: Any) -> Iterator[Any]:
         tokens, rows = _running.get(), iterate(self)
-        while (instance := next(rows, None) if _running.get() is tokens else _next_under(tokens, rows)) is not None:
+        while True:
+            instance = next(rows, None) if _running.get() is tokens else _next_under(tokens, rows)
+            if instance is None:
+                return
             yield instance
 
     return instances

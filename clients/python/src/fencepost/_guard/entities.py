@@ -31,7 +31,8 @@ def loaded_entities(session: Any, engine: Any, entities: Iterable[Any]) -> list[
     for entity in entities:
         state = sys.modules["sqlalchemy"].inspect(entity)
         mapper = state.mapper
-        if not state.dict.keys().isdisjoint(mapper.attrs.keys()) and session.get_bind(mapper).engine is engine:
+        has_loaded_values = not state.dict.keys().isdisjoint(mapper.attrs.keys())
+        if has_loaded_values and session.get_bind(mapper).engine is engine:
             names = [each.key for each in mapper.column_attrs if each.key in state.dict and not _needs_query(each)]
             values = {name: state.dict[name] for name in state.unmodified_intersection(names)}
             found.append(Loaded(entity, state, values))
@@ -51,7 +52,8 @@ def reload(session: Any, entities: list[Loaded], *, warns: bool = True) -> None:
     _load(session, orm.undefer, [(each, list(each.values)) for each in entities])
     moved = []
     for each in entities:
-        if each.values.keys() <= each.state.dict.keys():
+        row_was_found = each.values.keys() <= each.state.dict.keys()
+        if row_was_found:
             moved.append((each, _moved_references(each)))
             note_stored(each.state, each.values)
             if warns:

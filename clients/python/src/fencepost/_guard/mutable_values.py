@@ -23,7 +23,9 @@ def watch(session: Any) -> None:
 def note_stored(state: Any, names: Iterable[str]) -> None:
     """Records that these attributes have the values of their row, if the entity's session is watched."""
     for name in names:
-        if not isinstance(value := state.dict.get(name), Hashable) and state.session in _watched_sessions:
+        value = state.dict.get(name)
+        is_mutable = not isinstance(value, Hashable)
+        if is_mutable and state.session in _watched_sessions:
             # A value without a copy counts as changed.
             with contextlib.suppress(Exception):
                 _stored.setdefault(state, {})[name] = copy.deepcopy(value)

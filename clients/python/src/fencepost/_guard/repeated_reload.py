@@ -33,7 +33,8 @@ def reload_again(session: Any, connection: Any, entities: list[Loaded]) -> None:
             "Keep the session small, or pass reload_once=True if their rows change only through these entities."
         )
     unsaved = {(state, name) for _, state, values in entities for name in values if may_be_changed(state, name)}
-    if not try_reload(session, connection, entities, warns=False) or any(each.state.expired for each in entities):
+    reloaded = try_reload(session, connection, entities, warns=False)
+    if not reloaded or any(each.state.expired for each in entities):
         warn_once(
             "The guard could not reload an entity, which may therefore miss a write under this lease. If its row is "
             "deleted, expunge it. If its row needs a role, schema or tenant, set that in an after_begin listener."

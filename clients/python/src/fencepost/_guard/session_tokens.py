@@ -57,7 +57,9 @@ class SessionTokens:
             keys = list(islice(reversed(identity_map.keys()), count))
             states = [inspect(entity) for entity in map(identity_map.get, keys) if entity is not None]
             new = [state for state in states if self._visited.get(state) != state.identity_key]
-            if len(new) < len(states) or len(keys) < count:
+            reached_visited = len(new) < len(states)
+            reached_start = len(keys) < count
+            if reached_visited or reached_start:
                 return new
             count *= 2
 

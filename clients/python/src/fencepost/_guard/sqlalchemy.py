@@ -73,7 +73,8 @@ class SqlAlchemyConnection(Driver):
         # On PostgreSQL, the statement that begins an implicit transaction also begins the server's.
         if begun and on_server is False and not self.mysql and not autocommits(db):
             raise OpenTransactionError
-        if begun or on_server or (legacy and self.mysql and on_server is not None):
+        may_have_unrecorded_reads = legacy and self.mysql and on_server is not None
+        if begun or on_server or may_have_unrecorded_reads:
             await _require_only_reads(db)
             if begun:
                 warn_of_commit(_MAYBE_EXPLICIT)
@@ -216,9 +217,10 @@ class SqlAlchemySession(SqlAlchemyConnection):
     async def _end_reads(self, transaction: Any) -> None:
         # SQLAlchemy 1.4 has no `origin`.
         origin, connections = getattr(transaction, "origin", None), connections_of(self.db)
-        explicit = origin.name != "AUTOBEGIN" or self.db.in_nested_transaction() if origin else in_block(self.db)
+        explicit = (origin.name != "AUTOBEGIN" or self.db.in_nested_transaction()) if origin else in_block(self.db)
         # On MariaDB, a flush may use INSERT … RETURNING, which looks like a read, and would only cause a warning.
-        if explicit or connections is None or getattr(transaction, "_new", None):
+        has_inserted = bool(getattr(transaction, "_new", None))
+        if explicit or connections is None or has_inserted:
             raise OpenTransactionError
         if not self.in_test:
             for connection in connections:
@@ -306,7 +308,8 @@ def _relay(engine: Any, name: str) -> _Listeners:
     """The engine's own listener stays, because another thread may be running it."""
     new: _Listeners = {}
     with _relay_lock:
-        if (listeners := _relays.setdefault(engine, {}).setdefault(name, new)) is new:
+        listeners = _relays.setdefault(engine, {}).setdefault(name, new)
+        if listeners is new:
             sys.modules["sqlalchemy.event"].listen(engine, name, lambda db: new[db](db) if db in new else None)
     return listeners
 

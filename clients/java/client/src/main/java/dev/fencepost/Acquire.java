@@ -188,7 +188,8 @@ final class Acquire {
   private void withdraw(AcquireRequest request) {
     recorded = false;
     var withdrawal = WithdrawRequest.newBuilder().setDomain(domain).setRequestId(request.getRequestId()).build();
-    Task.await(cleanup.prepare(Rpc.WITHDRAW, withdrawal, request.getTtlMs() + Times.WAITER_GRACE_MS).start(), WITHDRAW_WAIT_MS);
+    long expiresInMs = request.getTtlMs() + Times.WAITER_GRACE_MS;
+    Task.await(cleanup.prepare(Rpc.WITHDRAW, withdrawal, expiresInMs).start(), WITHDRAW_WAIT_MS);
   }
 
   private void pauseOrThrow(FencepostException error) throws InterruptedException {

@@ -47,7 +47,8 @@ final class CallbackTokens {
     var arrival = new CompletableFuture<String>();
     synchronized (this) {
       boolean usable = isUsable();
-      if ((!usable || denied || Clock.ms() >= refreshAt) && !running && Clock.ms() >= pausedUntil) {
+      boolean due = !usable || denied || Clock.ms() >= refreshAt;
+      if (due && !running && Clock.ms() >= pausedUntil) {
         Task.POOL.execute(this::run);
         running = true;
       }
@@ -76,11 +77,11 @@ final class CallbackTokens {
   }
 
   private void run() {
-    var task = new Task<>(() -> Settings.validToken("Its result", String.valueOf(callback.fetch())));
+    var task = new Task<>(() -> Settings.validBearerToken("Its result", String.valueOf(callback.fetch())));
     try {
       accept(task.result.get(LIMIT_SECONDS, SECONDS));
     } catch (ExecutionException | CancellationException error) {
-      fail(Settings.withoutTokens(Objects.requireNonNullElse(error.getCause(), error).toString()));
+      fail(Settings.withoutBearerTokens(Objects.requireNonNullElse(error.getCause(), error).toString()));
     } catch (TimeoutException | InterruptedException abandoned) {
       fail("it has not returned within " + LIMIT_SECONDS + " s.");
       task.interrupt();

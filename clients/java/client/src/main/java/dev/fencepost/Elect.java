@@ -39,7 +39,8 @@ final class Elect {
     if (loss.reason().equals("closed")) return;
     Task.await(term.result, Times.LEADER_STOP_MS);
     if (term.result.isDone()) return;
-    Task.warn("The leader of " + lease.domain() + " still runs " + Times.LEADER_STOP_MS + " ms after the loss of its lease, and "
+    Task.warn("The leader of " + lease.domain() + " still runs " + Times.LEADER_STOP_MS
+        + " ms after the loss of its lease, and "
         + "blocks the next campaign. Make the leader end on an interrupt.", null);
   }
 

@@ -35,7 +35,7 @@ final class Endpoint {
 
   <Q, R> Rpc.Response<R> send(Rpc<Q, R> rpc, Q request, long limitMs, Scope scope) throws InterruptedException {
     long endsAt = Clock.ms() + limitMs;
-    String token = settings.awaitToken(limitMs, scope);
+    String token = settings.awaitBearerToken(limitMs, scope);
     long timeoutMs = Math.max(1, endsAt - Clock.ms());
     if (rpc.equals(Rpc.RENEW)) leaveSilentRenewals();
     Link used = retainLink(scope);
@@ -57,7 +57,7 @@ final class Endpoint {
 
   /** Makes a liveness check. A failure is only a suspicion, so the endpoint is not avoided. */
   ResponseHeader check(VerifyRequest request, long timeoutMs, Scope scope) throws InterruptedException {
-    String token = settings.awaitToken(timeoutMs, scope);
+    String token = settings.awaitBearerToken(timeoutMs, scope);
     Link used = retainLink(scope);
     long sentAt = Clock.ms();
     try {
@@ -75,7 +75,7 @@ final class Endpoint {
   /** Makes the error of a call with this token retryable, if its cause is temporary. */
   FencepostException classify(FencepostException error, String token) {
     // A call keeps the token with which it began, and a node ends it when that token is removed.
-    if (error.is("UNAUTHENTICATED") && settings.replaceToken(token)) {
+    if (error.is("UNAUTHENTICATED") && settings.replaceBearerToken(token)) {
       return FencepostException.unreachable(error.getMessage() + " The bearer token is being replaced.");
     }
     // Settings that have worked are not mistaken. A proxy responds with 404 until it has loaded its routes.
@@ -91,7 +91,7 @@ final class Endpoint {
 
   /** The link sends no pings, because a close after their timeout would look like a death. */
   Link newLifelineLink() {
-    return new Link(address, settings, hasSilentAddress, hasFailed, false);
+    return new Link(address, settings, hasSilentAddress, hasFailed, /* pings= */ false);
   }
 
   void noteFailure(Link used) {

@@ -370,7 +370,9 @@ public final class Lease implements AutoCloseable, FencedLease {
     if (!isAlive()) return state;
     long doubtMs = Math.max(now.monotonicMs() - visitedAt, now.disagreementMsSince(confirmedAt));
     // After a pause past both limits, the earlier one is the cause.
-    if (progressTimeoutMs > 0 && progressAt + progressTimeoutMs <= now.monotonicMs() + Math.min(leftMs(now), 0)) {
+    long heldUntil = now.monotonicMs() + Math.min(leftMs(now), 0);
+    long hangsAt = progressAt + progressTimeoutMs;
+    if (progressTimeoutMs > 0 && hangsAt <= heldUntil) {
       lose("no_progress", "", "Its work did not call progress() within progressTimeout.");
       // Only an expiry starts a cool-down.
       if (!hasCoolDown) release = sendRelease();
@@ -397,7 +399,8 @@ public final class Lease implements AutoCloseable, FencedLease {
     return work.completeOnTimeout(false, Times.CLOSE_WORK_MS, MILLISECONDS).thenComposeAsync(inTime -> {
       var sent = sendRelease();
       if (!inTime) {
-        Task.warnNow("The work under the " + this + " still runs " + Times.CLOSE_WORK_MS + " ms after the close of the client, "
+        Task.warnNow("The work under the " + this + " still runs " + Times.CLOSE_WORK_MS
+            + " ms after the close of the client, "
             + "and the lease is released. Make the work end on an interrupt, or close the client after the work.");
       }
       pending.complete(null);

@@ -139,7 +139,7 @@ final class Lifeline {
       request.setNumber(request.getNumber() + 1);
       Link link = null;
       try {
-        String token = settings.awaitToken(Times.FIRST_ATTEMPT_MS, scope);
+        String token = settings.awaitBearerToken(Times.FIRST_ATTEMPT_MS, scope);
         link = endpoint.newLifelineLink();
         long startedAt = Clock.ms();
         var end = listen(link, token);
@@ -153,7 +153,8 @@ final class Lifeline {
           return afterRejection(endpoint.classify(end, token));
         }
         endpoint.noteFailure(link);
-        return confirmed < request.getNumber() && Clock.ms() - startedAt >= Times.LIFELINE_SLOW_MS ? backOff() : afterBreak();
+        boolean failedSlowly = confirmed < request.getNumber() && Clock.ms() - startedAt >= Times.LIFELINE_SLOW_MS;
+        return failedSlowly ? backOff() : afterBreak();
       } catch (FencepostException error) {
         // Without a token or valid TLS files, nothing was sent.
         return Clock.jitter(Times.LIFELINE_BACKOFF_MS);
@@ -206,7 +207,8 @@ final class Lifeline {
     }
 
     private long afterRejection(FencepostException error) {
-      if ((!error.isRetryable() || error.is("QUOTA_EXCEEDED")) && !warned.getAndSet(true)) {
+      boolean isLasting = !error.isRetryable() || error.is("QUOTA_EXCEEDED");
+      if (isLasting && !warned.getAndSet(true)) {
         Task.warnNow("The lifeline was rejected, so a lease with crashGrace relies on its TTL: " + error.getMessage());
       }
       // A cluster below version 7 responds with the second.

@@ -37,7 +37,7 @@ final class Link {
   }
 
   Link(String address, Settings settings, boolean allAddresses, boolean hasFailed) {
-    this(address, settings, allAddresses, hasFailed, true);
+    this(address, settings, allAddresses, hasFailed, /* pings= */ true);
   }
 
   Link(String address, Settings settings, boolean allAddresses, boolean hasFailed, boolean pings) {

@@ -96,7 +96,8 @@ final class Liveness {
     health.quiet = 0;
     health.leader = header.getLeaderId();
     // The pace falls gradually, because a node that has few clients may be about to get all of them.
-    pace = Math.max((header.getPaceMs() + TICK_MS - 1) / TICK_MS, (pace + 1) / 2);
+    int statedTicks = (header.getPaceMs() + TICK_MS - 1) / TICK_MS;
+    pace = Math.max(statedTicks, (pace + 1) / 2);
   }
 
   /** Returns the time over which the clients of a node spread their reconnections, or 0 if they are few. */

@@ -109,7 +109,8 @@ final class Retry {
 
   private long delayMs(FencepostException error, int attempts) {
     // A node's delay applies to that node, so it is capped until each endpoint could have been tried.
-    long delayMs = attempts < endpoints.all.size() ? Math.min(error.retryDelayMs, Times.ROUND_PAUSE_MS) : error.retryDelayMs;
+    boolean inFirstRound = attempts < endpoints.all.size();
+    long delayMs = inFirstRound ? Math.min(error.retryDelayMs, Times.ROUND_PAUSE_MS) : error.retryDelayMs;
     return endpoints.areAllAvoided() ? Math.max(delayMs, Times.ROUND_PAUSE_MS) : delayMs;
   }
 

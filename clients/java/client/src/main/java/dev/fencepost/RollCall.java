@@ -33,7 +33,8 @@ final class RollCall {
       call.close();
       long waitedMs = 0;
       while (waitedMs < group.periodMs && hasMarkBefore(call.token()) && group.listWorkers().size() > tooFew) {
-        long pollMs = Math.min(Math.min(waitedMs + Times.MIN_ROLL_CALL_POLL_MS, Times.MAX_ROLL_CALL_POLL_MS), group.periodMs - waitedMs);
+        long intervalMs = Math.min(waitedMs + Times.MIN_ROLL_CALL_POLL_MS, Times.MAX_ROLL_CALL_POLL_MS);
+        long pollMs = Math.min(intervalMs, group.periodMs - waitedMs);
         Thread.sleep(pollMs);
         waitedMs += pollMs;
       }

@@ -69,7 +69,7 @@ final class Settings {
     Checks.require(callback == null || (token == null && tokenFile == null),
         "Give only one of a bearer token, its file and its callback.");
     if (tokenFile != null) token = readToken();
-    else if (token != null) token = validToken("The bearer token", token);
+    else if (token != null) token = validBearerToken("The bearer token", token);
 
     String endpoints = Optional.ofNullable(given.endpoints)
         .or(() -> variable(variables, "FENCEPOST_ENDPOINTS"))
@@ -80,25 +80,27 @@ final class Settings {
     addresses = Stream.of(endpoints.split(",")).filter(each -> !each.isBlank()).map(this::address).distinct().toList();
     Checks.range("The number of endpoints", addresses.size(), 1, 100);
     // An unused channel does not connect, but it validates the host name and the TLS files.
-    for (String address : addresses) channel(address, false, false, false).shutdownNow();
+    for (String address : addresses) {
+      channel(address, /* allAddresses= */ false, /* hasFailed= */ false, /* pings= */ false).shutdownNow();
+    }
   }
 
   /** Returns the token for an attempt with this timeout, or null if the client has none. */
-  String awaitToken(long timeoutMs, Scope scope) throws InterruptedException {
+  String awaitBearerToken(long timeoutMs, Scope scope) throws InterruptedException {
     return callback == null ? token() : callback.await(timeoutMs, scope);
   }
 
   /** Returns whether the retry of a denied call may have another token. */
-  boolean replaceToken(String denied) {
-    return callback == null ? !Objects.equals(denied, rereadToken()) : callback.replace(denied);
+  boolean replaceBearerToken(String denied) {
+    return callback == null ? !Objects.equals(denied, rereadBearerToken()) : callback.replace(denied);
   }
 
   /** Returns the fixed token or the last valid one of the file, or null if the client has neither. */
   String token() {
-    return Clock.ms() - tokenReadAt >= Times.BEARER_REREAD_MS ? rereadToken() : token;
+    return Clock.ms() - tokenReadAt >= Times.BEARER_REREAD_MS ? rereadBearerToken() : token;
   }
 
-  private String rereadToken() {
+  private String rereadBearerToken() {
     if (tokenFile != null) {
       tokenReadAt = Clock.ms();
       try {
@@ -153,17 +155,17 @@ final class Settings {
   private String readToken() {
     Checks.require(!TOKEN.matcher(tokenFile.toString()).find(), "The bearer token file must be a path, not a token.");
     try {
-      return validToken("The content of " + tokenFile, Files.readString(tokenFile));
+      return validBearerToken("The content of " + tokenFile, Files.readString(tokenFile));
     } catch (IOException error) {
       throw new IllegalArgumentException("The bearer token file cannot be read: " + error, error);
     }
   }
 
-  static String withoutTokens(String text) {
+  static String withoutBearerTokens(String text) {
     return TOKEN.matcher(text).replaceAll("***");
   }
 
-  static String validToken(String name, String text) {
+  static String validBearerToken(String name, String text) {
     Checks.require(TOKEN.matcher(text.strip()).matches(),
         "%s must be a token from `fencepost token create`, or a JSON Web Token.", name);
     return text.strip();

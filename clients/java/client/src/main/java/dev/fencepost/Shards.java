@@ -118,8 +118,9 @@ final class Shards {
   /** The claim outlasts its lease, so that the shard counts as failing and is not taken again at once. */
   private synchronized void onHang(Shard shard, long startedAt, LeaseLostException loss) {
     long timeoutMs = group.options.lease.progressTimeoutMs;
-    var last = Clock.ms() - startedAt - timeoutMs >= Times.MAX_SHARD_BACKOFF_MS ? null : failures.get(shard.number());
-    long pauseMs = Math.max(Times.SHARD_BACKOFF_MS, last == null ? 0 : Math.min(2 * last.pauseMs(), Times.MAX_SHARD_BACKOFF_MS));
+    long workedMs = Clock.ms() - startedAt - timeoutMs;
+    var last = workedMs >= Times.MAX_SHARD_BACKOFF_MS ? null : failures.get(shard.number());
+    long pauseMs = nextPauseMs(last == null ? 0 : last.pauseMs());
     // The next run cannot prove to be healthy before its own timeout.
     long until = Clock.ms() + group.options.stopTimeoutMs + pauseMs + timeoutMs + Times.SHARD_RECOVERY_MS;
     failures.put(shard.number(), new FailedRun(startedAt, until, pauseMs));
@@ -147,7 +148,7 @@ final class Shards {
   }
 
   private void work(int number, Lease lease, AtomicBoolean stopping) throws InterruptedException {
-    for (long pauseMs = Times.SHARD_BACKOFF_MS; !stopping.get(); pauseMs = Math.min(2 * pauseMs, Times.MAX_SHARD_BACKOFF_MS)) {
+    for (long pauseMs = Times.SHARD_BACKOFF_MS; !stopping.get(); pauseMs = nextPauseMs(pauseMs)) {
       long startedAt = Clock.ms();
       lease.requireProgress(group.options.lease);
       lease.clearFailure();
@@ -165,7 +166,8 @@ final class Shards {
       }
       if (lease.hasHung()) return;
       if (Clock.ms() - startedAt >= Times.MAX_SHARD_BACKOFF_MS) pauseMs = Times.SHARD_BACKOFF_MS;
-      if (!stopping.get()) failures.put(number, new FailedRun(startedAt, Clock.ms() + pauseMs + Times.SHARD_RECOVERY_MS, 0));
+      long failingUntil = Clock.ms() + pauseMs + Times.SHARD_RECOVERY_MS;
+      if (!stopping.get()) failures.put(number, new FailedRun(startedAt, failingUntil, 0));
       // An interrupt that the work has left behind must not end the restarts.
       Thread.interrupted();
       if (isReleased(lease)) return;
@@ -175,5 +177,9 @@ final class Shards {
 
   private static boolean isReleased(Lease lease) {
     return lease.state() == Lease.State.RELEASED;
+  }
+
+  private static long nextPauseMs(long lastMs) {
+    return Math.max(Times.SHARD_BACKOFF_MS, Math.min(2 * lastMs, Times.MAX_SHARD_BACKOFF_MS));
   }
 }

@@ -134,7 +134,7 @@ public final class Watch implements AutoCloseable {
       scope.requireOpen();
       if (reader != null) return reader;
     }
-    return open(settings.awaitToken(Times.FIRST_ATTEMPT_MS, scope));
+    return open(settings.awaitBearerToken(Times.FIRST_ATTEMPT_MS, scope));
   }
 
   private synchronized Reader open(String token) {

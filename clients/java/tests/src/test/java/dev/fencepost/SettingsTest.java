@@ -3,6 +3,7 @@ package dev.fencepost;
 import static dev.fencepost.Support.HOUR;
 import static dev.fencepost.Support.assertFails;
 import static dev.fencepost.Support.until;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -85,7 +86,9 @@ final class SettingsTest {
   void mutualTlsTakesTheFilesOfTheCertCommand() throws Exception {
     var cert = new ProcessBuilder(
         System.getenv("FENCEPOST_TEST_COMMAND"), "cert", "--dir", "certs", "--node", "n1=127.0.0.1", "--client", "app");
-    assertEquals(0, cert.directory(folder.toFile()).start().waitFor());
+    var command = cert.directory(folder.toFile()).redirectErrorStream(true).start();
+    String output = new String(command.getInputStream().readAllBytes(), UTF_8);
+    assertEquals(0, command.waitFor(), output);
     Function<String, File> pem = name -> folder.resolve("certs/" + name + ".pem").toFile();
     var credentials = TlsServerCredentials.newBuilder()
         .keyManager(pem.apply("n1/server"), pem.apply("n1/server-key"))

@@ -33,7 +33,8 @@ public final class Guards {
 
   /** Returns the leases of a call in the order of their domains. All clients lock in that order, which avoids deadlocks. */
   public static List<? extends FencedLease> sorted(List<? extends FencedLease> leases) {
-    if (leases.isEmpty() || leases.stream().map(lease -> lease.grant().domain()).distinct().count() < leases.size()) {
+    long domains = leases.stream().map(lease -> lease.grant().domain()).distinct().count();
+    if (leases.isEmpty() || domains < leases.size()) {
       throw new IllegalArgumentException("Pass at least one lease, and only one for each domain, not " + leases + ".");
     }
     return leases.stream().sorted(Comparator.comparing(lease -> lease.grant().domain())).toList();

@@ -49,7 +49,8 @@ final class EarlyRaise {
     var grant = call.grants.get(0);
     try {
       // A pooler hides a crash after the rollback, so the flush also checks that the raise still exists.
-      var rows = Sql.column(connection, "select fencing.flush() where fencing.highest(?) >= ?", grant.domain(), grant.token());
+      String flush = "select fencing.flush() where fencing.highest(?) >= ?";
+      var rows = Sql.column(connection, flush, grant.domain(), grant.token());
       connection.commit();
       return !rows.isEmpty();
     } catch (SQLException olderSchema) {

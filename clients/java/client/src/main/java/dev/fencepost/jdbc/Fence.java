@@ -95,7 +95,7 @@ public final class Fence {
     try (var borrowed = new BorrowedConnection(connection)) {
       if (options.isolation != null) borrowed.setIsolation(options.isolation);
       while (true) {
-        var transaction = new FencedTransaction(call, connection, false);
+        var transaction = new FencedTransaction(call, connection, /* managed= */ false);
         try {
           T value;
           try (var handle = new WorkConnection(connection)) {

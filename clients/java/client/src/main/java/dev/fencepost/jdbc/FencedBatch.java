@@ -74,7 +74,8 @@ final class FencedBatch {
     try (var batch = connection.prepareStatement(sql.add("select fencing.finish_batch()").add("commit").toString())) {
       Sql.bind(batch, values);
       batch.execute();
-      for (int skipped = 0; raises && skipped < 2; skipped++) batch.getMoreResults();
+      int resultsOfRaise = raises ? 2 : 0;
+      for (int skipped = 0; skipped < resultsOfRaise; skipped++) batch.getMoreResults();
       String database = EarlyRaise.nextReport(batch).get("database");
       for (var grant : call.grants) FencedTransaction.COMMITTED.remember(database, grant);
       var counts = new long[statements.size()];

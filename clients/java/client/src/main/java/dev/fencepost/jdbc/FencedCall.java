@@ -37,7 +37,9 @@ final class FencedCall implements AutoCloseable {
 
   /** Returns whether the call has one exclusive lease, whose token this process has not committed. */
   boolean hasNewToken() {
-    return grants.size() == 1 && !readOnly && FencedTransaction.COMMITTED.highest(grants.get(0)) < grants.get(0).token();
+    if (grants.size() != 1 || readOnly) return false;
+    var grant = grants.get(0);
+    return FencedTransaction.COMMITTED.highest(grant) < grant.token();
   }
 
   /** Returns the JSON for a transaction that only raises the fence. */

@@ -261,7 +261,8 @@ final class LoadedEntities {
     }
 
     private static void remove(Object from, Set<Object> gone) {
-      if ((from instanceof Map<?, ?> map ? map.values() : from) instanceof Collection<?> members) {
+      Object contents = from instanceof Map<?, ?> map ? map.values() : from;
+      if (contents instanceof Collection<?> members) {
         members.removeIf(member -> Hibernate.isInitialized(member) && gone.contains(Hibernate.unproxy(member)));
       }
     }
@@ -275,7 +276,8 @@ final class LoadedEntities {
 
     /** Hibernate's own refresh reloads the collections of the entity, and of those that a cascade reaches. */
     void refresh(LockModeType lock) {
-      if (ownersOfLoadedCollections.contains(entity) || (persister.hasCascades() && !ownersOfLoadedCollections.isEmpty())) {
+      boolean mayCascadeToCollection = persister.hasCascades() && !ownersOfLoadedCollections.isEmpty();
+      if (ownersOfLoadedCollections.contains(entity) || mayCascadeToCollection) {
         refreshColumns(lock);
         runPostLoad();
       } else if (lock == LockModeType.NONE) {

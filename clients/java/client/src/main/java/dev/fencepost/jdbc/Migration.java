@@ -179,7 +179,8 @@ public final class Migration {
   }
 
   private static List<String> statementsOf(String script) {
-    return Stream.of(script.split("(?m)^delimiter //$", 2)[1].split("(?m)^//$", -1)).filter(sql -> !sql.isBlank()).toList();
+    String body = script.split("(?m)^delimiter //$", 2)[1];
+    return Stream.of(body.split("(?m)^//$", -1)).filter(sql -> !sql.isBlank()).toList();
   }
 
   private static String quoteAccount(String account) {

@@ -109,7 +109,7 @@ class SpringCall {
     }
     var connection = holder.getConnection();
     try {
-      var transaction = new FencedTransaction(call, connection, true);
+      var transaction = new FencedTransaction(call, connection, /* managed= */ true);
       try {
         return transaction.start(kill -> cancel(connection, kill)) ? transaction : null;
       } catch (RuntimeException error) {
