@@ -1,4 +1,4 @@
-"""The adapter of test/suites/clients/conformance/README.md. It uses the synchronous API, or asyncio with that argument."""
+"""The adapter of test/suites/clients/conformance/README.md. The argument `asyncio` selects that API."""
 
 import _socket
 import asyncio

@@ -12,7 +12,6 @@ import threading
 import time
 from pathlib import Path
 
-import grpc
 import pytest
 from support import ENDPOINTS, LIMIT, SERVERS, await_renewal, until
 
@@ -168,7 +167,7 @@ def sockets():
 def child_has_no_socket_of_its_parent():
     """The parent keeps its connection. A copy in the child would hide the parent's death from the node."""
     others = sockets()
-    with fencepost.Client(ENDPOINTS.split(",")[0]) as single, single.lease(DOMAIN):
+    with fencepost.Client(ENDPOINTS) as single, single.lease(DOMAIN):
         before = sockets()
         if (pid := fork()) == 0:
             assert sockets() == others
@@ -215,7 +214,9 @@ def fork_without_handlers():
 
 
 def foreign_channel():
-    with grpc.insecure_channel(ENDPOINTS.split(",")[0]) as channel:
+    import grpc
+
+    with grpc.insecure_channel(ENDPOINTS) as channel:
         # gRPC's own fork handlers can crash the child while `channel_ready_future` watches a channel.
         channel.unary_unary("/fencepost.v1.ClusterService/GetStatus")(b"", LIMIT)
         if (pid := fork()) == 0:

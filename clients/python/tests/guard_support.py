@@ -20,6 +20,11 @@ PAIRS = [
 ROWS = itertools.count(1)
 
 
+def gate_has(ids, pairs):
+    """Leaves the other pairs of a slow test to the full run."""
+    return [pytest.param(*pair.values, id=pair.id, marks=() if pair.id in ids else pytest.mark.full) for pair in pairs]
+
+
 def in_loop(test):
     return functools.wraps(test)(lambda **arguments: asyncio.run(test(**arguments)))
 

@@ -1,8 +1,9 @@
-"""The servers that test/suites/clients/python/package.process.test.ts has started, and ways to wait for a condition."""
+"""The servers that test/suites/clients/python/servers.ts has started, and ways to wait for a condition."""
 
+import contextlib
+import http.client
 import json
 import os
-import subprocess
 import time
 
 SERVERS = json.loads(os.environ["TEST_SERVERS"])
@@ -32,9 +33,17 @@ def await_renewal(lease):
     until(moved)
 
 
-def cli(*arguments: str) -> None:
-    subprocess.run([*SERVERS["cli"], *arguments, "--endpoints", ENDPOINTS], check=True, capture_output=True)
+def operate(method, **request):
+    """Makes an operator's call over the HTTP API, which spares the start of the command line."""
+    with contextlib.closing(http.client.HTTPConnection(SERVERS["api"], timeout=LIMIT)) as node:
+        headers = {"Content-Type": "application/json"}
+        node.request("POST", f"/fencepost.v1.ClusterService/{method}", json.dumps(request), headers)
+        response = node.getresponse()
+        body = response.read().decode()
+    assert response.status == 200, f"{method} got HTTP status {response.status}: {body}"
+    return json.loads(body)
 
 
 def force_release(lease):
-    cli("force-release", lease.domain, str(lease.token), "--note", "by the test")
+    response = operate("ForceRelease", domain=lease.domain, token=str(lease.token), note="by the test")
+    assert response.get("released"), response

@@ -115,7 +115,7 @@ def test_a_dead_endpoint_is_skipped_and_alone_is_unreachable(domain):
         assert (caught.value.outcome, address in str(caught.value)) == ("not-done", True)
         # A client starts at a random endpoint.
         for _ in range(8):
-            with fencepost.Client([address, ENDPOINTS.split(",")[0]]) as client, client.lease(domain) as lease:
+            with fencepost.Client([address, ENDPOINTS]) as client, client.lease(domain) as lease:
                 assert lease.is_held()
 
 

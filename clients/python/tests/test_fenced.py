@@ -13,7 +13,7 @@ import pytest
 import sqlalchemy
 from databases import MARIADB, POSTGRES
 from guard_libraries import engine, entity, model
-from guard_support import PAIRS, ROWS, in_loop, insert, opened, stored
+from guard_support import PAIRS, ROWS, gate_has, in_loop, insert, opened, stored
 from sqlalchemy import orm
 from support import force_release
 
@@ -117,7 +117,7 @@ async def test_pending_writes_are_neither_committed_nor_discarded(library, url, 
         assert stored(url, "notes", row) == 1
 
 
-@pytest.mark.parametrize(("library", "url"), PAIRS)
+@pytest.mark.parametrize(("library", "url"), gate_has({"psycopg", "pymysql-mariadb", "sqlalchemy"}, PAIRS))
 @in_loop
 async def test_migrate_can_follow_its_own_failure(library, url, lease):
     async with opened(library, url) as db:
@@ -128,7 +128,7 @@ async def test_migrate_can_follow_its_own_failure(library, url, lease):
             await db.sql(insert(0, lease))
 
 
-@pytest.mark.parametrize(("library", "url"), [pair for pair in PAIRS if "async" in pair.id])
+@pytest.mark.parametrize(("library", "url"), gate_has({"asyncpg"}, [pair for pair in PAIRS if "async" in pair.id]))
 @in_loop
 async def test_a_cancellation_at_any_await_leaves_no_transaction(library, url, lease):
     if OLD_PSYCOPG and library == "psycopg-async":

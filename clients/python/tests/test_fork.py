@@ -15,7 +15,7 @@ from support import LIMIT
         "child_keeps_its_lease",
         "child_has_no_socket_of_its_parent",
         "lifeline_belongs_to_the_parent",
-        "process_pools",
+        pytest.param("process_pools", marks=pytest.mark.full),
         "fork_without_handlers",
         "foreign_channel",
         "child_resumes_a_watch_and_joins_a_group",

@@ -6,7 +6,7 @@ import signal
 import threading
 
 import pytest
-from support import ENDPOINTS, LIMIT, cli, force_release, until
+from support import ENDPOINTS, LIMIT, force_release, operate, until
 
 import fencepost
 
@@ -89,7 +89,8 @@ def test_shards_wait_for_a_replacement_during_the_delay(other, domain, join):
 
 def test_a_slot_of_a_grown_semaphore_is_no_shard(other, domain, join):
     taken = other.acquire(f"{domain}/shards", slots=2)
-    cli("semaphore", "grow", f"{domain}/shards", "3")
+    grown = operate("ChangeSemaphore", name=f"{domain}/shards", action="SEMAPHORE_ACTION_GROW", slots=3)
+    assert grown["outcome"] == "SEMAPHORE_OUTCOME_DONE"
     watch = other.observe(f"{domain}/shards#2")
     next(watch)
     running, _ = join(shards=2)

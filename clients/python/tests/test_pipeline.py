@@ -10,7 +10,7 @@ from scripted import abort, fail, granted
 from support import ENDPOINTS, LIMIT, await_renewal, until
 
 import fencepost
-from fencepost import _engine, _pipeline_stream, _retry
+from fencepost import _engine, _pipeline_stream, _retry, _times
 from fencepost._window import Window
 from fencepost.v1 import lease_pb2 as pb
 
@@ -40,7 +40,9 @@ def test_a_burst_shares_its_messages_and_its_first_reads(node):
     assert max(map(len, node.batches)) > 50
 
 
-def test_a_real_node_takes_a_burst_of_large_requests_and_the_close_releases_all(domain, other):
+def test_a_real_node_takes_a_burst_of_large_requests_and_the_close_releases_all(domain, other, monkeypatch):
+    # A close gives up on a node that stalls, as one on a busy machine may.
+    monkeypatch.setattr(_times, "CLOSE_CLEANUP", LIMIT)
     domains = [f"{domain}/{number}" for number in range(600)]
     acquire_all(ENDPOINTS, domains, metadata={"a": "b" * 4000})
     assert not any(other.get(each).lease for each in domains[::-50])

@@ -32,13 +32,14 @@ export async function output(
   return (await execute(program, args, { cwd, env })).stdout;
 }
 
-/** Returns the interpreter of the cached environment that has `requirements`. Start its tools with `-m`. */
-export async function pythonWith(requirements: Requirements = 'requirements.txt'): Promise<string> {
+/** Returns the interpreter of the cached environment of `base` that has `requirements`. Start its tools with `-m`. */
+export async function pythonWith(requirements: Requirements = 'requirements.txt', base = 'python3'): Promise<string> {
   const file = resolve(PACKAGE, 'tests', requirements);
   const pins = await readFile(file);
-  const key = createHash('sha256').update(interpreter.stdout).update(pins).digest('hex').slice(0, 16);
+  const identity = base === 'python3' ? interpreter.stdout : await output([base, '-c', IDENTIFY], PACKAGE);
+  const key = createHash('sha256').update(identity).update(pins).digest('hex').slice(0, 16);
   const venv = await cachedFolder(key, async (folder) => {
-    await output(['python3', '-m', 'venv', folder], CACHE);
+    await output([base, '-m', 'venv', folder], CACHE);
     await output(
       [join(folder, 'bin/python'), '-m', 'pip', 'install', '--only-binary=:all:', '--requirement', file],
       CACHE,
@@ -81,12 +82,12 @@ async function cachedFolder(name: string, fill: (folder: string) => Promise<unkn
  * Installs the wheel into a temporary environment that also sees the packages of `requirements`. pip checks that those
  * satisfy the wheel.
  */
-export async function installedWheel(requirements?: Requirements): Promise<{ python: string } & AsyncDisposable> {
+export async function installedWheel(requirements?: Requirements, base?: string): Promise<{ python: string } & AsyncDisposable> {
   const home = await mkdtemp(join(tmpdir(), 'fencepost-python-'));
   const dispose = (): Promise<void> => rm(home, { recursive: true, force: true });
   const python = join(home, 'venv/bin/python');
   try {
-    const cached = await pythonWith(requirements);
+    const cached = await pythonWith(requirements, base);
     await output([cached, '-m', 'venv', '--without-pip', 'venv'], home);
     await writeFile(join(await sitePackages(python), 'requirements.pth'), await sitePackages(cached));
     const install = ['install', '--no-index', '--find-links', await wheelFolder(), '--only-binary=:all:', 'fencepost'];

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
 import { MARIADB, type MariadbKind, MariadbServer } from '../../../support/third-party/mariadb.js';
 import { POSTGRES, type PostgresKind, PostgresServer } from '../../../support/third-party/postgres.js';
 import { RedisCluster } from '../../../support/third-party/redis-cluster.js';
@@ -43,27 +44,31 @@ export async function startServers(started: AsyncDisposable[]): Promise<string> 
   const pem = (name: string): string => join(secrets, 'certs/n1', `${name}.pem`);
   const server = { clientCertFile: pem('server'), clientKeyFile: pem('server-key') };
   const peer = { peerCertFile: pem('peer'), peerKeyFile: pem('peer-key'), peerCaFile: pem('peer-ca') };
+  // A single node holds no election on a busy machine. The conformance suite covers several.
+  const plain = await startNode({}, started);
+  const tls = await startNode({ ...server, accessFile }, started);
+  const mutual = await startNode({ ...server, ...peer, clientCaFile: pem('ca') }, started);
   return JSON.stringify({
     ...databases,
     redis: redis.port,
     secrets,
     cli: CLI,
-    plain: await startNodes(3, {}, started),
-    tls: await startNodes(1, { ...server, accessFile }, started),
-    mutual: await startNodes(1, { ...server, ...peer, clientCaFile: pem('ca') }, started),
+    plain: plain.clientAddress,
+    api: plain.apiAddress,
+    tls: tls.clientAddress,
+    mutual: mutual.clientAddress,
   });
 }
 
-async function startNodes(nodes: number, config: Record<string, string>, started: AsyncDisposable[]): Promise<string> {
-  const cluster = await ProcessCluster.create({ nodes, config });
+async function startNode(config: Record<string, string>, started: AsyncDisposable[]): Promise<ProcessNode> {
+  const cluster = await ProcessCluster.create({ nodes: 1, config });
   started.push(cluster);
-  for (const node of cluster.nodes) cluster.start(node);
-  // The cluster's own probes have no credentials, so the log tells when the nodes are ready.
-  const ready = (): boolean =>
-    cluster.nodes.every(({ log }) => log.includes('"serving"')) &&
-    cluster.nodes.some(({ log }) => log.includes('raising the cluster version'));
-  await until('the nodes to serve', ready, { more: () => cluster.logs() });
-  return cluster.endpoints.join();
+  const node = cluster.node();
+  cluster.start(node);
+  // The cluster's own probes have no credentials, so the log tells when the node is ready.
+  const ready = (): boolean => node.log.includes('"serving"') && node.log.includes('raising the cluster version');
+  await until('the node to serve', ready, { more: () => cluster.logs() });
+  return node;
 }
 
 async function guardSql(folder: string): Promise<string> {

@@ -1,7 +1,7 @@
 /** Runs the snippets of the guides. The four languages must pass the same checks. */
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Client, connect } from '../../../../src/client/index.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
 import { blocksIn, UserProject } from '../../../support/snippets.js';
@@ -92,8 +92,10 @@ const GUIDES: Readonly<Record<string, readonly Check[]>> = {
   groups: [paysAllShards],
 };
 
+type Run = (typeof PROGRAMS)[number] & { readonly version: string; readonly pages: Record<string, string> };
+
 /** Each language runs today's guides, and again with the pages of each release whose snippets have changed since. */
-const runs = [];
+const runs: Run[] = [];
 for (const program of PROGRAMS) {
   const pagesByVersion = new Map<string, Record<string, string>>();
   for (const guide of Object.keys(GUIDES))
@@ -102,18 +104,42 @@ for (const program of PROGRAMS) {
   for (const [version, pages] of pagesByVersion) runs.push({ ...program, version, pages });
 }
 
-it.concurrent.for(runs)('the $language snippets of $version', async ({ language, build, missing, pages }, context) => {
-  if (missing !== undefined) context.skip(missing);
-  const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
+function guidesIn(language: string): typeof GUIDES {
   // `test/suites/docs/guard-docs.system.test.ts` runs the TypeScript of the guards' pages.
-  const guides: typeof GUIDES = language === 'ts' ? GUIDES : { ...GUIDES, '../guards/outbox': [enqueuesOnce] };
-  const snippets = Object.entries(guides).flatMap(([guide, checks]) => {
+  return language === 'ts' ? GUIDES : { ...GUIDES, '../guards/outbox': [enqueuesOnce] };
+}
+
+function snippetsOf({ language, pages }: Run): string[] {
+  return Object.entries(guidesIn(language)).flatMap(([guide, checks]) => {
     const blocks = blocksIn(pages[guide] ?? readFileSync(`docs/guides/${guide}.md`, 'utf8'), language);
     expect(blocks, guide).toHaveLength(checks.length);
     return blocks;
   });
-  await using project = await UserProject.create();
-  const [program = '', ...words] = await build(snippets, project);
+}
+
+const projects: UserProject[] = [];
+const built = new Map<Run, { readonly command: string[]; readonly cwd: string }>();
+
+// No node starts before all programs are built. TypeScript's compiler blocks this process for seconds, which would time
+// out the calls of another language's checks.
+beforeAll(async () => {
+  const available = runs.filter(({ missing }) => missing === undefined);
+  const builds = available.map(async (run) => {
+    const project = await UserProject.create();
+    projects.push(project);
+    built.set(run, { command: await run.build(snippetsOf(run), project), cwd: project.home });
+  });
+  await Promise.all(builds);
+}, 600_000);
+
+afterAll(async () => {
+  for (const project of projects) await project[Symbol.asyncDispose]();
+});
+
+it.concurrent.for(runs)('the $language snippets of $version', async (run, context) => {
+  const { command, cwd } = built.get(run) ?? context.skip(run.missing);
+  const [program = '', ...words] = command;
+  const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
 
   await using server = await PostgresServer.start(kind);
   const database = await scratchDatabase(server, TABLES);
@@ -124,9 +150,9 @@ it.concurrent.for(runs)('the $language snippets of $version', async ({ language,
   const { clientAddress: FENCEPOST_ENDPOINTS, apiAddress: FENCEPOST_API_ENDPOINTS } = cluster.node();
   const env = { ...ENVIRONMENT, ...database.env, FENCEPOST_ENDPOINTS, FENCEPOST_API_ENDPOINTS };
 
-  for (const [at, check] of Object.values(guides).flat().entries()) {
+  for (const [at, check] of Object.values(guidesIn(run.language)).flat().entries()) {
     const start: Stage['start'] = (domain = randomUUID()) =>
-      new Child(program, [...words, String(at), domain], { cwd: project.home, env });
+      new Child(program, [...words, String(at), domain], { cwd, env });
     await check({ start, client, select });
   }
 });

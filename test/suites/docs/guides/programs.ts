@@ -9,7 +9,7 @@ import type { UserProject } from '../../../support/snippets.js';
 import { buildProgram, goMissing } from '../../clients/go/toolchain.js';
 import { execute } from '../../../support/processes/child.js';
 import { javaCommand, javaMissing } from '../../clients/java/toolchain.js';
-import { PACKAGE, pythonMissing, pythonWith } from '../../clients/python/environment.js';
+import { output, pythonMissing, pythonWith, wheelFolder } from '../../clients/python/environment.js';
 
 /** Returns the program's command. */
 type Build = (snippets: readonly string[], project: UserProject) => Promise<string[]>;
@@ -32,14 +32,17 @@ await client.close();`;
   return [process.execPath, 'guides.mjs'];
 };
 
-const python: Build = async (snippets) => {
+const python: Build = async (snippets, { home }) => {
+  const interpreter = await pythonWith();
+  // pip compiles the package once. From its sources, each start of the program would.
+  const install = ['install', '--no-index', '--no-deps', '--find-links', await wheelFolder(), '--target', home];
+  await output([interpreter, '-m', 'pip', ...install, '--only-binary=:all:', 'fencepost'], home);
   const source = `import sys
-sys.path.insert(0, ${JSON.stringify(join(PACKAGE, 'src'))})
 import fencepost, psycopg
 with fencepost.Client() as client, psycopg.connect() as db:
     lease = client.acquire(sys.argv[2])
     exec(${JSON.stringify(snippets)}[int(sys.argv[1])])`;
-  return [await pythonWith(), '-Buc', source];
+  return [interpreter, '-uc', source];
 };
 
 const go: Build = async (snippets, { home }) => {

@@ -22,7 +22,7 @@ public final class GroupOptions {
 
   /** Describes a group of 1 to 1 000 shards. All workers must name the same number. */
   public GroupOptions(int shards) {
-    this(Checks.range("shards", shards, 1, Checks.MAX_SLOTS), new LeaseOptions(), 0, (int) Times.SHARD_STOP_MS,
+    this(Checks.range("shards", shards, 1, Checks.MAX_SLOTS), new LeaseOptions(), 0, Times.SHARD_STOP_MS,
         GroupOptions::warn);
   }
 
