@@ -166,6 +166,9 @@ export const MAX_WATCH_SPREAD_MS = 1_500;
 
 assert(WATCH_PROGRESS_MS < PROMISED_WATCH_PROGRESS_MS, 'a busy node still keeps the promise of the API');
 assert(PROMISED_WATCH_PROGRESS_MS < WATCH_SILENCE_MS, 'an idle watch does not fail');
+for (const firstMs of Object.values(WATCH_FIRST_MESSAGE_MS)) {
+  assert(firstMs < WATCH_SILENCE_MS, 'a new watch leaves a silent node sooner than an idle one does');
+}
 
 // Elections and groups. The workers of one group may use different clients.
 

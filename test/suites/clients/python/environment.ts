@@ -82,7 +82,10 @@ async function cachedFolder(name: string, fill: (folder: string) => Promise<unkn
  * Installs the wheel into a temporary environment that also sees the packages of `requirements`. pip checks that those
  * satisfy the wheel.
  */
-export async function installedWheel(requirements?: Requirements, base?: string): Promise<{ python: string } & AsyncDisposable> {
+export async function installedWheel(
+  requirements?: Requirements,
+  base?: string,
+): Promise<{ python: string } & AsyncDisposable> {
   const home = await mkdtemp(join(tmpdir(), 'fencepost-python-'));
   const dispose = (): Promise<void> => rm(home, { recursive: true, force: true });
   const python = join(home, 'venv/bin/python');

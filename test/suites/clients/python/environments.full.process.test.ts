@@ -48,9 +48,9 @@ describe('the installed wheel', { timeout: TIMEOUT_MS }, () => {
     const changed = pages
       .flatMap((page) => blocksIn([...page.values()].join(''), 'python'))
       .filter((code) => !current.includes(code));
-const BLOCKS = JSON.stringify([...new Set(changed)]);
-expect(await pytest(installed.python, ['tests/released_examples.py'], { BLOCKS })).toMatch(PASSED);
-});
+    const BLOCKS = JSON.stringify([...new Set(changed)]);
+    expect(await pytest(installed.python, ['tests/released_examples.py'], { BLOCKS })).toMatch(PASSED);
+  });
 
   it.for([
     {
@@ -65,22 +65,22 @@ expect(await pytest(installed.python, ['tests/released_examples.py'], { BLOCKS }
     },
     { libraries: 'the newest libraries under OpenTelemetry', requirements: 'requirements.txt', args: TRACED },
   ])('guards $libraries', async ({ requirements, args }) => {
-await using installed = await installedWheel(requirements);
-const files = GUARD_TESTS.map((name) => `tests/test_${name}.py`);
-expect(await pytest(installed.python, [...files, ...args])).toMatch(/^\d+ passed/m);
-});
+    await using installed = await installedWheel(requirements);
+    const files = GUARD_TESTS.map((name) => `tests/test_${name}.py`);
+    expect(await pytest(installed.python, [...files, ...args])).toMatch(/^\d+ passed/m);
+  });
 
-it.concurrent('follows the recipes for migrations and tests', async () => {
-await using installed = await installedWheel();
-expect(await pytest(installed.python, ['tests/test_recipes.py'])).toMatch(PASSED);
-});
+  it.concurrent('follows the recipes for migrations and tests', async () => {
+    await using installed = await installedWheel();
+    expect(await pytest(installed.python, ['tests/test_recipes.py'])).toMatch(PASSED);
+  });
 
-it.concurrent('holds leases under Gunicorn, uWSGI and Celery', async () => {
-await using installed = await installedWheel('requirements-servers.txt');
-expect(await pytest(installed.python, ['tests/test_servers.py'])).toMatch(PASSED);
-});
+  it.concurrent('holds leases under Gunicorn, uWSGI and Celery', async () => {
+    await using installed = await installedWheel('requirements-servers.txt');
+    expect(await pytest(installed.python, ['tests/test_servers.py'])).toMatch(PASSED);
+  });
 
-it('works from a git URL, on the newest dependencies', async (context) => {
+  it('works from a git URL, on the newest dependencies', async (context) => {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-git-'));
     context.onTestFinished(() => rm(home, { recursive: true }));
     // A repository of its own also has the uncommitted changes.
@@ -102,16 +102,14 @@ it('works from a git URL, on the newest dependencies', async (context) => {
 });
 
 it('the source has the code that the command in CONTRIBUTING.md generates from lease.proto', async (context) => {
-if (pythonMissing !== undefined) context.skip(pythonMissing);
-      const fresh = await mkdtemp(join(tmpdir(), 'fencepost-generated-'));
-      onTestFinished(() => rm(fresh, { recursive: true }));
-      const [command = ''] =
-        /(?<=^python )-m grpc_tools\.protoc .*$/m.exec(await readFile('CONTRIBUTING.md', 'utf8')) ?? [];
-      const python = await pythonWith('requirements-oldest.txt', pythonOf('OLDEST', context));
-      await output([python, ...command.replaceAll('=src', `=${fresh}`).split(' ')], PACKAGE);
-      for (const file of ['fencepost/v1/lease_pb2.py', 'fencepost/v1/lease_pb2.pyi']) {
-        expect(await readFile(join(PACKAGE, 'src', file), 'utf8'), command).toBe(
-          await readFile(join(fresh, file), 'utf8'),
-        );
-      }
+  if (pythonMissing !== undefined) context.skip(pythonMissing);
+  const fresh = await mkdtemp(join(tmpdir(), 'fencepost-generated-'));
+  onTestFinished(() => rm(fresh, { recursive: true }));
+  const [command = ''] =
+    /(?<=^python )-m grpc_tools\.protoc .*$/m.exec(await readFile('CONTRIBUTING.md', 'utf8')) ?? [];
+  const python = await pythonWith('requirements-oldest.txt', pythonOf('OLDEST', context));
+  await output([python, ...command.replaceAll('=src', `=${fresh}`).split(' ')], PACKAGE);
+  for (const file of ['fencepost/v1/lease_pb2.py', 'fencepost/v1/lease_pb2.pyi']) {
+    expect(await readFile(join(PACKAGE, 'src', file), 'utf8'), command).toBe(await readFile(join(fresh, file), 'utf8'));
+  }
 });

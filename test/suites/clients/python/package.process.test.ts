@@ -7,15 +7,15 @@ import { MAIN_SUITE, PASSED, pytest, TIMEOUT_MS } from './pytest.js';
 import { serversMissing } from './servers.js';
 
 it('the installed wheel passes its tests', { timeout: TIMEOUT_MS }, async (context) => {
-    const missing = pythonMissing ?? serversMissing;
-    if (missing !== undefined) context.skip(missing);
-    await using installed = await installedWheel();
-    const marker = 'import fencepost, importlib.resources as r; print(r.files(fencepost) / "py.typed", end="")';
-    const typed = await output([installed.python, '-c', marker], PACKAGE);
-    expect(typed).toContain('/venv/lib/');
-    expect(await readFile(typed, 'utf8')).toBe('');
-const selection = IN_GATE ? ['-m', 'not full'] : [];
-expect(await pytest(installed.python, [...MAIN_SUITE, ...selection])).toMatch(PASSED);
+  const missing = pythonMissing ?? serversMissing;
+  if (missing !== undefined) context.skip(missing);
+  await using installed = await installedWheel();
+  const marker = 'import fencepost, importlib.resources as r; print(r.files(fencepost) / "py.typed", end="")';
+  const typed = await output([installed.python, '-c', marker], PACKAGE);
+  expect(typed).toContain('/venv/lib/');
+  expect(await readFile(typed, 'utf8')).toBe('');
+  const selection = IN_GATE ? ['-m', 'not full'] : [];
+  expect(await pytest(installed.python, [...MAIN_SUITE, ...selection])).toMatch(PASSED);
 });
 
 describe('the source', () => {
