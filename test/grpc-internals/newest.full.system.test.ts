@@ -56,7 +56,8 @@ function copyOfCheckout(grpcScope: string): string {
   for (const name of ['src', 'dist', 'test', 'scripts', 'proto', ...configuration])
     cpSync(name, join(copy, name), { recursive: true, preserveTimestamps: true, filter });
   mkdirSync(join(copy, 'node_modules'));
-  const packages = readdirSync('node_modules').filter((name) => !name.startsWith('.'));
+  // Vite writes its caches there.
+  const packages = readdirSync('node_modules').filter((name) => !name.startsWith('.vite'));
   for (const name of packages)
     symlinkSync(name === '@grpc' ? grpcScope : resolve('node_modules', name), join(copy, 'node_modules', name));
   return copy;
