@@ -18,6 +18,7 @@ const LEFT_OUT = [
   /\/bench\./,
   // These tests take minutes.
   /^test\/guard\/.*\.full\./,
+  /\/incidents\./,
   // These tests would build the release's other clients, and not today's.
   /\/fenced\/(go|java|python)\./,
   // This test reloads a module, which Vitest can do only with sources.
