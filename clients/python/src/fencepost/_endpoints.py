@@ -23,6 +23,8 @@ from .v1 import lease_pb2 as pb
 # Handshakes are costly for a node. A channel with an untrusted node is kept for this many seconds, during which its
 # backoff applies.
 _UNTRUSTED_PAUSE = 10.0
+# One attempt of a watch or a lifeline waits this many seconds for the callback's bearer token.
+_STREAM_TOKEN_WAIT = 0.9
 _LAST_LOOK = 0.05
 _SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
 _MOVED = Failure("UNAVAILABLE", "the node is silent or has no leader, and another node has one")
@@ -89,7 +91,7 @@ class Endpoint:
     async def watch(self, request: pb.WatchRequest, receive: Callable[[pb.WatchResponse], bool]) -> None:
         """Reads one watch until `receive` returns False, or raises the error that ends it."""
         if self._bearer_callback:
-            await self._bearer_callback.ready(_times.CONNECTION_SILENCE)
+            await self._bearer_callback.ready(_STREAM_TOKEN_WAIT)
         channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._bearer_token()
 
         def on_message(message: pb.WatchResponse) -> bool:
@@ -109,7 +111,7 @@ class Endpoint:
         """Reads one attempt of a lifeline, on a connection of its own. Its keepalive never ends it before its limit."""
         try:
             if self._bearer_callback:
-                await self._bearer_callback.ready(_times.CONNECTION_SILENCE)
+                await self._bearer_callback.ready(_STREAM_TOKEN_WAIT)
             token, channel = self._bearer_token(), self._new_channel()
         except FencepostError as error:
             return Failure("UNAVAILABLE", str(error))
