@@ -54,9 +54,11 @@ export class OneCluster {
     const surveyed = this.#survey.then((conflict) => {
       if (cancelled) return;
       const leftMs = Math.max(1, endsAtMs - real.performance.now());
+      // The attempt of an operator's change may last for its whole call. A silent node must leave time for another.
+      const probeMs = change.type === 'acquire' ? leftMs : Math.ceil(leftMs / 2);
       if (conflict !== undefined) end(conflict);
       else if (this.#isOwn(endpoint)) end();
-      else cancelProbe = this.#probe(endpoint, probe, leftMs, probed);
+      else cancelProbe = this.#probe(endpoint, probe, probeMs, probed);
     });
     throwIfRejected(surveyed);
     return () => {

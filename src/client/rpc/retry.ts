@@ -143,7 +143,8 @@ export class Transport {
 
   #attempt<C extends Call>(run: Run<C>, timeoutMs: number, nowMs: number): void {
     const leftMs = run.endsAtMs - nowMs;
-    const limitMs = Math.min(timeoutMs + run.slackMs, leftMs);
+    // A timeout ends a call that is not safe to repeat, so its attempt gets all the time that is left.
+    const limitMs = isSafeToRetry(run.call) ? Math.min(timeoutMs + run.slackMs, leftMs) : leftMs;
     const endpoint = this.#choose(nowMs);
     run.attempts++;
     run.pending.stop = this.#send(endpoint, run.call, limitMs, undefined, (reply, sentAt) => {

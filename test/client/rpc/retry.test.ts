@@ -154,6 +154,14 @@ describe('the error table', () => {
     expect((await finished(time, transport.call(call, 30_000), 500)).type).toBe('answer');
   });
 
+  test('a call that cannot be repeated waits for a slow node until its own timeout', async () => {
+    const { time, net, transport } = setUp();
+    const open = transport.call({ type: 'forceRelease', domain: GET.domain, token: 5 as Revision, note: 'x' }, 30_000);
+    await time.run(20_000);
+    net.arrived[0]?.reply(successReply({ type: 'forceRelease', released: true, currentToken: 0 as Revision }));
+    expect((await finished(time, open, 50)).type).toBe('answer');
+  });
+
   test('any call that reached no node is retried and is not-done, and the error names each endpoint', async () => {
     const { time, net, transport, tried } = setUp();
     net.respond = () => REFUSED;
