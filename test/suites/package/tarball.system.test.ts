@@ -149,7 +149,7 @@ describe('npm run release', () => {
 
   it('includes the internal packages that the Go client imports', async () => {
     expect(await output('ls', 'node_modules/fencepost/clients/go/internal')).toMatch(
-      /^fences\ngenerated\nprotobuf\nwebsocket\n?$/,
+      /^fences\ngenerated\nprotobuf\ntimes\nwebsocket\n?$/,
     );
   });
 
