@@ -5,7 +5,7 @@
  */
 import type { Call, Header } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
-import { SURVEY_MS } from '../../base/protocol-times.js';
+import { MAX_ATTEMPT_MS, SURVEY_MS } from '../../base/protocol-times.js';
 import { throwIfRejected } from '../errors.js';
 import { real } from '../real-time.js';
 import type { OpenStream } from '../watch/channel.js';
@@ -55,7 +55,7 @@ export class OneCluster {
       if (cancelled) return;
       const leftMs = Math.max(1, endsAtMs - real.performance.now());
       // The attempt of an operator's change may last for its whole call. A silent node must leave time for another.
-      const probeMs = change.type === 'acquire' ? leftMs : Math.ceil(leftMs / 2);
+      const probeMs = change.type === 'acquire' ? leftMs : Math.min(Math.ceil(leftMs / 2), MAX_ATTEMPT_MS);
       if (conflict !== undefined) end(conflict);
       else if (this.#isOwn(endpoint)) end();
       else cancelProbe = this.#probe(endpoint, probe, probeMs, probed);

@@ -61,3 +61,22 @@ it('a running client ignores another cluster, and follows a restore of its own',
   expect((await client.observe().next()).value?.revision).toBe(BigInt(BASE + 500));
   await client.close();
 });
+
+it.each([
+  [4_000, 2_000],
+  [600_000, 8_000],
+])(
+  "an operator's change of %i ms spends at most %i ms on a node that does not name its cluster",
+  async (timeoutMs, mostMs) => {
+    const cluster = new OneCluster();
+    const timeouts: number[] = [];
+    cluster.add('a:1', (_, probeMs, done) => {
+      timeouts.push(probeMs);
+      setImmediate(done, DOWN);
+      return () => false;
+    });
+    const change = { type: 'transferLeadership', to: undefined } as const;
+    expect(await new Promise((end) => cluster.identify('a:1', change, timeoutMs, end))).toEqual(DOWN);
+    expect(timeouts.at(-1)).toBeLessThanOrEqual(mostMs);
+  },
+);
