@@ -1,6 +1,6 @@
 /** Starts child processes, collects their output, waits for them and ends them. */
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process';
-import { type Condition, type Polling, until } from '../../support/until.js';
+import { type Condition, type Polling, until } from '../until.js';
 
 /** How a process ended: its exit code, or the name of the signal that killed it. */
 export type ExitStatus = number | string;

@@ -5,7 +5,7 @@ import type { Answer, Call, GetStatusAnswer, Header } from '../../../src/base/ap
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import type { PublicResponse } from '../../../src/wire/public/response-encode.js';
 import { NodeProcesses, type ProcessNode } from '../../../src/testing/processes/nodes.js';
-import { type Polling, until } from '../../support/until.js';
+import { type Polling, until } from '../until.js';
 import { fencepost, ROOT } from './package.js';
 
 /** Options of a {@link ProcessCluster}. */

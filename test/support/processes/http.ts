@@ -1,6 +1,6 @@
 /** Reads a node's HTTP endpoints, as a health probe or a metrics scraper does. */
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
-import { until } from '../../support/until.js';
+import { until } from '../until.js';
 
 /** Returns the status and body of a page, such as `503 quorum: …`, or the error's text if the request fails. */
 export async function probe({ httpAddress }: Pick<ProcessNode, 'httpAddress'>, path: string): Promise<string> {

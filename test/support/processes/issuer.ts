@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
-import { until } from '../../support/until.js';
+import { until } from '../until.js';
 import { ProcessCluster } from './cluster.js';
 
 /** A token that does not depend on the issuer. */

@@ -8,7 +8,7 @@ import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { systemRuntime } from '../../../src/client/runtime.js';
 import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
-import { TcpProxy } from '../../support/tcp-proxy.js';
+import { TcpProxy } from '../tcp-proxy.js';
 
 /** One attempt of one call, at one endpoint. */
 export interface WatchedCall {

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { type Client, connect, type Lease } from '../../../src/client/index.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
-import { until } from '../../support/until.js';
+import { until } from '../until.js';
 
 /** A client that holds 20 leases while it continuously acquires and releases 8 other domains. */
 export class Work implements AsyncDisposable {
