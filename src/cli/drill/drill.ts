@@ -22,8 +22,8 @@ export const spec: CommandSpec = {
     { flag: 'expiry-only', about: 'let leases only expire, for a worker that relies on timing and has no guard' },
   ],
   notes: `Starts a temporary cluster and copies of the worker. Takes leases from holders in the middle of their work, pauses
-holders past their TTL, kills holders, kills the leader and partitions members. Then stops the workers and runs the
-check. A worker that exits is restarted.
+holders and waiters past their TTL, kills holders, kills the leader and partitions members. Then stops the workers and
+runs the check. A worker that exits is restarted.
 
 The worker must read FENCEPOST_ENDPOINTS or FENCEPOST_API_ENDPOINTS; other FENCEPOST_ variables are removed.
 Give it scratch data: the drill tries to corrupt what the worker writes.`,

@@ -2,7 +2,9 @@
 import { assert } from '../../base/assert.js';
 import { createRandom, nextInt, type Random } from '../../base/random.js';
 import { HolderFaults, type Interleaving } from './holder-faults.js';
+import { type JobPause, JobPauses } from './job-pauses.js';
 import type { Stage } from './stage.js';
+import type { JobStep } from './workload.js';
 
 /**
  * The plain stale write has the widest window, so every drill opens with it. Slow work leaves time for only a few faults,
@@ -52,6 +54,7 @@ export interface Schedule {
 /** What the faults have achieved. */
 export interface Evidence extends Pick<HolderFaults, 'pauses' | 'overtaken' | 'trusting'> {
   readonly elapsedMs: number;
+  readonly jobPauses: Readonly<Record<JobStep, JobPause>>;
   /** The kinds of fault that were not injected. */
   readonly omitted: readonly string[];
   /** How long the drill waited in vain for a release, before it assumed that the holders work in a loop. */
@@ -62,6 +65,7 @@ export interface Evidence extends Pick<HolderFaults, 'pauses' | 'overtaken' | 't
 export class Faults {
   readonly holders: HolderFaults;
   readonly #omitted = new Set(['a pause past the TTL', 'a killed holder', 'a killed leader', 'a partition']);
+  readonly #jobPauses: JobPauses;
   readonly #stage: Stage;
   readonly #schedule: Schedule;
   readonly #random: Random;
@@ -74,16 +78,24 @@ export class Faults {
     this.#schedule = schedule;
     this.#random = createRandom(seed);
     this.#series = [OPENING, ...this.#shuffled(SERIES)];
-    this.holders = new HolderFaults(stage, seed, Math.max(MIN_PATIENCE_MS, durationMs / 3));
+    const patienceMs = Math.max(MIN_PATIENCE_MS, durationMs / 3);
+    this.holders = new HolderFaults(stage, seed, patienceMs);
+    this.#jobPauses = new JobPauses(stage, durationMs, Math.min(patienceMs, ROUND_MS));
   }
 
   /** Starts faults until the duration has passed, and completes the last one. */
   async run(): Promise<Evidence> {
     const { durationMs } = this.#schedule;
     const unreleasedMs = await this.#observe();
+    // These pauses come first, so that a repeated job runs before the check. They take no time from the other faults.
+    const jobPauses = await this.#jobPauses.first();
     const startMs = performance.now();
     this.#endMs = startMs + durationMs;
-    while (performance.now() < this.#endMs) await this.#round();
+    while (performance.now() < this.#endMs) {
+      await this.#round();
+      const remainingMs = this.#endMs - performance.now();
+      if (remainingMs > ROUND_MS) await this.#jobPauses.repeat();
+    }
     // The opening must not take the place of a fault of the series.
     const needsMore = (): boolean => this.holders.overtaken > 0 && this.holders.overtaken < 1 + SERIES.length;
     await this.#forceReleases(performance.now() + OVERTIME_MS, needsMore);
@@ -92,7 +104,7 @@ export class Faults {
     await this.#makeUpForHolds(needsMore);
     const { pauses, overtaken, trusting } = this.holders;
     const elapsedMs = performance.now() - startMs;
-    return { pauses, overtaken, trusting, elapsedMs, omitted: [...this.#omitted], unreleasedMs };
+    return { pauses, overtaken, trusting, elapsedMs, jobPauses, omitted: [...this.#omitted], unreleasedMs };
   }
 
   /** Minimum holds make grants rare. Ending them would be faster, but would fail a check that a job runs once per period. */

@@ -1,8 +1,9 @@
 /** The leases of one copy of the worker, as its relays report them. */
 import { EventEmitter } from 'node:events';
+import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import type { History } from './history.js';
-import type { Lease, LeaseRef, Listener } from './relay/tap.js';
-import { groupRoleOf, type Workload } from './workload.js';
+import type { AcquireRequest, Lease, LeaseRef, Listener } from './relay/tap.js';
+import { groupRoleOf, type JobStep, type Workload } from './workload.js';
 
 /** A worker that has not renewed a late grant after this time uses it as it is. */
 const CONFIRM_MS = 150;
@@ -25,8 +26,15 @@ export interface Holding {
   disturbed: boolean;
 }
 
-/** Emits `begin` just before the response that starts the work is forwarded. */
-export class Holdings extends EventEmitter<{ begin: [Holding] }> implements Listener {
+interface Events {
+  /** The response that starts the work. */
+  begin: [Holding];
+  wait: [domain: string, ttlMs: number];
+  release: [domain: string, ttlMs: number];
+}
+
+/** Emits each event just before the relay forwards its message. */
+export class Holdings extends EventEmitter<Events> implements Listener {
   readonly #worker: string;
   readonly #history: History;
   readonly #workload: Workload;
@@ -70,8 +78,12 @@ export class Holdings extends EventEmitter<{ begin: [Holding] }> implements List
     else this.#delayed.push(send);
   }
 
-  asked(name: string): void {
-    this.#workload.addRequest(name, this.#worker);
+  asked(request: AcquireRequest): void {
+    const { domain, ttlMs, waitMs } = request;
+    this.#workload.addRequest(domain, this.#worker);
+    // A request need not be queued to count, because workers with many keys rarely meet a held one.
+    if (waitMs > 0 && groupRoleOf(request) === undefined)
+      this.#reach('wait', domain, ttlMs === 0 ? DEFAULT_TTL_MS : ttlMs);
   }
 
   granted(lease: Lease, callMs: number): void {
@@ -102,7 +114,16 @@ export class Holdings extends EventEmitter<{ begin: [Holding] }> implements List
 
   released({ domain, token }: LeaseRef): void {
     const holding = this.#held.get(domain);
-    if (holding?.own.token === BigInt(token)) this.#finish(holding);
+    if (holding?.own.token !== BigInt(token)) return;
+    this.#finish(holding);
+    // A holder that has lost its lease has probably committed nothing.
+    const endsJob = holding.groupRole === undefined && !this.#history.hasEnded(holding.own);
+    if (endsJob) this.#reach('release', holding.domain, holding.ttlMs);
+  }
+
+  #reach(step: JobStep, domain: string, ttlMs: number): void {
+    this.#workload.addStep(step, ttlMs);
+    this.emit(step, domain, ttlMs);
   }
 
   readonly #begin = (holding: Holding): void => {

@@ -4,7 +4,9 @@ import { RUN_EXIT } from '../run/job.js';
 import type { CommandEnd } from '../supervise/launch.js';
 import { type Evidence, MIN_OVERTAKEN, type Schedule } from './faults.js';
 import type { History } from './history.js';
+import type { JobPause } from './job-pauses.js';
 import { describeEnd } from './processes.js';
+import type { JobStep } from './workload.js';
 
 /** The time limit of the user's check. */
 export const CHECK_MS = 600_000;
@@ -12,6 +14,13 @@ export const CHECK_MS = 600_000;
 const CAUSES =
   'Likely causes: a write without a guard (a check of the lease is none), a read before the fence, a write outside ' +
   'the fenced transaction, an ignored rejection, or old work that continues under a new token.';
+
+const REPEATED_JOB = "A queue may also have delivered a job twice: record each job's id in its fenced transaction.";
+
+const JOB_WORDS: Readonly<Record<JobStep, { readonly pause: string; readonly notSeen: string }>> = {
+  wait: { pause: 'a waiter', notSeen: 'no job was seen to wait for a lease' },
+  release: { pause: 'a holder at its release', notSeen: 'no job was seen to release a lease' },
+};
 
 /** What a completed drill has observed. */
 export interface Findings {
@@ -45,14 +54,33 @@ export function verdictOf({ check, history, evidence }: Findings, schedule: Sche
     ];
   }
   const passed = `The check passed, and tokens were in order. ${stated}, ${times(trusting)} while it still trusted its lease.`;
-  return [EXIT.ok, [passed, ...gapsOf(evidence, schedule)].join(' ')];
+  const jobPauses = (['wait', 'release'] as const).map((step) => describeJobPause(step, evidence.jobPauses[step]));
+  return [EXIT.ok, [passed, ...jobPauses, ...gapsOf(evidence, schedule)].join(' ')];
 }
 
-function causesOf({ overtaken }: Evidence, { seed, forceRelease }: Schedule): string {
+function describeJobPause(step: JobStep, result: JobPause): string {
+  const { pause, notSeen } = JOB_WORDS[step];
+  switch (result.type) {
+    case 'paused':
+      return `The drill paused ${pause} for ${Math.floor(result.ms / 1_000)} s.`;
+    case 'notSeen':
+      return `Not tested: a pause of ${pause}, because ${notSeen}.`;
+    case 'tooShort':
+      return `Not tested: a pause of ${pause}, which needs --duration ${Math.ceil(result.neededDurationMs / 1_000)}s.`;
+  }
+}
+
+function hasJobPause({ jobPauses }: Evidence): boolean {
+  return Object.values(jobPauses).some(({ type }) => type === 'paused');
+}
+
+function causesOf(evidence: Evidence, { seed, forceRelease }: Schedule): string {
   const repeat = `Repeat the drill on fresh data with --seed ${seed}.`;
-  if (overtaken === 0) return `Likely causes: a wrong check, old data, or work that a kill left half done. ${repeat}`;
+  const queue = hasJobPause(evidence) ? ` ${REPEATED_JOB}` : '';
+  if (evidence.overtaken === 0)
+    return `Likely causes: a wrong check, old data, or work that a kill left half done.${queue} ${repeat}`;
   const timing = forceRelease ? ' A worker that relies on timing alone needs --expiry-only.' : '';
-  return `${CAUSES} ${repeat}${timing}`;
+  return `${CAUSES}${queue} ${repeat}${timing}`;
 }
 
 function adviceFor({ pauses, overtaken, elapsedMs }: Evidence, schedule: Schedule, ttlMs: number): string {
@@ -69,8 +97,11 @@ function adviceFor({ pauses, overtaken, elapsedMs }: Evidence, schedule: Schedul
 }
 
 /** Says what a passed drill has not tested. */
-function gapsOf({ trusting, omitted, unreleasedMs }: Evidence, { forceRelease }: Schedule): string[] {
+function gapsOf(evidence: Evidence, { forceRelease }: Schedule): string[] {
+  const { trusting, omitted, unreleasedMs } = evidence;
   const gaps = [];
+  if (hasJobPause(evidence))
+    gaps.push('A job queue with a longer timeout than the pause had no reason to repeat that job.');
   if (trusting === 0)
     gaps.push(
       'Not tested: a stale holder that still trusts its lease, so a check of the lease can hide a missing guard.',

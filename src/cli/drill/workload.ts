@@ -5,12 +5,16 @@ import type { Lease } from './relay/tap.js';
 /** Old samples are dropped, because a worker's first jobs are slower than its later ones. */
 const SAMPLES = 5;
 
+/** The steps of a job around its work: an Acquire that may wait, and the Release of a live lease. */
+export type JobStep = 'wait' | 'release';
+
 /** Which domains the workers compete for, and how long their work takes. */
 export class Workload {
   /** Whether two workers have asked for one name. */
   hasContest = false;
   readonly #askers = new Map<string, Set<string>>();
   readonly #workMs = new Map<string, readonly number[]>();
+  readonly #shortestTtlMs = new Map<JobStep, number>();
   #latestMs: readonly number[] = [];
 
   addRequest(name: string, worker: string): void {
@@ -22,6 +26,15 @@ export class Workload {
   /** A lease that only announces its worker is not contested, and never gets a successor. */
   isContested(domain: string): boolean {
     return (this.#askers.get(nameOf(domain))?.size ?? 0) > 1;
+  }
+
+  addStep(step: JobStep, ttlMs: number): void {
+    this.#shortestTtlMs.set(step, Math.min(ttlMs, this.shortestTtlMs(step) ?? Infinity));
+  }
+
+  /** The shortest TTL of the jobs that have reached `step`. Undefined if none has. */
+  shortestTtlMs(step: JobStep): number | undefined {
+    return this.#shortestTtlMs.get(step);
   }
 
   /** Records the time from a grant to its release, for a holder that no fault has disturbed. */
@@ -37,7 +50,7 @@ export class Workload {
 }
 
 /** A group holds its leases until its members change, so their time says nothing about the length of the work. */
-export function groupRoleOf({ domain, metadata }: Lease): 'shard' | 'member' | undefined {
+export function groupRoleOf({ domain, metadata }: Pick<Lease, 'domain' | 'metadata'>): 'shard' | 'member' | undefined {
   if (!['member', 'shards'].every((label) => metadata.some(([key]) => key === label))) return undefined;
   return nameOf(domain).endsWith(shardsName('')) ? 'shard' : 'member';
 }

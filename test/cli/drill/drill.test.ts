@@ -6,7 +6,7 @@ import { type Findings, verdictOf } from '../../../src/cli/drill/verdict.js';
 import { Workload } from '../../../src/cli/drill/workload.js';
 import { type DomainChange, endInfo, leaseInfo } from '../../../src/client/views.js';
 import { decode, encode } from '../../../src/wire/codec/message.js';
-import { Lease } from '../../../src/wire/generated/v1.js';
+import { AcquireRequest, Lease } from '../../../src/wire/generated/v1.js';
 import { ENDED, LEASE, run } from '../kit.js';
 
 it.each([
@@ -49,7 +49,17 @@ describe('the token order', () => {
 
 describe('the verdict', () => {
   const history = { violation: undefined, longestTtlMs: 3_000 };
-  const evidence = { pauses: 12, overtaken: 10, trusting: 9, elapsedMs: 60_000, omitted: [], unreleasedMs: undefined };
+  const paused = { type: 'paused', ms: 10_000 } as const;
+  const jobPauses = { wait: paused, release: paused };
+  const evidence = {
+    jobPauses,
+    pauses: 12,
+    overtaken: 10,
+    trusting: 9,
+    elapsedMs: 60_000,
+    omitted: [],
+    unreleasedMs: undefined,
+  };
   const passed: Findings = { check: { type: 'exited', code: 0 }, history, evidence };
   const failed = { check: { type: 'exited', code: 2 } } as const;
   const seen = (changes: Partial<Findings['evidence']>) => ({ evidence: { ...evidence, ...changes } });
@@ -57,6 +67,14 @@ describe('the verdict', () => {
   it.each<[number, string, Partial<Findings>, boolean?]>([
     [0, 'of its work 10 times, 9 times while it still trusted', {}],
     [0, 'no time for a partition', seen({ omitted: ['a partition'] })],
+    [0, 'paused a waiter for 10 s', {}],
+    [0, 'Not tested: a pause of a waiter, because', seen({ jobPauses: { ...jobPauses, wait: { type: 'notSeen' } } })],
+    [
+      0,
+      'at its release, which needs --duration 51s',
+      seen({ jobPauses: { ...jobPauses, release: { type: 'tooShort', neededDurationMs: 51_000 } } }),
+    ],
+    [1, "record each job's id", failed],
     [0, 'Raise the TTL', seen({ trusting: 0 })],
     [0, 'A lease was not released within 10 s', seen({ unreleasedMs: 10_000 })],
     [0, 'Not tested: a stale holder that still trusts', seen({ overtaken: 1, trusting: 0 }), false],
@@ -87,6 +105,22 @@ it('the work under a late grant begins with its renewal, and only once', () => {
   holdings.granted(lease, 0);
   holdings.renewed();
   expect(begun).toEqual([lease.domain]);
+});
+
+it('the steps of a job are an acquire that may wait, and the first release of its lease', () => {
+  const holdings = new Holdings('worker', new History(), new Workload());
+  const steps: unknown[] = [];
+  for (const step of ['wait', 'release'] as const)
+    holdings.on(step, (domain, ttlMs) => steps.push([step, domain, ttlMs]));
+  for (const waitMs of [0, 1]) holdings.asked(decode(AcquireRequest, encode(AcquireRequest, { domain: 'a', waitMs })));
+  const lease = decode(Lease, encode(Lease, LEASE));
+  holdings.granted(lease, 0);
+  holdings.released(lease);
+  holdings.released(lease);
+  expect(steps).toEqual([
+    ['wait', 'a', 15_000],
+    ['release', lease.domain, lease.ttlMs],
+  ]);
 });
 
 it('a relay finds each gRPC message wherever the bytes are split', () => {

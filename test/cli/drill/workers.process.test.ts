@@ -112,6 +112,32 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
     expect([exit, output]).toEqual([1, expect.stringContaining('disorder')]);
   });
 
+  // Other faults can repeat a job too, so this worker reports where it was paused instead of running a queue.
+  it.each([
+    { kind: 'waits', waitMs: 60_000, steps: 'release wait', verdict: 'paused a waiter for 5 s' },
+    { kind: 'never waits', waitMs: 0, steps: 'release', verdict: 'Not tested: a pause of a waiter' },
+  ])('pauses a job that $kind outside its work', async ({ waitMs, steps, verdict }) => {
+    const worker = script(`let step = 'idle', tickedAt = performance.now();
+      const enter = (next) => {
+        if (performance.now() - tickedAt > options.ttlMs) log(step);
+        [step, tickedAt] = [next, performance.now()];
+      };
+      setInterval(() => enter(step), 100);
+      for (; ; await sleep(50)) {
+        enter('wait');
+        const lease = await client.acquire('a', { ...options, waitMs: ${waitMs} }).catch(() => undefined);
+        enter('work');
+        if (lease === undefined) continue;
+        await sleep(200);
+        enter('release');
+        await lease.release();
+        enter('idle');
+      }`);
+    const check = `xargs < "$DATA/log" | grep '^${steps}'`;
+    const { exit, output } = await drill(worker, { check, duration: '15s' });
+    expect([exit, output]).toEqual([0, expect.stringContaining(verdict)]);
+  });
+
   it('pauses the command of `run`, which has its own process group', async () => {
     const loop = 'while sleep 0.1; do echo "$FENCING_TOKEN" >> "$DATA/log"; done';
     // A command that kept running would alternate with its successor dozens of times.

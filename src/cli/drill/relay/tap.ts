@@ -7,6 +7,7 @@ import { unzipSync } from 'node:zlib';
 import { fromJson } from '../../../wire/codec/json.js';
 import { decode, type MessageType } from '../../../wire/codec/message.js';
 import {
+  type AcquireRequest,
   type Lease,
   type LeaseRef,
   LeaseService,
@@ -14,11 +15,11 @@ import {
   type OperationResult,
 } from '../../../wire/generated/v1.js';
 
-export type { Lease, LeaseRef };
+export type { AcquireRequest, Lease, LeaseRef };
 
 /** The worker's side of a relay. It learns of each message before the relay forwards it. */
 export interface Listener {
-  asked(name: string): void;
+  asked(request: AcquireRequest): void;
   /** `callMs` is the time since the call that got the grant. */
   granted(lease: Lease, callMs: number): void;
   renewed(): void;
@@ -45,7 +46,7 @@ export function tapOf(path: string, listener: Listener): Tap | undefined {
   const askedAtMs = new Map<number, number>();
   const onOperation = ({ id = 0, acquire, release }: Partial<Operation>): void => {
     askedAtMs.set(id, performance.now());
-    if (acquire !== undefined) listener.asked(acquire.domain);
+    if (acquire !== undefined) listener.asked(acquire);
     if (release?.lease !== undefined) listener.released(release.lease);
   };
   const onResult = ({ id = 0, acquire, renew }: Partial<OperationResult>): void => {
