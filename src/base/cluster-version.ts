@@ -23,5 +23,7 @@ export const SHARED_VERSION = 5;
 export const COOL_DOWN_LIMIT_VERSION = 6;
 /** From this version on, a lease may have a crash grace. */
 export const LIFELINE_VERSION = 7;
+/** From this version on, a new semaphore may be forgotten while it is idle, to make room for another. */
+export const FORGETTABLE_SEMAPHORE_VERSION = 8;
 /** The highest version that this build supports. */
-export const LATEST_CLUSTER_VERSION = 7;
+export const LATEST_CLUSTER_VERSION = 8;

@@ -106,7 +106,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 1_000,
     remedy:
-      'The quota that the message names is exhausted. Release unneeded leases, or raise the limit. The limit on semaphores is fixed: delete unused ones with `fencepost semaphore delete`.',
+      'The quota that the message names is exhausted. Release unneeded leases, or raise the limit. The limit on semaphores is fixed, but a semaphore that becomes idle makes room.',
   },
   DISK_FULL: {
     code: RESOURCE_EXHAUSTED,

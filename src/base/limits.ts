@@ -76,10 +76,7 @@ export const MAX_WAITERS_PER_PRINCIPAL = 100_000;
  * another value needs a new cluster version.
  */
 export const MIN_COOL_DOWN_LIMIT = 10_000;
-/**
- * The maximum number of semaphores. Only an operator deletes them, so one principal may create no more of them than
- * remain for the other principals.
- */
+/** The maximum number of semaphores that a cluster stores. `lease/semaphore-quota.ts` divides it among the principals. */
 export const MAX_SEMAPHORES = 10_000;
 /** The minimum number of finished requests that the state remembers, in order to recognise a retried request id. */
 export const FINISHED_REQUESTS = 65_536;

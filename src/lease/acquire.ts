@@ -5,9 +5,10 @@ import { type LeaseOptions, withOptions } from '../base/lease-options.js';
 import type { CommandOf } from './commands.js';
 import { grantDomain, grantWaiter } from './grant-next.js';
 import { termsOf, endedRequest, findRequest, type FoundRequest, blockingLease, queueOf } from './lookup.js';
-import { createSemaphore, joinQueue } from './mutate.js';
-import { overLeases, overSemaphores, overWaiters } from './quotas.js';
+import { joinQueue } from './mutate.js';
+import { overLeases, overWaiters } from './quotas.js';
 import { conflictingTerm } from './reuse.js';
+import { admitSemaphore, overSemaphores } from './semaphore-quota.js';
 import { targetFor } from './shares.js';
 import { slotDomain, slotsDiffer } from './slots.js';
 import type { State } from './state.js';
@@ -32,7 +33,7 @@ export function acquire(state: State, command: AcquireCommand, effects: ApplyEff
   const over = createsSemaphore ? overSemaphores(state, command) : undefined;
   const rejection = over ?? overLeases(state, command);
   if (rejection !== undefined) return rejection;
-  if (createsSemaphore) createSemaphore(state, { name: domain, slots, principal: command.principal });
+  if (createsSemaphore) admitSemaphore(state, command);
   return { type: 'granted', lease: grantDomain(state, target, command, command.atUnixMs, effects) };
 }
 
@@ -85,7 +86,7 @@ function otherMode(known: LeaseOptions, command: LeaseOptions): string | undefin
 }
 
 function queueOrReject(state: State, command: AcquireCommand, effects: ApplyEffects): Result {
-  const { domain, waitMs, slots, principal } = command;
+  const { domain, waitMs, slots } = command;
   if (waitMs === 0) return notGranted(state, domain, rejectReason(state, domain));
   // Only during a grant freeze does a request wait for a semaphore that does not exist yet.
   const createsSemaphore = slots > 1 && !state.slots.has(domain);
@@ -94,7 +95,7 @@ function queueOrReject(state: State, command: AcquireCommand, effects: ApplyEffe
   if (queueOf(state, domain).length >= state.limits.queue) return notGranted(state, domain, 'queue_full');
   const over = (createsSemaphore ? overSemaphores(state, command) : undefined) ?? overWaiters(state, command);
   if (over !== undefined) return over;
-  if (createsSemaphore) createSemaphore(state, { name: domain, slots, principal });
+  if (createsSemaphore) admitSemaphore(state, command);
   const waiter = waiterFrom(state, command);
   joinQueue(state, waiter);
   effects.queued = waiter;

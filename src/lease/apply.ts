@@ -13,6 +13,7 @@ import type { Command } from './commands.js';
 import { changeLimits } from './limits.js';
 import { evictOldest } from './mutate.js';
 import { endWait, expire, forceRelease, release, withdraw } from './release.js';
+import { trackIdleSemaphores } from './semaphore-quota.js';
 import type { State } from './state.js';
 import type { Applied, ApplyEffects, Result } from './types.js';
 
@@ -49,6 +50,7 @@ export function apply(state: State, at: EntryAt, command: Command | undefined): 
   };
   if (command === undefined) return effects;
   effects.result = dispatch(state, at.term, command, effects) ?? DONE;
+  trackIdleSemaphores(state, effects);
   evictOldest(state);
   check(state, effects);
   return effects;

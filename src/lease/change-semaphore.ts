@@ -20,6 +20,9 @@ export function changeSemaphore(state: State, command: ChangeCommand, effects: A
     if (action === 'delete') deleteSemaphore(state, table);
     else resizeSemaphore(state, table, slots);
     grantNext(state, name, command, effects);
+  } else if (outcome === 'done' && table.semaphore.usedAt !== undefined) {
+    // The operator has chosen this number, even though a client named it first.
+    resizeSemaphore(state, table, slots);
   }
   return { type: 'semaphoreChanged', outcome, before };
 }

@@ -16,6 +16,8 @@ const SHARE_BYTES = 800;
 const LIFELINE_BYTES = 1_000;
 const COOL_DOWN_BYTES = 500;
 const SEMAPHORE_BYTES = 500;
+/** What a forgettable semaphore adds while it is idle: its sort key without the name, and three index entries. */
+const IDLE_KEY_BYTES = 130;
 /** An array and two strings. 4 KiB of metadata can be over 2 000 pairs. */
 const PAIR_BYTES = 128;
 /** One character outside Latin-1 makes V8 store the whole string with two bytes a character. */
@@ -56,6 +58,7 @@ export function coolDownFootprint({ domain, principal = '' }: CoolDown): number 
 }
 
 /** A semaphore with its table of slots. */
-export function semaphoreFootprint({ name, slots, principal }: Semaphore): number {
-  return SEMAPHORE_BYTES + 8 * slots + CHARACTER_BYTES * (name.length + principal.length);
+export function semaphoreFootprint({ name, slots, principal, usedAt }: Semaphore): number {
+  const indexBytes = usedAt === undefined ? 0 : IDLE_KEY_BYTES + name.length;
+  return SEMAPHORE_BYTES + indexBytes + 8 * slots + CHARACTER_BYTES * (name.length + principal.length);
 }

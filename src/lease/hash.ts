@@ -114,8 +114,8 @@ function waiterFields(waiter: Waiter): readonly unknown[] {
   ];
 }
 
-function semaphoreFields({ name, slots, principal, minSlots }: Semaphore): readonly unknown[] {
-  return ['counting', name, slots, principal, ...present(minSlots)];
+function semaphoreFields({ name, slots, principal, minSlots, usedAt }: Semaphore): readonly unknown[] {
+  return ['counting', name, slots, principal, ...present(minSlots, usedAt)];
 }
 
 function requestFields(request: FinishedRequest): readonly unknown[] {

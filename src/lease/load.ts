@@ -6,13 +6,14 @@ import { type Numbering, type Revision, ZERO_REVISION } from '../base/revision.j
 import { createFifo, push } from '../base/collections/fifo.js';
 import { MIN_SLOTS } from '../base/semaphores.js';
 import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
+import { Forgettable } from './forgettable.js';
 import { NameIndex } from './name-index.js';
 import { enqueue } from './queue.js';
 import { count, countCoolDown, countSemaphore, createCounts } from './quotas.js';
 import { createRequests, isKnown, markHolding, markFinished, markWaiting } from './requests.js';
 import { addShare } from './shares.js';
 import { recordBytes } from './size.js';
-import { accepts, createSlots, setTaken } from './slots.js';
+import { accepts, createSlots, isIdle, setTaken } from './slots.js';
 import type { State } from './state.js';
 import type {
   CoolDown,
@@ -97,6 +98,7 @@ export function* loadInSteps(
     queues: new Map(),
     coolDowns: new StringMap(),
     slots: new Map(),
+    forgettable: new Forgettable(),
     shared: new Map(),
     names: new NameIndex(),
     requests: createRequests(forgotten),
@@ -126,6 +128,10 @@ export function* loadInSteps(
     yield LOAD_COST;
   }
   yield* loadWaiters(state, sorted.waiters);
+  for (const table of state.slots.values()) {
+    if (isIdle(state, table)) state.forgettable.markIdle(table.semaphore);
+    yield LOAD_COST;
+  }
   loadBatches(state, sorted.batches);
   yield* loadFinished(state, sorted.finished);
   return state;
@@ -194,6 +200,7 @@ function loadSemaphore(state: State, key: string, semaphore: Semaphore): void {
   );
   state.slots.set(name, createSlots(semaphore));
   countSemaphore(state, semaphore, 1);
+  state.forgettable.add(semaphore);
   state.footprint += semaphoreFootprint(semaphore);
 }
 

@@ -14,7 +14,7 @@ import { count, countCoolDown, countSemaphore, recountPrefixes } from './quotas.
 import { evict, markHolding, markFinished, markWaiting } from './requests.js';
 import { addShare, removeShare } from './shares.js';
 import { recordBytes } from './size.js';
-import { createSlots, minSlotsOf, setTaken } from './slots.js';
+import { createSlots, isIdle, minSlotsOf, setTaken } from './slots.js';
 import type { Slots, State } from './state.js';
 import type { AcquireTerms, CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, Waiter } from './types.js';
 
@@ -195,9 +195,24 @@ export function createSemaphore(state: State, semaphore: Semaphore): void {
   state.slots.set(name, createSlots(semaphore));
   state.footprint += semaphoreFootprint(semaphore);
   countSemaphore(state, semaphore, 1);
+  state.forgettable.add(semaphore);
 }
 
-/** Gives a semaphore another number of slots. A slot that is dropped must be free. */
+/** Records whether the current entry, which has used `name`, leaves it idle. Only a forgettable semaphore needs that. */
+export function updateIdleness(state: State, name: Domain): void {
+  const table = state.slots.get(name);
+  if (table?.semaphore.usedAt === undefined) return;
+  if (!isIdle(state, table)) {
+    state.forgettable.markInUse(table.semaphore);
+    return;
+  }
+  const semaphore = { ...table.semaphore, usedAt: state.revision };
+  markDirty(state, state.changes.dirty.semaphore, name, true, recordBytes.semaphore(semaphore));
+  state.slots.set(name, { ...table, semaphore });
+  state.forgettable.markIdle(semaphore);
+}
+
+/** Sets the number of slots, and makes the semaphore permanent. A slot that is dropped must be free. */
 export function resizeSemaphore(state: State, { semaphore: old, taken, count: used }: Slots, slots: number): void {
   const { name, principal } = old;
   if (taken.includes(true, slots)) throw violation`${name} shrinks to ${slots} slots while a higher slot is taken`;
@@ -210,6 +225,7 @@ export function resizeSemaphore(state: State, { semaphore: old, taken, count: us
     count: used,
   });
   state.footprint += semaphoreFootprint(semaphore) - semaphoreFootprint(old);
+  state.forgettable.remove(old);
 }
 
 /** Deletes a semaphore that has no taken slot and no waiter. */
@@ -220,6 +236,7 @@ export function deleteSemaphore(state: State, { semaphore, count: used }: Slots)
   state.slots.delete(name);
   state.footprint -= semaphoreFootprint(semaphore);
   countSemaphore(state, semaphore, -1);
+  state.forgettable.remove(semaphore);
 }
 
 /** Ends the grant freeze. */

@@ -6,12 +6,12 @@
 import type { Domain } from '../base/ids.js';
 
 /** Sorted blocks of sorted names. No block is empty. */
-export type Names = Domain[][];
+export type Names<Name extends string = Domain> = Name[][];
 
 const BLOCK = 512;
 
 /** Adds `name` unless it is present. */
-export function addName(names: Names, name: Domain): void {
+export function addName<Name extends string>(names: Names<Name>, name: Name): void {
   const at = blockOf(names, name);
   const block = names[at];
   if (block === undefined) {
@@ -25,7 +25,7 @@ export function addName(names: Names, name: Domain): void {
 }
 
 /** Removes `name` if it is present. */
-export function removeName(names: Names, name: Domain): void {
+export function removeName<Name extends string>(names: Names<Name>, name: Name): void {
   const at = blockOf(names, name);
   const block = names[at];
   if (block === undefined) return;
@@ -68,7 +68,7 @@ function rankOf(names: Names, name: string): number {
 }
 
 /** Returns the first block whose last name is at or after `name`, or else the last block. */
-function blockOf(names: Names, name: string): number {
+function blockOf(names: Names<string>, name: string): number {
   let low = 0;
   let high = names.length - 1;
   while (low < high) {
@@ -80,7 +80,7 @@ function blockOf(names: Names, name: string): number {
 }
 
 /** Returns the index of `name` in `block`, or its insertion point. */
-function indexIn(block: readonly Domain[], name: string): number {
+function indexIn(block: readonly string[], name: string): number {
   let low = 0;
   let high = block.length;
   while (low < high) {

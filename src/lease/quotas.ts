@@ -97,17 +97,6 @@ export function overWaiters(state: State, request: CommandOf<'acquire'>): Result
   return overLeasesAndWaiters(state, request) ?? overPrefix(state, 'waiters', request) ?? overCoolDowns(state, request);
 }
 
-/**
- * Returns the rejection if one more semaphore would exceed the cluster's limit or the principal's share, or undefined.
- */
-export function overSemaphores(state: State, { principal }: Owned): Result | undefined {
-  const { semaphores } = state.limits;
-  const left = semaphores - state.slots.size;
-  if (left <= 0) return overQuota('this cluster', 'semaphores', semaphores);
-  const own = state.counts.names.get(principal) ?? 0;
-  return own >= left ? overQuota(principal, 'semaphores', own) : undefined;
-}
-
 /** Whether cool-downs use up the quotas of leases. Entries of older cluster versions must keep their results. */
 export function coolDownsCountAsLeases({ clusterVersion }: State): boolean {
   return clusterVersion < COOL_DOWN_LIMIT_VERSION;

@@ -1,7 +1,7 @@
 /**
  * Semaphores. A semaphore has `n` slots, `name#0` to `name#(n-1)`, and one queue. Each slot is fenced as a domain of
- * its own. The first use sets `n`, and no client can change it: stale holders of dropped slots would never be fenced,
- * so only an operator may take that risk. A name is never an exclusive domain and a semaphore at the same time.
+ * its own. The first use sets `n`. No client can change it while the semaphore exists, because stale holders of dropped
+ * slots would never be fenced. A name is never an exclusive domain and a semaphore at the same time.
  */
 import { violation } from '../base/assert.js';
 import { slotOf } from '../base/domain.js';
@@ -46,6 +46,11 @@ export function freeCount(state: State, name: Domain): number {
   const slots = state.slots.get(name);
   if (slots !== undefined) return slots.semaphore.slots - slots.count;
   return isTaken(state, name) && !state.shared.has(name) ? 0 : 1;
+}
+
+/** Whether a semaphore has no lease, cool-down or waiter. */
+export function isIdle({ queues }: State, { semaphore, count }: Slots): boolean {
+  return count === 0 && !queues.has(semaphore.name);
 }
 
 /** Returns the lowest slot count that the semaphore ever had. */

@@ -7,6 +7,7 @@ import type { StringMap } from '../base/collections/string-map.js';
 import type { Domain } from '../base/ids.js';
 import type { Numbering, Revision } from '../base/revision.js';
 import type { Fifo } from '../base/collections/fifo.js';
+import type { Forgettable } from './forgettable.js';
 import type { NameIndex } from './name-index.js';
 import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
@@ -33,6 +34,7 @@ export interface State {
   readonly coolDowns: StringMap<Domain, CoolDown>;
   /** The semaphores, by name. */
   readonly slots: Map<Domain, Slots>;
+  readonly forgettable: Forgettable;
   /** The domains that have readers. This index of `leases` is not stored. */
   readonly shared: Map<Domain, Sharing>;
   /** The sorted keys of `leases`, `shared`, `queues` and `coolDowns`, for List. */

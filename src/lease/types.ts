@@ -28,7 +28,7 @@ export interface CoolDown extends stored.CoolDownRecord {
   readonly domain: Domain;
 }
 
-/** A name with several slots. Its first grant or waiter creates it, and only an operator resizes or deletes it. */
+/** A name with several slots. Its first grant or waiter creates it, and only an operator resizes it. */
 export interface Semaphore extends stored.SemaphoreRecord {
   readonly name: Domain;
 }

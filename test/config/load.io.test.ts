@@ -55,7 +55,7 @@ describe('a valid configuration', () => {
       holdMs: 0,
       requireHold: false,
       formDelayMs: 3_000,
-      maxClusterVersion: 7,
+      maxClusterVersion: 8,
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',

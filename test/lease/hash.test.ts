@@ -139,7 +139,8 @@ describe('the hash of a state', () => {
     },
   );
 
-  it('changes with the slot count and the name of a semaphore', () => {
+  it('changes with the slot count, the last use and the name of a semaphore', () => {
+    expect(hashOf(inCounting({ usedAt: NUMBERING.base }))).not.toBe(hashOf());
     expect(hashOf(inCounting({ slots: 3 }))).not.toBe(hashOf());
     const named = (name: string): string => {
       const semaphore: StateRecord = {

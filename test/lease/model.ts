@@ -50,6 +50,8 @@ export class LeaseModel {
   left: Waiter[] = [];
   /** The shares that the last entry ended. */
   endedShares: Lease[] = [];
+  /** The semaphore that the last entry forgot. */
+  replaced: Semaphore | undefined;
   /** Unlike the real state, the model remembers every grant. */
   readonly everGranted: Lease[] = [];
 
@@ -92,7 +94,12 @@ export class LeaseModel {
     this.revision = (this.revision + 1) as Revision;
     this.left = [];
     this.endedShares = [];
+    this.replaced = undefined;
+    const inUse = this.semaphore.filter((one) => one.usedAt !== undefined && !this.isIdle(one));
     const result = command === undefined ? DONE : this.dispatch(term, command);
+    this.semaphore = this.semaphore.map((one) =>
+      inUse.includes(one) && this.isIdle(one) ? { ...one, usedAt: this.revision } : one,
+    );
     // A restored table can exceed the limit. It shrinks at the first command, not at the no-op.
     if (command !== undefined) this.evict();
     return result;
@@ -174,7 +181,7 @@ export class LeaseModel {
       this.overLeases(command) ??
       this.overPrefix('leases', this.countedLeases(), command);
     if (rejection !== undefined) return rejection;
-    if (this.createsSemaphore(command)) this.semaphore.push({ name, slots, principal: command.principal });
+    if (this.createsSemaphore(command)) this.createSemaphore(command);
     return { type: 'granted', lease: this.grant(place, command, command.atUnixMs) };
   }
 
@@ -193,7 +200,7 @@ export class LeaseModel {
       this.overLeases(command) ??
       this.overPrefix('waiters', this.waiters, command);
     if (rejection !== undefined) return rejection;
-    if (this.createsSemaphore(command)) this.semaphore.push({ name, slots, principal });
+    if (this.createsSemaphore(command)) this.createSemaphore(command);
     const waiter: Waiter = {
       ...{ domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal },
       ...{ queuedAt: this.revision, queuedAtUnixMs: command.atUnixMs },
@@ -327,8 +334,39 @@ export class LeaseModel {
     return slots > 1 && this.slotsOf(domain) === undefined;
   }
 
-  /** A principal must own fewer semaphores than remain available. */
+  private createSemaphore(command: CommandOf<'acquire'>): void {
+    const { domain: name, slots, principal } = command;
+    if (this.fullSemaphoreQuota(command) !== undefined) this.replaced = this.replaceable(principal);
+    this.semaphore = this.semaphore.filter((one) => one !== this.replaced);
+    this.semaphore.push({ name, slots, principal, ...(this.clusterVersion >= 8 && { usedAt: this.revision }) });
+  }
+
+  private isIdle({ name }: Semaphore): boolean {
+    const uses = ({ domain }: Counted): boolean => domain === name || domain.startsWith(`${name}#`);
+    return !this.leases.some(uses) && !this.coolDowns.some(uses) && !this.waiters.some(uses);
+  }
+
+  /** The semaphore that makes room when a quota of `principal` is full. */
+  private replaceable(principal: string): Semaphore | undefined {
+    if (this.grantsFrozen) return undefined;
+    const { semaphores: limit } = this.limits;
+    const idle = this.semaphore
+      .filter((one) => one.usedAt !== undefined && this.isIdle(one))
+      .sort((left, right) => Number(left.usedAt) - Number(right.usedAt) || (left.name < right.name ? -1 : 1));
+    const own = this.semaphore.filter((one) => one.principal === principal);
+    const ownIdle = idle.find((one) => own.includes(one));
+    if (ownIdle !== undefined && this.semaphore.length < limit) return ownIdle;
+    const kept = this.semaphore.length - idle.length;
+    return own.length < Math.min(limit - kept, limit / 2) ? idle[0] : ownIdle;
+  }
+
   private overSemaphores(command: CommandOf<'acquire'>): Result | undefined {
+    const full = this.fullSemaphoreQuota(command);
+    return full !== undefined && this.replaceable(command.principal) === undefined ? full : undefined;
+  }
+
+  /** A principal must own fewer semaphores than remain available. */
+  private fullSemaphoreQuota(command: CommandOf<'acquire'>): Result | undefined {
     if (!this.createsSemaphore(command)) return undefined;
     const { semaphores: limit } = this.limits;
     const left = limit - this.semaphore.length;

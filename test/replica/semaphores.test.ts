@@ -54,3 +54,18 @@ it.each([GROW, LIST])('rejects $type below cluster version 3, without forwarding
   cluster.pause(leader);
   expect(failureOf(await cluster.answered(cluster.call(follower, call), 50))).toMatchObject(rejected);
 });
+
+it('lets clients retry a full quota of semaphores only if waiting can free it', async () => {
+  const cluster = new MemoryCluster({ limits: { semaphores: 2 } });
+  const leader = await cluster.untilLeader();
+  const [follower = ''] = others(cluster, leader);
+  await cluster.run(200);
+  const rejection = async () =>
+    failureOf(await cluster.answered(cluster.call(follower, acquireOf('new', { slots: 2 }))));
+  await granted(cluster, leader, acquireOf('gpu', { slots: 2 }));
+  expect(await rejection()).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done' });
+  await cluster.answered(cluster.call(follower, GROW));
+  const final = await rejection();
+  expect(final).toMatchObject({ reason: 'INVALID_REQUEST', outcome: 'not-done' });
+  expect(final.message).toMatch(/limit of semaphores: 1;.*fencepost semaphore delete/);
+});

@@ -217,7 +217,7 @@ export const coolDown: fc.Arbitrary<CoolDown> = fc.record(
   { requiredKeys: ['domain', 'since', 'ms'] },
 );
 export const semaphore: fc.Arbitrary<Semaphore> = fc.record(
-  { name: countingName, slots, principal: name, minSlots: slots },
+  { name: countingName, slots, principal: name, minSlots: slots, usedAt: token },
   { requiredKeys: ['name', 'slots', 'principal'] },
 );
 export const finishedRequest: fc.Arbitrary<FinishedRequest> = fc.record({

@@ -938,6 +938,11 @@ export interface SemaphoreRecord {
   readonly principal: string;
   /** The lowest number of slots that the semaphore ever had. Set only if it is below slots. An acquire may still name it. */
   readonly minSlots?: number | undefined;
+  /**
+   * The revision at which the semaphore last became idle, or else that of its creation. A semaphore without it is never
+   * forgotten: an operator has resized it, or may have done so before cluster version 8.
+   */
+  readonly usedAt?: Revision | undefined;
 }
 
 /** The parameters of an Acquire that a retry must repeat, apart from the domain. */

@@ -5,6 +5,7 @@ import { failure, type Reason } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import { leaseOf, queueOf } from '../../lease/lookup.js';
 import { coolDownsCountAsLeases } from '../../lease/quotas.js';
+import { isFullOfPermanent } from '../../lease/semaphore-quota.js';
 import type { Lease, QuotaKind, Result } from '../../lease/types.js';
 import { renewConfirmed } from '../expiry/renewal.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
@@ -81,12 +82,9 @@ export function respondWithResult(
     case 'notGranted':
       respondNotGranted(context, request, result.reason, result.current);
       return;
-    case 'overQuota': {
-      const { of, what, limit } = result;
-      const hint = quotaHint(context, what);
-      rejectNotDone(context, request, 'QUOTA_EXCEEDED', `${of} has reached its limit of ${what}: ${limit}${hint}`);
+    case 'overQuota':
+      rejectOverQuota(context, request, result);
       return;
-    }
     case 'ended':
       respondToAcquire(context, request, { type: 'ended', ended: result.ended });
       return;
@@ -172,8 +170,26 @@ export function reject(context: Context, request: LeaderRequest, reason: Reason,
   complete(context, request, failed(failure(reason, message, { outcome: request.proposed ? 'unknown' : 'not-done' })));
 }
 
+function rejectOverQuota(
+  context: Context,
+  request: LeaderRequest,
+  { of, what, limit }: Extract<Result, { type: 'overQuota' }>,
+): void {
+  const problem = `${of} has reached its limit of ${what}: ${limit}`;
+  if (what === 'semaphores' && isFullOfPermanent(context.lease, request.principal.name)) {
+    // Released TypeScript clients retry every QUOTA_EXCEEDED, and older members cannot forward a new reason.
+    const message =
+      `slots needs a new semaphore, but ${problem}; semaphores that were resized, or created below cluster version 8, ` +
+      'are never forgotten, so delete unused ones with `fencepost semaphore delete`';
+    rejectNotDone(context, request, 'INVALID_REQUEST', message);
+    return;
+  }
+  rejectNotDone(context, request, 'QUOTA_EXCEEDED', problem + quotaHint(context, what));
+}
+
 /** Explains a quota that releasing leases does not free. */
 function quotaHint({ lease }: Context, what: QuotaKind): string {
+  if (what === 'semaphores' && lease.grantsFrozen) return '; idle ones make room only after the grant freeze';
   if (what === 'cool-downs')
     return '; wait until some end, shorten minimum holds and cool-downs, or raise its quota of leases above this limit';
   const counted = what.startsWith('leases') && lease.coolDowns.size > 0 && coolDownsCountAsLeases(lease);

@@ -4104,13 +4104,14 @@ function readSemaphoreRecord(from: FieldReader, outer: number): types.SemaphoreR
   let $slots = 0;
   let $principal = '';
   let $minSlots: number | undefined;
+  let $usedAt: number | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         rules.wireType(tag, 0, 'format');
         $format = from.uint32();
-        checkFormatVersion(from.what, $format, 3);
+        checkFormatVersion(from.what, $format, 8);
         break;
       case 2:
         rules.wireType(tag, 0, 'slots');
@@ -4124,6 +4125,10 @@ function readSemaphoreRecord(from: FieldReader, outer: number): types.SemaphoreR
         rules.wireType(tag, 0, 'minSlots');
         $minSlots = from.uint32();
         break;
+      case 5:
+        rules.wireType(tag, 0, 'usedAt');
+        $usedAt = from.safeInteger('usedAt');
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -4131,12 +4136,13 @@ function readSemaphoreRecord(from: FieldReader, outer: number): types.SemaphoreR
     }
   }
   from.leave(outer);
-  checkFormatVersion(from.what, $format, 3);
+  checkFormatVersion(from.what, $format, 8);
   const message: runtime.Mutable<types.SemaphoreRecord> = {
     slots: rules.slotCount($slots, 'slots'),
     principal: rules.name($principal, 'principal'),
   };
   if ($minSlots !== undefined) message.minSlots = rules.slotCount($minSlots, 'minSlots');
+  if ($usedAt !== undefined) message.usedAt = rules.token($usedAt, 'usedAt');
   return message;
 }
 
@@ -4145,12 +4151,14 @@ function writeSemaphoreRecord(to: FieldWriter, message: types.SemaphoreRecord): 
   to.uint32(2, message.slots, 'slots');
   to.cleanString(3, message.principal, 'principal');
   if (message.minSlots !== undefined) to.uint32(4, message.minSlots, 'minSlots');
+  if (message.usedAt !== undefined) to.uint64(5, message.usedAt, 'usedAt');
 }
 
 /** Returns the lowest format that has all the fields that are set. */
 export function formatOfSemaphoreRecord(message: Omit<types.SemaphoreRecord, 'format'>): number {
   let format = 1;
   if (message.minSlots !== undefined) format = Math.max(format, 3);
+  if (message.usedAt !== undefined) format = Math.max(format, 8);
   return format;
 }
 

@@ -27,7 +27,7 @@ describe('the cluster version', () => {
   it.each([1, 3])('of a new cluster of %i is the latest before the first grant', async (nodes) => {
     const cluster = new MemoryCluster({ nodes });
     await granted(cluster, 'n1', acquireOf('d'));
-    expect(versions(cluster)).toContain(7);
+    expect(versions(cluster)).toContain(8);
   });
 
   it('rises when the last member is upgraded, and not before', async () => {

@@ -81,6 +81,7 @@ interface Responses {
   Get: { readonly domain: Domain };
   List: { readonly domains: readonly Domain[] };
   GetStatus: Status;
+  GetStateHash: { readonly hash: Buffer };
   TransferLeadership: object;
   ForceRelease: { readonly released: boolean };
   ChangeLimits: object;

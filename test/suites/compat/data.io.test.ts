@@ -27,6 +27,7 @@ for (const fixture of readFixtures()) {
           lastRevision: stored.tail.revision,
         });
         expect(await cluster.state(name), name).toMatchObject(stored.snapshot.state);
+        if (stored.snapshot.hash !== undefined) expect(await cluster.stateHash(name), name).toBe(stored.snapshot.hash);
       }
     });
 

@@ -139,6 +139,12 @@ export class FixtureCluster implements AsyncDisposable {
     };
   }
 
+  /** The hash of what one node has applied, in hex. */
+  async stateHash(name: string): Promise<string> {
+    const { hash } = await this.api(name).call('GetStateHash');
+    return hash.toString('hex');
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#disposed = true;
     for (const client of this.#clients.values()) client.close();

@@ -15,7 +15,12 @@ export interface NodeState extends Pick<Status, 'cluster' | 'incarnation' | 'bas
 /** The contents of the three data directories. */
 export interface ClusterManifest {
   /** The state in each snapshot. The members are those after the tail, because Raft uses a change once logged. */
-  readonly snapshot: { readonly revision: string; readonly state: NodeState };
+  readonly snapshot: {
+    readonly revision: string;
+    readonly state: NodeState;
+    /** From format 12 on: the state hash. It covers what no call shows, such as which semaphores may be forgotten. */
+    readonly hash?: string;
+  };
   /** The state after the log tail, which ends at `revision`. */
   readonly tail: { readonly revision: string; readonly state: NodeState };
   readonly term: string;

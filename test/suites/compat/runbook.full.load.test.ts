@@ -132,7 +132,7 @@ test(
     expect(await fencepost('status')).toMatch(/cluster version +1, held back by n1/);
     await restart(first, old.root);
     await restart(first, CURRENT.root);
-    await until('cluster version 7', async () => /cluster version +7\n/.test(await fencepost('status')));
+    await until('cluster version 8', async () => /cluster version +8\n/.test(await fencepost('status')));
 
     // Back up, work on, and lose all machines.
     const backup = join(dirname(first.dataDir), 'fencepost.backup');

@@ -184,6 +184,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'domain closed',
   'domain opened',
   'slot granted',
+  'semaphore forgotten',
   'semaphore grow: done',
   'semaphore shrink: done',
   'semaphore delete: done',

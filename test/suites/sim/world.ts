@@ -332,7 +332,7 @@ export class World {
         if (begun !== undefined) {
           this.coverage.count(begun.ahead ? 'history begun' : 'history begun behind an older one');
           this.#replays.set(process.genesis.incarnation, new ReplayChecker(loaded));
-          this.#states.set(process.genesis.incarnation, new StateChecker(loaded, this.#deviated));
+          this.#states.set(process.genesis.incarnation, new StateChecker(loaded, this.#deviated, this.report));
           const freezeMs = Math.max(this.parameters.freezeMs, this.restore?.neededFreezeMs ?? 0);
           this.clients.incarnationChanged(process.genesis.incarnation, begun.ahead, freezeMs, loaded);
         }

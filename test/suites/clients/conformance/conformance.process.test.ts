@@ -15,6 +15,7 @@ import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
 import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
+import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
 import { Stage, type Subject } from './stage.js';
@@ -173,6 +174,13 @@ for (const tls of [true, false])
       await oneGroup([...stages.values(), ...stages.values()]);
     });
   });
+
+describe('a quota that waiting cannot free ends the wait', { tags: [FULL_TAG] }, () => {
+  it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
+    context.skip(OTHERS.length > 0, 'the scenario needs semaphores');
+    await permanentSemaphores(subjects.get(name) ?? context.skip(missing));
+  });
+});
 
 describe('groups: optional leases yield to a full quota', { tags: [FULL_TAG] }, () => {
   it.concurrent.for(CANDIDATES)('$name', async ({ name, missing }, context) => {

@@ -77,7 +77,10 @@ class Requests {
     return () => this.#cluster.api('n1').call('Release', { lease });
   }
 
-  /** Creates three idle semaphores. The returned function grows, shrinks and deletes one each. */
+  /**
+   * Creates five idle semaphores. The returned function grows, shrinks and deletes one each, and makes the fourth
+   * permanent at its size. It uses the fifth again, which stays forgettable.
+   */
   async createSemaphores(prefix: string): Promise<() => Promise<unknown>> {
     const api = this.#cluster.api('n1');
     const changes = Object.entries({ GROW: 5, SHRINK: 2, DELETE: 0 }).map(([action, slots]) => ({
@@ -85,15 +88,18 @@ class Requests {
       action: `SEMAPHORE_ACTION_${action}`,
       slots,
     }));
-    for (const { name } of changes) {
+    changes.push({ name: `${prefix}/permanent`, action: 'SEMAPHORE_ACTION_GROW', slots: 3 });
+    const use = async (name: string): Promise<void> => {
       const { request, lease } = await this.#acquire({ domain: name, slots: 3 });
       await api.call('Release', { lease });
       this.ended.push(request);
-    }
+    };
+    for (const { name } of changes) await use(name);
+    await use(`${prefix}/forgettable`);
     const change = async (request: object): Promise<void> => {
       assert.equal((await api.call('ChangeSemaphore', request)).outcome, 'SEMAPHORE_OUTCOME_DONE');
     };
-    return () => Promise.all(changes.map(change));
+    return () => Promise.all([...changes.map(change), use(`${prefix}/forgettable`)]);
   }
 
   /** Lets a lease expire into a cool-down. */
@@ -234,7 +240,7 @@ async function readSnapshot(build: Build, folder: string, lastRevision: string):
     assert.equal(status.lastRevision, lastRevision, `the log of ${name} ends elsewhere`);
     const positions = `the snapshot of ${name} is at ${status.appliedRevision} and its log ends at ${lastRevision}`;
     assert.ok(held('tail/expired'), `the tail was too slow, so repeat on an idle machine: ${positions}`);
-    snapshots.push({ revision: status.appliedRevision, state });
+    snapshots.push({ revision: status.appliedRevision, state, hash: await cluster.stateHash(name) });
   }
   const [first] = snapshots;
   assert.ok(first !== undefined);

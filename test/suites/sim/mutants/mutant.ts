@@ -29,6 +29,7 @@ export interface Mutant extends Patch {
     | 'FAIR'
     | 'FREE'
     | 'WAIT'
+    | 'FORGET'
     | 'COOL'
     | 'MINHOLD'
     | 'REPLAY'

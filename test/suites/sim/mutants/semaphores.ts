@@ -2,7 +2,7 @@ import type { Mutant } from './mutant.js';
 
 const SOURCE = 'docs/internals/waiters.md';
 
-/** Mutants of the command that resizes or deletes a semaphore. */
+/** Mutants of the rules for resizing, deleting and forgetting a semaphore. */
 export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'held-semaphore-loses-slots',
@@ -22,5 +22,54 @@ export const SEMAPHORE_MUTANTS: readonly Mutant[] = [
     rule: 'After growth, an acquire may still name the earlier number of slots.',
     source: SOURCE,
     code: 'REPLAY',
+  },
+  {
+    name: 'resized-semaphore-forgotten',
+    area: 'lease',
+    file: 'src/lease/mutate.ts',
+    text: '  state.forgettable.remove(old);\n',
+    replacement: '',
+    rule: 'A semaphore that an operator has resized is never forgotten.',
+    source: SOURCE,
+    code: 'FORGET',
+  },
+  {
+    name: 'used-semaphore-forgotten',
+    area: 'lease',
+    file: 'src/lease/slots.ts',
+    text: 'return count === 0 && ',
+    replacement: 'return count >= 0 && ',
+    rule: 'A semaphore with a lease or a cool-down is not forgotten.',
+    source: SOURCE,
+  },
+  {
+    name: 'semaphore-forgotten-in-freeze',
+    area: 'lease',
+    file: 'src/lease/semaphore-quota.ts',
+    text: '  if (state.grantsFrozen) return undefined;\n',
+    replacement: '',
+    rule: 'No semaphore is forgotten during a grant freeze.',
+    source: SOURCE,
+    code: 'FORGET',
+  },
+  {
+    name: 'oldest-semaphore-forgotten',
+    area: 'lease',
+    file: 'src/lease/mutate.ts',
+    text: '{ ...table.semaphore, usedAt: state.revision }',
+    replacement: 'table.semaphore',
+    rule: 'The last use decides which semaphore is forgotten.',
+    source: SOURCE,
+    code: 'FORGET',
+  },
+  {
+    name: 'idle-order-lost-at-restart',
+    area: 'lease',
+    file: 'src/lease/load.ts',
+    text: 'if (isIdle(state, table)) state.forgettable.markIdle(',
+    replacement: 'if (isIdle(state, table)) state.forgettable.markInUse(',
+    rule: 'A member that has loaded its records forgets the same semaphores as its peers.',
+    source: SOURCE,
+    code: 'FORGET',
   },
 ];

@@ -16,6 +16,7 @@ import { readers } from './readers.js';
 import { scripted } from './scripted.js';
 import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
+import { tenants } from './tenants.js';
 import { transfer } from './transfer.js';
 
 interface Profile {
@@ -36,6 +37,7 @@ const PROFILES: readonly Profile[] = [
   { name: 'snapshots', weight: 50, apply: snapshots },
   { name: 'minimum holds', weight: 25, apply: minHolds },
   { name: 'readers', weight: 25, apply: (_, drawn) => readers(drawn) },
+  { name: 'tenants', weight: 10, apply: (_, drawn) => tenants(drawn) },
   { name: 'takeover', weight: 4, apply: (_, drawn) => takeover(drawn) },
   ...SCENARIOS.map(scriptedProfile),
 ];

@@ -17,6 +17,7 @@ export function countLeasePaths(
   countReaders(command, state, coverage);
   if (command.type === 'changeSemaphore' && result.type === 'semaphoreChanged')
     coverage.count(`semaphore ${command.action}: ${result.outcome}`);
+  if (state.replaced !== undefined) coverage.count('semaphore forgotten');
   if (command.type === 'limits') {
     coverage.count('limits changed');
     const over = state.waiters.some(({ domain }) => state.queue(domain).length > state.limits.queue);
