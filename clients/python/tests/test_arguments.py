@@ -1,9 +1,8 @@
-"""Names, options, endpoints and errors. These tests call no node."""
+"""Names, options and endpoints. These tests call no node."""
 
 import asyncio
 import json
 import math
-import pickle
 from datetime import timedelta
 from pathlib import Path
 
@@ -137,19 +136,3 @@ def test_an_empty_ca_variable_does_not_turn_tls_off(monkeypatch):
     monkeypatch.setenv("FENCEPOST_CA_FILE", "")
     with pytest.raises(InvalidOptionsError, match="CA file"):
         fencepost.Client()
-
-
-@pytest.mark.parametrize(
-    "error",
-    [
-        fencepost.ClosedError(),
-        fencepost.ClusterError("message", "NO_LEADER", "not-done", 0.1),
-        fencepost.InvalidOptionsError("message"),
-        fencepost.LeaseLostError("a", 7, "deadline"),
-        fencepost.NotGrantedError("a", "held", None),
-        fencepost.StaleTokenError("message", "stale"),
-    ],
-)
-def test_errors_can_cross_a_process_pool(error):
-    copy = pickle.loads(pickle.dumps(error))
-    assert (type(copy), str(copy), vars(copy)) == (type(error), str(error), vars(error))

@@ -1,14 +1,45 @@
 """The errors of the client and of the guards."""
 
-from typing import Any, Literal
+import copy
+import functools
+from collections.abc import Callable
+from typing import Any, Literal, TypeVar, cast
 
 from ._views import LeaseInfo
 
 Outcome = Literal["not-done", "unknown"]
 
+_Init = TypeVar("_Init", bound=Callable[..., None])
+
+
+def _or_message(**placeholders: object) -> Callable[[_Init], _Init]:
+    """Lets a constructor also take a finished message alone. The attributes then get the values of `placeholders`.
+
+    Celery's JSON backend stores only the class and the `args` of an error. If the class rejects those arguments, the
+    task's caller gets a plain `Exception`.
+    """
+
+    def decorate(init: _Init) -> _Init:
+        @functools.wraps(init)
+        def init_or_restore(self: Exception, *args: object, **kwargs: object) -> None:
+            is_message = len(args) == 1 and isinstance(args[0], str) and not kwargs
+            if is_message:
+                Exception.__init__(self, *args)
+                vars(self).update(copy.deepcopy(placeholders))
+            else:
+                init(self, *args, **kwargs)
+
+        return cast(_Init, init_or_restore)
+
+    return decorate
+
 
 class FencepostError(Exception):
-    """The base class of this package's errors."""
+    """The base class of this package's errors.
+
+    Pickle keeps an error whole. Celery's JSON backend keeps only its class and its message. Attributes such as `domain`
+    and `token` are then empty or 0, and the `outcome` of a `ClusterError` is `unknown`.
+    """
 
     retryable: bool = False
     """Whether the same call may succeed later."""
@@ -16,7 +47,7 @@ class FencepostError(Exception):
     """`not-done` if the call had no effect, or `unknown` if it may have taken effect."""
 
     def __reduce__(self) -> tuple[Any, ...]:
-        # Pickle would call the constructor with only the message. A process pool hangs if that fails.
+        # Pickle would call the constructor with only the message, which a subclass may reject. A pool then hangs.
         return type(self).__new__, (type(self), *self.args), self.__dict__
 
 
@@ -29,6 +60,7 @@ class ClosedError(FencepostError):
 
     outcome: Outcome = "unknown"
 
+    @_or_message()
     def __init__(self) -> None:
         super().__init__("The client was closed.")
 
@@ -38,6 +70,7 @@ class AbortedError(FencepostError):
 
     outcome: Outcome = "unknown"
 
+    @_or_message()
     def __init__(self) -> None:
         super().__init__("The acquire was aborted, and its request is withdrawn.")
 
@@ -65,6 +98,7 @@ class UnexpectedResponseError(FencepostError):
 class ClusterError(FencepostError):
     """A node reported an error. `code` is its stable reason, such as `PERMISSION_DENIED`; see docs/errors.md."""
 
+    @_or_message(code="", outcome="unknown", retry_delay=None, revision=0)
     def __init__(
         self, message: str, code: str, outcome: Outcome, retry_delay: float | None = None, revision: int = 0
     ) -> None:
@@ -81,6 +115,7 @@ class ClusterError(FencepostError):
 class NotGrantedError(FencepostError):
     """The domain was not available within `wait`."""
 
+    @_or_message(domain="", reason="unspecified", current=None, retryable=True)
     def __init__(self, domain: str, reason: str, current: LeaseInfo | None) -> None:
         holder = f" {current.holder!r} holds it with token {current.token}." if current else ""
         if current and current.shared:
@@ -97,6 +132,7 @@ class NotGrantedError(FencepostError):
 class LeaseLostError(FencepostError):
     """The lease is no longer held. Stop its work; new work needs a new lease."""
 
+    @_or_message(domain="", token=0, reason="unspecified", by="")
     def __init__(self, domain: str, token: int, reason: str, detail: str = "", by: str = "") -> None:
         super().__init__(f"The lease on {domain} with token {token} is no longer held ({reason}). {detail}".rstrip())
         self.domain = domain
@@ -110,6 +146,7 @@ class LeaseLostError(FencepostError):
 class CompactedError(FencepostError):
     """No node retains the changes that a watch needs next."""
 
+    @_or_message(oldest_revision=0)
     def __init__(self, revision: int, oldest_revision: int, cause: str) -> None:
         super().__init__(
             f"The changes from revision {revision} are not available, because {cause}. "
@@ -122,6 +159,7 @@ class CompactedError(FencepostError):
 class FenceRejectedError(FencepostError):
     """The database rejected the lease. Roll the transaction back, and stop the work of this lease."""
 
+    @_or_message(reason="")
     def __init__(self, message: str, reason: str) -> None:
         super().__init__(message)
         self.reason = reason
@@ -131,10 +169,15 @@ class FenceRejectedError(FencepostError):
 class StaleTokenError(FenceRejectedError):
     """The database has accepted a higher token, so another holder has taken over."""
 
+    @_or_message(reason="stale")
+    def __init__(self, message: str, reason: str) -> None:
+        super().__init__(message, reason)
+
 
 class NoTransactionError(FencepostError):
     """The connection is in autocommit mode and outside a transaction, where a fence would protect nothing."""
 
+    @_or_message()
     def __init__(self) -> None:
         super().__init__(
             "The connection is in autocommit mode, so the fence would end before the next statement. "
@@ -149,6 +192,7 @@ class FenceSetupError(FencepostError):
 class FenceMovedBackError(FencepostError):
     """The store has lost commits, so a stale holder may have written since this lease read."""
 
+    @_or_message()
     def __init__(self, domain: str, reached: int, found: int) -> None:
         super().__init__(
             f"The fence of {domain} has moved back from token {reached} to {found or 'none'}, as after a crash, a "
@@ -166,6 +210,7 @@ class FenceBusyError(FencepostError):
 class WorkTimeoutError(FencepostError):
     """The block of `fenced` exceeded its limit. The connection may be closed."""
 
+    @_or_message()
     def __init__(self, limit: float) -> None:
         super().__init__(
             f"The fenced work did not finish within its limit of {limit:g} s, and was rolled back. Shorten the work, "
@@ -176,6 +221,7 @@ class WorkTimeoutError(FencepostError):
 class SharedLeaseError(FencepostError):
     """Fenced work tried to write under a shared lease."""
 
+    @_or_message()
     def __init__(self) -> None:
         super().__init__("The lease is shared, so its work may only read. Acquire an exclusive lease to write.")
 
@@ -183,6 +229,7 @@ class SharedLeaseError(FencepostError):
 class OpenTransactionError(FencepostError):
     """`fenced` or `migrate` found a transaction that it must not end. That transaction is unchanged."""
 
+    @_or_message()
     def __init__(self) -> None:
         super().__init__(
             "This call needs its own transaction, but the connection is in a transaction block or may have uncommitted "
@@ -197,6 +244,7 @@ class LeftTransactionError(FencepostError):
 
     outcome: Outcome = "unknown"
 
+    @_or_message()
     def __init__(self) -> None:
         super().__init__(
             "The work left its fenced transaction by a commit, a rollback or an error that it ignored. Some of its "
@@ -213,6 +261,7 @@ class RedisCommandError(FencepostError):
 
     outcome: Outcome = "unknown"
 
+    @_or_message(replies=[])
     def __init__(self, reply: str, replies: list[Any]) -> None:
         super().__init__(
             f"Command {len(replies) + 1} failed: {reply}. The {len(replies)} before it ran and were not rolled back. "

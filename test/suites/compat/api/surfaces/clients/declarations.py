@@ -22,7 +22,9 @@ def alternatives(annotation: ast.expr | None) -> list[str]:
 
 def function_facts(name: str, node: Function) -> Iterator[str]:
     yield f"{name} is {'async' if isinstance(node, ast.AsyncFunctionDef) else 'sync'}"
-    yield from (f"{name} is a {ast.unparse(each)}" for each in node.decorator_list)
+    decorators = map(ast.unparse, node.decorator_list)
+    # A private decorator is no promise to programs.
+    yield from (f"{name} is a {each}" for each in decorators if not each.startswith("_"))
     if node.returns:
         yield f"{name} returns {ast.unparse(node.returns)}"
     args = node.args
