@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
 import { NO_KUBERNETES } from '../../../support/third-party/control-plane.js';
 import { filesIn, issuedIn, SERVER, writeCertificateFiles } from '../../../support/certificates.js';
 import { FULL_TAG } from '../../../support/gate.js';
@@ -72,14 +72,36 @@ function named(variable: string, port: Subject['port']): Candidate[] {
 
 const OTHERS = [...named('FENCEPOST_GRPC_ADAPTER', 'clientAddress'), ...named('FENCEPOST_HTTP_ADAPTER', 'apiAddress')];
 const CANDIDATES = OTHERS.length > 0 ? OTHERS : OURS;
+const INCOMPLETE = 'the adapter is not complete';
 
 const subjects = new Map<string, Subject>();
+/** The subjects whose adapters have the commands of all features. */
+const completeSubjects = new Map<string, Subject>();
 let cluster: ProcessCluster;
 
 beforeAll(async () => {
   for (const { name, missing, build } of CANDIDATES) if (missing === undefined) subjects.set(name, await build());
   built.push((cluster = await ProcessCluster.started({ config: { apiHosts: ['nodes.test'] } })));
+  for (const [name, subject] of subjects)
+    if (OTHERS.length === 0 || (await isComplete(subject))) completeSubjects.set(name, subject);
 });
+
+async function isComplete(subject: Subject): Promise<boolean> {
+  await using stage = await Stage.start(cluster, subject);
+  return stage.adapter.isComplete;
+}
+
+/** Runs a scenario that the clients share, with those that are `able` to. It passes only if no client was left out. */
+async function withEveryClient<T>(
+  context: TestContext,
+  able: ReadonlyMap<string, T>,
+  scenario: (clients: T[]) => Promise<void>,
+): Promise<void> {
+  if (able.size > 0) await scenario([...able.values()]);
+  const leftOut = CANDIDATES.filter(({ name }) => !able.has(name));
+  const reasons = leftOut.map(({ name, missing = INCOMPLETE }) => `${name}: ${missing}`);
+  context.skip(leftOut.length > 0, reasons.join('; '));
+}
 
 afterAll(async () => {
   for (const each of built) await each[Symbol.asyncDispose]();
@@ -147,31 +169,30 @@ for (const tls of [true, false])
 
     beforeAll(async () => {
       const { nodes, secure } = tls ? await startSecure() : { nodes: cluster, secure: undefined };
-      for (const [name, subject] of subjects) {
+      for (const [name, subject] of completeSubjects) {
         const stage = await Stage.start(nodes, subject, { secure });
         built.unshift(stage);
-        if (stage.adapter.isComplete) stages.set(name, stage);
+        stages.set(name, stage);
       }
     });
 
     const { oneGroup, ...single } = features;
     describe.each(Object.entries(single))('%s', (_, feature) => {
-      it.concurrent.for(CANDIDATES)('$name', async ({ name, missing = 'the adapter is not complete' }, context) => {
+      it.concurrent.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
         await feature(stages.get(name) ?? context.skip(missing));
       });
     });
 
     for (const { rule, scenario, full } of tls ? GROUP_RULES : [])
       describe(`groups: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
-        it.concurrent.for(CANDIDATES)('$name', async ({ name, missing = 'the adapter is not complete' }, context) => {
+        it.concurrent.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
           await scenario(stages.get(name) ?? context.skip(missing));
         });
       });
 
     // Each client has two workers, so that each both gives up shards and takes them over.
     it('workers of all clients share one group', async (context) => {
-      context.skip(stages.size === 0, 'no adapter is complete');
-      await oneGroup([...stages.values(), ...stages.values()]);
+      await withEveryClient(context, stages, (clients) => oneGroup([...clients, ...clients]));
     });
   });
 
@@ -191,33 +212,35 @@ describe('groups: optional leases yield to a full quota', { tags: [FULL_TAG] }, 
 
 for (const { rule, scenario, full } of STOPPING)
   describe.concurrent(`stopping: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
-    it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
-      await using stage = await Stage.start(cluster, subjects.get(name) ?? context.skip(missing));
-      context.skip(!stage.adapter.isComplete, 'the adapter is not complete');
+    it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
+      await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
       await scenario(stage);
     });
   });
 
 describe.concurrent.each(TAKEOVER)('takeover: $rule', ({ scenario }) => {
-  it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
-    await using stage = await Stage.start(cluster, subjects.get(name) ?? context.skip(missing));
-    context.skip(!stage.adapter.isComplete, 'the adapter is not complete');
+  it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
+    await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
     await scenario(stage, cluster);
   });
 });
 
-it("takeover: every client keeps its lease through a node's restart", () => nodeRestart([...subjects.values()]));
+it("takeover: every client keeps its lease through a node's restart", (context) =>
+  withEveryClient(context, completeSubjects, nodeRestart));
 
-it('takeover: every client warns once of an old cluster', () => oldCluster([...subjects.values()]));
+it('takeover: every client warns once of an old cluster', (context) =>
+  withEveryClient(context, completeSubjects, oldCluster));
 
-it('takeover: every client replaces a killed holder over TLS', { tags: [FULL_TAG] }, async () => {
-  const { nodes, secure } = await startSecure();
-  const variables = { FENCEPOST_CA_FILE: secure.caFile, FENCEPOST_BEARER_TOKEN: secure.bearerToken };
-  for (const subject of subjects.values()) {
-    await using stage = await Stage.start(nodes, subject, { secure });
-    if (stage.adapter.isComplete) await secureSuccessor(stage, subject, variables);
-  }
-});
+it('takeover: every client replaces a killed holder over TLS', { tags: [FULL_TAG] }, (context) =>
+  withEveryClient(context, completeSubjects, async (clients) => {
+    const { nodes, secure } = await startSecure();
+    const variables = { FENCEPOST_CA_FILE: secure.caFile, FENCEPOST_BEARER_TOKEN: secure.bearerToken };
+    for (const subject of clients) {
+      await using stage = await Stage.start(nodes, subject, { secure });
+      await secureSuccessor(stage, subject, variables);
+    }
+  }),
+);
 
 describe.concurrent('the suite catches a client', () => {
   it.for([
@@ -242,7 +265,8 @@ describe.concurrent('the suite catches a client', () => {
       scenario: scenarios.lostAcquireResponse,
       message: 'not_granted',
     },
-  ])('$bug', async ({ patch, scenario, message }) => {
+  ])('$bug', async ({ patch, scenario, message }, context) => {
+    context.skip(OTHERS.length > 0, 'the test runs only the TypeScript client');
     await using broken = await patchedPackage(patch);
     await using stage = await Stage.start(cluster, typescript(broken.path));
     await expect(scenario(stage)).rejects.toThrow(message);
@@ -252,16 +276,17 @@ describe.concurrent('the suite catches a client', () => {
 it('every client keeps its lease and its watch through new service-account tokens and a restart of their issuer', async (context) => {
   context.skip(OTHERS.length > 0, 'the scenario needs watches, elections and credential files');
   context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
-  await serviceAccounts([...subjects.values()]);
+  await withEveryClient(context, subjects, serviceAccounts);
 });
 
 it('every client keeps the pace of a node with many clients', async (context) => {
   context.skip(OTHERS.length > 0, 'the scenario needs liveness checks');
-  await largeFleet([...subjects.values()]);
+  await withEveryClient(context, subjects, largeFleet);
 });
 
-it('every client keeps its lease and its wait through a leader kill', async () => {
-  const stages = await Promise.all([...subjects.values()].map((subject) => Stage.start(cluster, subject)));
-  built.unshift(...stages);
-  await scenarios.leaderKill(cluster, stages);
-});
+it('every client keeps its lease and its wait through a leader kill', (context) =>
+  withEveryClient(context, subjects, async (clients) => {
+    const stages = await Promise.all(clients.map((subject) => Stage.start(cluster, subject)));
+    built.unshift(...stages);
+    await scenarios.leaderKill(cluster, stages);
+  }));

@@ -141,11 +141,10 @@ export async function nodeRestart(subjects: readonly Subject[]): Promise<void> {
   await using cluster = await ProcessCluster.started({ nodes: 1 });
   const stages = await Promise.all(subjects.map((subject) => Stage.start(cluster, subject)));
   try {
-    const complete = stages.filter(({ adapter }) => adapter.isComplete);
-    const held = await Promise.all(complete.map(async (stage) => ({ stage, lease: await hold(stage, GRACE_MS) })));
+    const held = await Promise.all(stages.map(async (stage) => ({ stage, lease: await hold(stage, GRACE_MS) })));
     await cluster.kill(cluster.node());
     cluster.start(cluster.node());
-    await Promise.all([cluster.untilAllServe(), ...complete.map(untilLifeline)]);
+    await Promise.all([cluster.untilAllServe(), ...stages.map(untilLifeline)]);
     await Promise.all(
       held.map(async ({ stage, lease }) => {
         await witness(stage, cluster);
@@ -165,7 +164,6 @@ export async function oldCluster(subjects: readonly Subject[]): Promise<void> {
     subjects.map(async (subject) => {
       await using stage = await Stage.start(cluster, subject);
       const { adapter, domain, links } = stage;
-      if (!adapter.isComplete) return;
       await hold(stage, GRACE_MS);
       await granted(adapter.send('acquire', { domain: `${domain}/2`, ...TERMS, crashGraceMs: GRACE_MS }));
       for (const link of links) link.hasCarried = false;
