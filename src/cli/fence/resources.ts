@@ -5,6 +5,7 @@ import { mysql } from '../../guard/mysql/admin/store.js';
 import { postgres } from '../../guard/postgres/admin/store.js';
 import { redis } from '../../guard/redis/admin/store.js';
 import { sqlite } from '../../guard/sqlite/admin/store.js';
+import { withoutDriverName } from '../arguments/database-address.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';
 
@@ -69,8 +70,7 @@ function parseResource(
   source: string,
   kinds: readonly ResourceKind[],
 ): Resource | undefined {
-  // SQLAlchemy and Rails name their driver in the scheme, as in `postgresql+psycopg2:` and `mysql2:`.
-  const address = given.replace(/^(postgres|postgresql|mysql|mariadb)\+\w+:/, '$1:').replace(/^mysql2:/, 'mysql:');
+  const address = withoutDriverName(given);
   const scheme = /^([a-z][a-z0-9+.-]*):/.exec(address)?.[1];
   const kind = kindOf(scheme);
   if (kind !== undefined && kinds.includes(kind)) {

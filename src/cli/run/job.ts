@@ -2,6 +2,7 @@
 import { constants } from 'node:os';
 import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
 import type { OptionSpec } from '../arguments/command.js';
+import { withoutDriverName } from '../arguments/database-address.js';
 import type { Input } from '../arguments/input.js';
 
 /** The default of `--kill-after-ms`, as a fraction of the TTL. */
@@ -20,6 +21,11 @@ export const TTL_OPTION: OptionSpec = {
 
 /** The flags that need a command. */
 export const JOB_OPTIONS: readonly OptionSpec[] = [
+  {
+    flag: 'fence',
+    value: 'URL',
+    about: "raise the fence in this PostgreSQL database, and give the lease to the command's connections",
+  },
   { flag: 'signal', value: 'NAME', about: 'signal sent to the command when the lease is lost (default SIGTERM)' },
   {
     flag: 'kill-after-ms',
@@ -39,6 +45,8 @@ export interface Job {
   readonly stopSignal: NodeJS.Signals;
   readonly killAfterMs: number;
   readonly timeLimitMs: number | undefined;
+  /** The address of the database that checks the lease of the command's connections. */
+  readonly fence: string | undefined;
 }
 
 /** Reads {@link JOB_OPTIONS} for `command`, which runs under a lease of `ttlMs`. */
@@ -56,7 +64,19 @@ export function readJob(input: Input, command: readonly string[], ttlMs = DEFAUL
       `--kill-after-ms must be at most a third of the TTL (${most}), not ${killAfterMs}; lower it or raise --ttl-ms`,
     );
   const timeLimitMs = input.integer('time-limit-ms', 1, MAX_TIME_LIMIT_MS);
-  return { command, stopSignal: name as NodeJS.Signals, killAfterMs, timeLimitMs };
+  return { command, stopSignal: name as NodeJS.Signals, killAfterMs, timeLimitMs, fence: readFence(input) };
+}
+
+/** Errors never quote the address, because it may contain a password. */
+function readFence(input: Input): string | undefined {
+  const given = input.text('fence');
+  if (given === undefined) return undefined;
+  const address = withoutDriverName(given);
+  if (!/^postgres(?:ql)?:\/\//.test(address))
+    input.addProblem('--fence must be postgres://USER@HOST:PORT/DATABASE; other databases need a guard in the program');
+  else if (!URL.canParse(address)) input.addProblem('--fence is not a URL; write special characters as %XX');
+  if (input.has('shared')) input.addProblem('--fence cannot be combined with --shared, because a reader may not write');
+  return address;
 }
 
 /** Works like {@link readJob}, but returns undefined if `command` is empty. */
@@ -77,7 +97,7 @@ export const RUN_EXIT = {
   notGranted: 123,
   /** The lease was lost, or was about to be, before the command ended; or its time limit passed. */
   lost: 124,
-  /** The cluster was unreachable or returned an error. */
+  /** The cluster or the database of `--fence` was unreachable or returned an error. */
   failed: 125,
   notExecutable: 126,
   notFound: 127,

@@ -21,13 +21,16 @@ when the command and its descendants have exited. These signals are forwarded to
 ${FORWARDED.join(', ')}.
 On Linux the command keeps the terminal and the open descriptors. Under nohup it survives a hang-up.
 
+With --fence, the command needs no change: it gets the lease in PGOPTIONS, and the protected tables of that database
+check it with each write. The command connects with its own settings, and must not use a pooler such as PgBouncer.
+
 If renewals fail, --signal is sent --kill-after-ms before the lease's safe deadline, so that SIGKILL arrives in time.
 If an operator ends the lease, the signal is sent as soon as the loss is detected.
 If this process dies, even by SIGKILL, a watchdog process stops the command in the same way. It then releases
 the lease, unless that has a cool-down.
 Ctrl-Z also suspends the renewals: a command that is still suspended at the deadline gets SIGKILL.`,
   exitCodes: `Exit codes: the command's own; ${RUN_EXIT.signalled}+N signal N ended the command or the wait for the lease; ${RUN_EXIT.notGranted} not granted;
-${RUN_EXIT.lost} the lease was lost or the time limit passed; ${RUN_EXIT.failed} the cluster was unreachable or returned an error;
+${RUN_EXIT.lost} the lease was lost or the time limit passed; ${RUN_EXIT.failed} the cluster or the database was unreachable or returned an error;
 ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} the command was not found; ${EXIT.usage} usage error, nothing was run.`,
   async run(input, io) {
     const command = input.afterDashes();

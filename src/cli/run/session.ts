@@ -6,6 +6,8 @@ import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import type { Client } from '../../client/client.js';
 import { FencepostError, type LeaseLostError, NotGrantedError, READER_RULES } from '../../client/errors.js';
 import { giveUp, type Lease, releaseRefOf, renewalDenialOf } from '../../client/lease/lease.js';
+import { ResourceError } from '../../guard/admin/resource-error.js';
+import { leaseVariables } from '../../guard/postgres/admin/lease-option.js';
 import { connectClient } from '../connection/connect-client.js';
 import type { ConnectionSettings } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
@@ -18,6 +20,7 @@ import { Signals } from '../supervise/signals.js';
 import { type Outcome, supervise } from '../supervise/supervise.js';
 import { readTerminal } from '../supervise/terminal.js';
 import { Watchdog } from '../../watchdog/watchdog.js';
+import { FencedDatabase } from './fence.js';
 import { type Job, RUN_EXIT } from './job.js';
 import { warnOfExpiry } from './token-expiry.js';
 import { showWaiting } from './waiting.js';
@@ -122,15 +125,60 @@ export class Session {
 
   /**
    * Prepares one run of `job`, before the lease is requested. Returns the function that runs it under that lease, or an
-   * exit code if the watchdog did not start. Each run has its own watchdog, because a watchdog keeps its last orders.
+   * exit code if the job cannot run. Each run has its own watchdog, because a watchdog keeps its last orders.
    */
   async prepare(job: Job, { coolDownMs }: AcquireArgs): Promise<((lease: Lease) => Promise<Ending>) | number> {
     const watchdog = new Watchdog(this.#options.name);
     this.#watchdog = watchdog;
     const problem = await watchdog.started;
     if (this.interrupted.aborted) return this.interruptedCode;
-    if (problem === undefined) return (lease) => this.#run(lease, job, watchdog, coolDownMs);
-    this.say(`The watchdog process did not start (${problem}), so the command was not run.`);
+    if (problem !== undefined) {
+      this.say(`The watchdog process did not start (${problem}), so the command was not run.`);
+      return RUN_EXIT.failed;
+    }
+    const run = (lease: Lease): Promise<Ending> => this.#run(lease, job, watchdog, coolDownMs);
+    if (job.fence === undefined) return run;
+
+    const database = new FencedDatabase(job.fence, this.#options.connection.timeoutMs, this.#io);
+    try {
+      await database.check(this.interrupted);
+    } catch (error) {
+      return this.#reportDatabase(error);
+    }
+    return async (lease) => {
+      const failure = await this.#raiseFence(database, lease);
+      if (failure === undefined) return await run(lease);
+      watchdog.close();
+      return failure;
+    };
+  }
+
+  /** Returns undefined if the command may start. */
+  async #raiseFence(database: FencedDatabase, lease: Lease): Promise<Ending | undefined> {
+    try {
+      const warnings = await database.raise(lease, AbortSignal.any([this.interrupted, lease.signal]));
+      warnings.forEach(this.say);
+      return undefined;
+    } catch (error) {
+      if (this.interrupted.aborted || !(await this.#hasEnded(lease)))
+        return { code: this.#reportDatabase(error), lost: false };
+      this.say('The lease was lost before the command could start.');
+      return { code: RUN_EXIT.lost, lost: true };
+    }
+  }
+
+  /** The database can know of a successor before the next renewal does. */
+  async #hasEnded(lease: Lease): Promise<boolean> {
+    if (lease.state === 'lost') return true;
+    const state = await this.client.verify(lease.domain, lease.token).catch(() => undefined);
+    return state?.current === false;
+  }
+
+  #reportDatabase(error: unknown): number {
+    if (!(error instanceof ResourceError)) throw error;
+    if (this.interrupted.aborted) return this.interruptedCode;
+    printFailure(this.#io, false, this.#options.name, error);
+    this.say('The command was not run.');
     return RUN_EXIT.failed;
   }
 
@@ -149,7 +197,7 @@ export class Session {
     const words = ['release', ...this.#options.connection.flags, '--', domain, String(token)];
     const outcome = await supervise(lease, {
       ...job,
-      environment: environmentOf(lease, this.#io),
+      environment: environmentOf(lease, job, this.#io),
       descriptors: this.#descriptors,
       sharesGroup: this.#terminal.sharesGroup,
       watchdog,
@@ -204,9 +252,10 @@ export class Session {
   }
 }
 
-function environmentOf(lease: Lease, io: Io): NodeJS.ProcessEnv {
+function environmentOf(lease: Lease, job: Job, io: Io): NodeJS.ProcessEnv {
   return {
     ...io.environment,
+    ...(job.fence === undefined ? {} : leaseVariables(lease, io.environment)),
     FENCING_DOMAIN: lease.domain,
     FENCING_TOKEN: String(lease.token),
     FENCING_CLUSTER: lease.cluster,

@@ -1,4 +1,4 @@
-import { type Call, FORBIDDEN, type History, isAcknowledged } from './history.js';
+import { type Call, FORBIDDEN, type History, isAcknowledged, PROGRAMS } from './history.js';
 
 /** The errors of contention, and those that a call brings upon itself. */
 const EXPECTED = /stale|serialize|concurrently|snapshot|deadlock|blocked all|has changed since|the work failed/i;
@@ -28,21 +28,24 @@ export function violationsOf({ calls, outages, ledger }: History): string[] {
     const allRows = kind === 'read' || kind === 'prune' ? 0 : call.leases.length;
     const possibleRows = interrupted ? [0, allRows] : [done ? allRows : 0];
     if (!possibleRows.includes(rows)) report('atomicity', `has committed ${rows} rows`);
-    const admitted = isAcknowledged(call) || call.reads.length > 0;
+    // No fence checks the reads of a program, so they count only if its write has passed.
+    const isProgram = PROGRAMS.some((each) => each === kind);
+    const reads = isProgram && !done ? [] : call.reads;
+    const admitted = isAcknowledged(call) || reads.length > 0;
     if (admitted && calls.some((other) => hasOvertaken(other, call)))
       report('durability', 'passed a fence after the acknowledgement of a higher token');
     // The work sees every commit of earlier holders, and none follows. That holds even if the work then fails, unless
     // a crash takes a raise that the guard could not flush.
     const flushed = done || (kind === 'throw' && !interrupted);
-    const bindingReads = flushed || nextOutage === undefined ? call.reads : [];
+    const bindingReads = flushed || nextOutage === undefined ? reads : [];
     for (const { lease, earlier } of bindingReads) {
       const final = ledger.filter(({ domain, token }) => domain === lease.domain && token < lease.token).length;
       if (final !== earlier) report('read', `saw ${earlier} of ${final} rows below token ${lease.token}`);
     }
     if (outcome.includes('stale') && !calls.some((other) => mayOvertake(other, call)))
       report('progress', 'had no successor');
-    if (!done && !interrupted && kind !== 'disconnect' && !EXPECTED.test(outcome))
-      report('progress', 'had no reason to fail');
+    const mustFail = kind === 'disconnect' || kind === 'unraised program';
+    if (!done && !interrupted && !mustFail && !EXPECTED.test(outcome)) report('progress', 'had no reason to fail');
   }
   return violations;
 }

@@ -13,10 +13,13 @@ export const FORBIDDEN = [...INTRUDERS, 'evasion'] as const;
 const HOLDERS = ['fenced', 'fenced', 'two leases', 'read', 'throw', 'disconnect', 'write', 'run', 'advance'] as const;
 const KINDS = [...HOLDERS, ...HOLDERS, ...INTRUDERS, 'prune', 'overtaken'] as const;
 const KINDS_WITH_EVASIONS = [...KINDS, 'evasion', 'evasion', 'evasion', 'evasion'] as const;
+/** Autocommit programs whose connection carries the lease. Nobody has raised the fence for the second. */
+export const PROGRAMS = ['program', 'unraised program'] as const;
+const KINDS_WITH_PROGRAMS = [...KINDS, ...PROGRAMS] as const;
 
 /** The times are ticks of one counter, which also gives the tokens. */
 export interface Call {
-  readonly kind: (typeof KINDS_WITH_EVASIONS)[number] | 'crash';
+  readonly kind: (typeof KINDS_WITH_EVASIONS | typeof PROGRAMS)[number] | 'crash';
   /** The leases whose domains the call writes, and those that it may present. */
   readonly leases: readonly Lease[];
   readonly offered: readonly [Lease, Lease];
@@ -127,13 +130,19 @@ export async function runHistory(subject: Subject, seed: number, { crashes = fal
   async function worker(random: Random): Promise<void> {
     for (let count = 0; count < CALLS; count++) {
       if (calls.length >= crashAfterCalls) await (recovery ??= crash().then(probeFences));
-      const kind = pick(random, subject.evasions === undefined ? KINDS : KINDS_WITH_EVASIONS);
+      const kind = pick<Call['kind']>(
+        random,
+        subject.program === undefined ? KINDS_WITH_EVASIONS : KINDS_WITH_PROGRAMS,
+      );
       const [first, second] = pick(random, ['ab', 'ba', 'ac']);
       const [lease, other] = [leaseOn(random, `${prefix}${first}`), leaseOn(random, `${prefix}${second}`)];
       const own = createRandom(nextUint32(random));
       // The first writer of a domain chooses its issuer.
       const used = calls.some((each) => each.reads[0]?.lease.domain === lease.domain && each.outcome === 'done');
-      if (kind !== 'other issuer' || used)
+      if (kind === 'unraised program') {
+        // No other call gets this lease, and so none raises the fence for it.
+        await record(own, kind, { ...lease, token: BigInt(++clock) });
+      } else if (kind !== 'other issuer' || used)
         await record(own, kind, kind === 'overtaken' ? grant(`${prefix}d`) : lease, { other });
     }
   }
@@ -199,6 +208,9 @@ async function perform(subject: Subject, random: Random, call: Call, means: Mean
       return guard.run(lease, (query) => pause().then(() => write(query)));
     case 'advance':
       return statements(...subject.begin(level), subject.advance(lease), insert, 'commit');
+    case 'program':
+    case 'unraised program':
+      return subject.program?.(lease, call.kind === 'program', work);
     case 'overtaken':
       // A framework's transaction can take its snapshot long before the fence.
       return subject.session(async (query) => {

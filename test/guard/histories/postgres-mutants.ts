@@ -25,6 +25,12 @@ export const POSTGRES_MUTANTS: Mutants = {
   'a domain stays admitted after its claim has changed': [
     ["case when claim ->> 'status' = 'applied' then domain end", 'domain'],
   ],
+  "a write raises the fence for its connection's lease": [
+    ['if presented <= coalesce(highest, (fencing.floor_of(domain)).token - 1) then', 'if true then'],
+  ],
+  "a connection's stale lease passes": [
+    ['try_advance(domain, presented, lease[3]', 'try_advance(domain, highest, lease[3]'],
+  ],
   'any role may use maintenance': [["pg_has_role(writer, c.relowner, 'usage')", 'true']],
   'floors are ignored': [['if absent then old := fencing.floor_of(try_advance.domain); end if;', '']],
   'the floor is the lowest pruned token': [['greatest(max(d.token) + 1, old.token)', 'least(min(d.token), old.token)']],

@@ -1,5 +1,8 @@
+import { leaseVariables } from '../../../src/guard/postgres/admin/lease-option.js';
+import { ProgramFence } from '../../../src/guard/postgres/admin/program-fence.js';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
+import { FOLDER } from '../../cli/fence/support.js';
 import { newPool, type PostgresServer } from '../../support/third-party/postgres.js';
 import { COLUMNS, INDEX, LIMIT_MS, prune, requireApplied, rowsOf, type Subject } from './subjects.js';
 
@@ -38,6 +41,21 @@ export async function onPostgres(server: PostgresServer, schema: string): Promis
           connection.release();
         });
       }
+    },
+    async program(held, raises, work) {
+      const lease = { ...held, issuer: `fencepost:${held.cluster}` };
+      const address = `postgres://${name}@127.0.0.1:${server.connection.port}/${name}`;
+      if (raises) {
+        const fence = new ProgramFence(address, { folder: FOLDER, timeoutMs: LIMIT_MS }, {});
+        await fence
+          .open()
+          .then(() => fence.raise(lease, LIMIT_MS))
+          .finally(() => fence.close());
+      }
+      // The connection has no mark, so no successor ends it: the fence alone must stop its writes.
+      const own = newPool({ connectionString: address, options: leaseVariables(lease, {}).PGOPTIONS });
+      own.on('connect', (connection) => connection.on('error', () => undefined));
+      await work(rowsOf(own)).finally(() => own.end());
     },
     crash: () => server.crashAndRecover(),
     prune: (prefix) => prune(postgres, `postgres://postgres@127.0.0.1:${server.connection.port}/${name}`, prefix),

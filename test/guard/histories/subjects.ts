@@ -32,6 +32,8 @@ export interface Subject extends AsyncDisposable {
   crash(): Promise<void>;
   /** Lends a connection, and then rolls it back. */
   session<T>(work: (query: Query) => Promise<T>): Promise<T>;
+  /** Runs `work` on a connection that carries the lease. With `raises`, it first does what `run --fence` does. */
+  program?(lease: Lease, raises: boolean, work: Work): Promise<unknown>;
   prune(prefix: string): Promise<unknown>;
   begin(level: Level): string[];
   advance(lease: Lease): string;

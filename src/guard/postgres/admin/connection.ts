@@ -24,7 +24,8 @@ export class PostgresConnection {
   readonly #timeoutMs: number;
   #inTransaction = false;
 
-  constructor(address: string, { folder, timeoutMs }: OpenOptions) {
+  /** `serverOptions` replaces the variable `PGOPTIONS`. */
+  constructor(address: string, { folder, timeoutMs }: OpenOptions, serverOptions?: string) {
     const { Client } = loadDriver('pg', folder) as { readonly Client?: new (config: object) => Client };
     if (Client === undefined) throw unusableDriverError('pg', 'it has no Client');
     this.#timeoutMs = timeoutMs;
@@ -32,6 +33,7 @@ export class PostgresConnection {
       connectionString: address,
       connectionTimeoutMillis: timeoutMs,
       application_name: 'fencepost fence',
+      options: serverOptions,
     });
     const { protocol, host, pathname } = new URL(address);
     this.displayAddress = `${protocol}//${host}${pathname}`;

@@ -93,6 +93,11 @@ export async function buildGuardAdapter({ race } = { race: true }): Promise<Temp
   return built((folder) => run([...BUILD, join(folder, 'program'), `-race=${race}`, './adapter'], DRIVER_TESTS));
 }
 
+/** Builds a program that runs its arguments as statements through pgx. `path` is the executable. */
+export async function buildPgxProgram(): Promise<Temporary> {
+  return built((folder) => run([...BUILD, join(folder, 'program'), './statements'], DRIVER_TESTS));
+}
+
 /** Builds that adapter with other versions of its modules, and with one more source file. */
 export async function buildGuardAdapterWith(modules: readonly string[], source = 'package main'): Promise<Temporary> {
   return built(async (folder) => {
