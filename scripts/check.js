@@ -23,6 +23,9 @@ checkNode();
 install();
 // The type check needs the declarations of the database drivers.
 if (!installServers()) process.exit(1);
+// The BullMQ example has its own dependencies, so that `npm start` and `npm test` need not install them.
+const example = spawnSync(...npm(['install', '--prefix', 'examples/bullmq']), { cwd: root, stdio: 'inherit' });
+if (example.status !== 0) process.exit(1);
 const failed = CHECKS.filter((check) => {
   console.log(`— ${check}`);
   const { status } = spawnSync(...npm(['run', '--silent', `check:${check}`]), { cwd: root, stdio: 'inherit' });

@@ -15,7 +15,7 @@ const NO_SKIPS = { FENCEPOST_FORBID_SKIPS: '1' };
  */
 const PARTS = new Map([
   ['containers', () => vitest(['test/suites/deploy/docker/attack'], { ...NO_SKIPS, FENCEPOST_LEADER_KILLS: '50' })],
-  ['languages', () => vitest(['test/suites/examples'], { ...NO_SKIPS, FENCEPOST_HOLD_SECONDS: '60' })],
+  ['languages', () => vitest(['test/suites/examples/languages'], { ...NO_SKIPS, FENCEPOST_HOLD_SECONDS: '60' })],
   ['drill', () => vitest(['test/cli/drill/mistakes'], { ...NO_SKIPS, FENCEPOST_DRILL_TABLE: 'full' })],
   ['endurance', () => vitest(['--project=soak', 'test/guard/outbox/endurance'], NO_SKIPS)],
   ['history', () => vitest(['test/history/incidents'], { ...NO_SKIPS, FENCEPOST_HISTORY_GRANTS: '1000000' })],

@@ -1,6 +1,7 @@
 """Leases in the workers of real application servers."""
 
 import importlib.metadata
+import json
 import os
 import re
 import signal
@@ -60,11 +61,23 @@ app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out
 """
 
 
-def test_the_celery_beat_recipe_runs_the_task_of_two_schedulers_once(tmp_path):
+def test_the_celery_beat_recipe_runs_the_task_of_two_schedulers_once(tmp_path, domain):
     page = (Path(__file__).parents[3] / "docs/guides/coming-from.md").read_text()
-    (tmp_path / "tasks.py").write_text(
-        re.search(r"### Celery beat.*?```python\n(.*?)```", page, re.S)[1] + FAST_SCHEDULE
-    )
+    log = run_two_schedulers(page, tmp_path, domain)
+    assert log.count("report under token") == 1
+    assert log.count("succeeded") == 1
+
+
+def test_the_released_celery_beat_recipes_still_run_the_task_once(tmp_path_factory, domain):
+    for version, page in json.loads(os.environ["RELEASED_PAGES"]).items():
+        log = run_two_schedulers(page, tmp_path_factory.mktemp("beat"), f"{domain}/{version}")
+        assert log.count("report under token") == 1, version
+
+
+def run_two_schedulers(page, tmp_path, domain):
+    """Runs the page's recipe on two hosts until each has ended a task, and returns their logs."""
+    recipe = re.search(r"### Celery beat.*?```python\n(.*?)```", page, re.S)[1]
+    (tmp_path / "tasks.py").write_text(recipe.replace("jobs/report", domain) + FAST_SCHEDULE)
     (tmp_path / "queue").mkdir()
     command = [sys.executable, "-m", "celery", "--app=tasks", "worker", "--beat", "--concurrency=1", "--loglevel=info"]
     logs, hosts = [tmp_path / "a.log", tmp_path / "b.log"], []
@@ -74,9 +87,9 @@ def test_the_celery_beat_recipe_runs_the_task_of_two_schedulers_once(tmp_path):
             own = [f"--logfile={log}", f"--schedule={log.stem}", f"--hostname={log.stem}"]
             environment = {**os.environ, "FENCEPOST_ENDPOINTS": ENDPOINTS}
             hosts.append(subprocess.Popen([*command, *own], cwd=tmp_path, env=environment, start_new_session=True))
-        until(lambda: all("succeeded" in log.read_text() for log in logs))
+        until(lambda: all(re.search("succeeded|raised expected", log.read_text()) for log in logs))
     finally:
         for host in hosts:
             os.killpg(host.pid, signal.SIGKILL)
             host.wait()
-    assert sum(log.read_text().count("report under token") for log in logs) == 1
+    return "".join(log.read_text() for log in logs)

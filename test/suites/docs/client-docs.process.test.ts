@@ -31,7 +31,7 @@ console.log((await memoryFence({}).open(lease)).status, await client.release(lea
 await client.close();`;
 
 /** The tests of these guides assemble one application from several blocks, and run only today's. */
-const ASSEMBLED_GUIDES = ['adopt', 'coming-from', 'migrations', 'spring', 'telemetry'];
+const ASSEMBLED_GUIDES = ['adopt', 'coming-from', 'migrations', 'one-job-per-key', 'spring', 'telemetry'];
 
 describe('programs of earlier releases', () => {
   it.for(RELEASES)("the examples in the client's manual of $version run unchanged", async (release, context) => {
@@ -50,7 +50,9 @@ describe('programs of earlier releases', () => {
   });
 
   it.for(ASSEMBLED_GUIDES)('the guide %s has no released program that goes untested', async (guide) => {
-    const editions = await editionsOf(`docs/guides/${guide}.md`, 'js', 'ts', 'python', 'go', 'java');
+    // The Python client's tests run every edition of the Celery recipe.
+    const python = guide === 'coming-from' ? [] : ['python'];
+    const editions = await editionsOf(`docs/guides/${guide}.md`, 'js', 'ts', 'go', 'java', ...python);
     const versions = editions.map(({ version }) => version);
     expect(versions, "make the guide's test run every result of editionsOf").toEqual([TODAY]);
   });

@@ -25,7 +25,7 @@ export interface Example {
 }
 
 /** Returns the `sh` code blocks in the README of a subfolder of {@link FOLDER}. */
-function commandsIn(folder: string): string[] {
+export function commandsIn(folder: string): string[] {
   const text = readFileSync(join(FOLDER, folder, 'README.md'), 'utf8');
   return [...text.matchAll(/^```sh\n(.*?)\n```$/gms)].map(([, commands = '']) => commands);
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
 import { blocksIn } from '../../../support/snippets.js';
+import { editionsOf } from '../../compat/editions.js';
 import { releasedFiles } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
 import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './environment.js';
@@ -77,7 +78,9 @@ describe('the installed wheel', { timeout: TIMEOUT_MS }, () => {
 
   it.concurrent('holds leases under Gunicorn, uWSGI and Celery', async () => {
     await using installed = await installedWheel('requirements-servers.txt');
-    expect(await pytest(installed.python, ['tests/test_servers.py'])).toMatch(PASSED);
+    const [, ...released] = await editionsOf('docs/guides/coming-from.md', 'python');
+    const RELEASED_PAGES = JSON.stringify(Object.fromEntries(released.map(({ version, text }) => [version, text])));
+    expect(await pytest(installed.python, ['tests/test_servers.py'], { RELEASED_PAGES })).toMatch(PASSED);
   });
 
   it('works from a git URL, on the newest dependencies', async (context) => {

@@ -1,0 +1,51 @@
+/** The faults of a seeded run. The seed chooses their order, victims and lengths, but real timing still varies. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { nextInt, type Random } from '../../../../src/base/random.js';
+import type { TestCluster } from '../../../../src/testing/cluster.js';
+import type { Shop } from './shop.js';
+
+const WORKERS = 3;
+/** The TTL of the examples. */
+const TTL_MS = 3_000;
+const FAULTS = ['pause', 'pause', 'pause', 'kill', 'kill', 'restart', 'killLeader', 'killLeader'] as const;
+export const KILLS = FAULTS.filter((fault) => fault === 'kill').length;
+
+type Fault = (typeof FAULTS)[number];
+
+export function shuffledFaults(random: Random): Fault[] {
+  const shuffled: Fault[] = [];
+  for (const fault of FAULTS) shuffled.splice(nextInt(random, 0, shuffled.length), 0, fault);
+  return shuffled;
+}
+
+/** Starts the workers. The returned function injects one fault, and repairs it. */
+export function startFleet(shop: Shop, cluster: TestCluster, random: Random): (fault: Fault) => Promise<void> {
+  const workers = Array.from({ length: WORKERS }, () => shop.startWorker(cluster));
+  return async (fault) => {
+    const index = nextInt(random, 0, WORKERS - 1);
+    const victim = workers[index];
+    if (victim?.running !== true) throw new Error(`a worker has exited by itself: ${victim?.output ?? ''}`);
+    switch (fault) {
+      case 'pause':
+        victim.signal('SIGSTOP');
+        await sleep(nextInt(random, TTL_MS + 1_000, 2 * TTL_MS));
+        victim.signal('SIGCONT');
+        break;
+      case 'kill':
+        await victim.kill();
+        workers[index] = shop.startWorker(cluster);
+        break;
+      case 'restart':
+        // Only the top process gets the signal, because Celery stops its children itself.
+        victim.process.kill('SIGTERM');
+        await victim.untilExit();
+        workers[index] = shop.startWorker(cluster);
+        break;
+      case 'killLeader': {
+        const killed = await cluster.killLeader();
+        await cluster.leader();
+        await cluster.restart(killed);
+      }
+    }
+  };
+}
