@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"log/slog"
 	"maps"
 	"strings"
 	"time"
@@ -168,6 +169,7 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 	for {
 		limits := a.timing()
 		limits.longPoll, limits.slack = poll, slack
+		limits.tellsDeadline = request.LifelineID != "" && r.lane != polls
 		poll = 0
 		got, err := call[pb.AcquireResponse](ctx, a.transport, r, limits)
 		if err != nil {
@@ -194,9 +196,11 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			r.lane = polls
 			// The cluster ends the wait with wait_over, unless WaitForever or a failover has extended it.
 			if a.waitLeft() <= 0 {
+				warnOfDeadHolder(body.Queued.Current)
 				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: infoOf(body.Queued.Current, body.Header)}
 			}
 		case body.NotGranted != nil:
+			warnOfDeadHolder(body.NotGranted.Current)
 			rejection := a.rejection(body)
 			// After wait_over the cluster has recorded the id as ended, so no copy of the call can be granted.
 			waitOver := reasonOf(body.NotGranted.Reason) == "wait_over"
@@ -237,6 +241,14 @@ func (a *acquisition) rejection(body *pb.AcquireResponse) *NotGrantedError {
 		Reason:       reason,
 		Current:      infoOf(body.NotGranted.Current, body.Header),
 		CoolDownLeft: fromMillis(body.NotGranted.CoolDownLeftMs),
+	}
+}
+
+// warnOfDeadHolder logs why a holder without an open lifeline still has its lease. [NotGrantedError] cannot carry the
+// text, because a further field would break the programs that build that struct without keys.
+func warnOfDeadHolder(lease pb.Lease) {
+	if status := lease.Lifeline; status.Explanation != "" && status.State != "LIFELINE_STATE_OPEN" {
+		slog.Warn("fencepost: an acquire was denied, but the holder may be dead", "domain", lease.Domain, "why", status.Explanation)
 	}
 }
 

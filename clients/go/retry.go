@@ -21,6 +21,8 @@ type timing struct {
 	longPoll time.Duration
 	// slack comes from a "queued" response. It lengthens each attempt, and spreads the first retry.
 	slack time.Duration
+	// tellsDeadline ends each attempt at the deadline of the context, so that a leader delays no denial beyond it.
+	tellsDeadline bool
 }
 
 // call sends a request until it succeeds, a retry cannot help, or the time is up. Every attempt sends the same
@@ -34,6 +36,9 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 			timeout = cmp.Or(limits.longPoll, timeout)
 		}
 		r.timeout = timeout + limits.slack
+		if deadline, ok := ctx.Deadline(); ok && limits.tellsDeadline {
+			r.timeout = min(r.timeout, max(time.Until(deadline), times.MinAttempt))
+		}
 		result, to, failure := attempt[R](ctx, t, &r)
 		if failure == nil {
 			result.earlierUnknown = failures.unknown

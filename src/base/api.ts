@@ -7,7 +7,7 @@
 import type { GetHistoryAnswer, GetHistoryCall } from './history.js';
 import type { Domain, DirectoryId, Incarnation, NodeId, RequestId } from './ids.js';
 import type { LeaseOptions } from './lease-options.js';
-import type { LifelineAnswer, LifelineCall } from './lifeline.js';
+import type { LifelineAnswer, LifelineCall, LifelineStatus } from './lifeline.js';
 import type { DomainDetails, ListQuery, ListScan } from './list-query.js';
 import type { Revision } from './revision.js';
 import type {
@@ -37,6 +37,8 @@ export interface LeaseView extends LeaseOptions {
   readonly grantedAtUnixMs: number;
   /** In the grant of a shared lease: what the reader renews and releases. */
   readonly share?: LeaseRef;
+  /** In a read or a denial, if the lease has a crash grace. */
+  readonly lifeline?: LifelineStatus;
 }
 
 /**

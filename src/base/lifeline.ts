@@ -28,6 +28,18 @@ export interface LifelineAnswer {
   readonly type: 'lifeline';
 }
 
+/** `LifelineState` in `lease.proto` describes the values. */
+export type LifelineState = 'unspecified' | 'open' | 'missing' | 'pardoned' | 'unwitnessed' | 'expiring';
+
+/** Why a lease with a crash grace has not ended. */
+export interface LifelineStatus {
+  readonly state: LifelineState;
+  readonly crashGraceMs: number;
+  /** 0 if the leader has seen no close. */
+  readonly closedAtUnixMs: number;
+  readonly explanation: string;
+}
+
 /** Identifies a lifeline. With the owner in it, another principal's stream with the same id is another lifeline. */
 export function lifelineKey(id: RequestId, owner: string): string {
   return id + owner;

@@ -149,6 +149,19 @@ assert(LIFELINE_SETTLE_MS < LIFELINE_HARMLESS_MS, 'that renewal is sent while th
 assert(LIFELINE_HARMLESS_MS < MIN_CRASH_GRACE_MS, 'a harmless break is shorter than every crash grace');
 assert(LIFELINE_SLOW_MS < LIFELINE_OPEN_MS, 'a client backs off after an attempt that timed out');
 
+// Successors that do not wait
+
+/** For such a successor, a witness must have seen only this much of a longer crash grace. */
+export const NODE_SUCCESSOR_WITNESS_MS = 4_000;
+/** The leader delays its denial by at most this long, over all attempts. */
+export const NODE_SUCCESSOR_DELAY_MS = 6_000;
+/** The leader asks for a retry this long before an attempt's long poll would end. */
+export const NODE_SUCCESSOR_RETRY_MS = 350;
+
+assert(MAX_LEASE_ATTEMPT_MS + MAX_RENEW_BACKOFF_MS < NODE_SUCCESSOR_WITNESS_MS, 'a live holder renews in that time');
+assert(NODE_SUCCESSOR_WITNESS_MS < NODE_SUCCESSOR_DELAY_MS, 'one successor can witness enough of any grace');
+assert(2 * ROUND_PAUSE_MS + MIN_ATTEMPT_MS <= NODE_SUCCESSOR_RETRY_MS, 'a client that is asked to retry still can');
+
 // Watches
 
 /** A node sends each watcher a message at least this often. */

@@ -228,7 +228,8 @@ export class NotGrantedError extends FencepostError {
       'NOT_GRANTED',
       CLIENT_ERRORS.NOT_GRANTED,
       `${domain} was not granted${waited(reason, waitMs)}: ${own ? HELD_BY_THIS_CLIENT : why(reason, current)}.` +
-        (current?.shared === true ? ` ${READER_RULES}` : ''),
+        (current?.shared === true ? ` ${READER_RULES}` : '') +
+        (current?.lifelineNote === undefined ? '' : ` ${current.lifelineNote}`),
       {
         retryable: reason !== 'slots_differ',
       },

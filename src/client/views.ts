@@ -22,6 +22,8 @@ export interface LeaseInfo {
   readonly grantedAt: Date;
   /** True for a shared lease, and otherwise absent. Lists and watches also show each reader's share, as `<name>#<k>`. */
   readonly shared?: boolean;
+  /** In a read or a denial, why a lease with a crash grace has not ended. The text is for people, and may change. */
+  readonly lifelineNote?: string;
 }
 
 /** How a lease ended. */
@@ -117,6 +119,7 @@ export function leaseInfo(view: LeaseView): LeaseInfo {
     ttlMs: view.ttlMs,
     grantedAt: new Date(view.grantedAtUnixMs),
     ...(view.shared && { shared: true }),
+    ...(view.lifeline && { lifelineNote: view.lifeline.explanation }),
   });
 }
 

@@ -7,7 +7,7 @@ import { formatTime, parseTime, type Period, TIME_FORM } from '../arguments/time
 import type { Cluster } from '../connection/cluster.js';
 import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
-import { roughDuration } from '../output/duration.js';
+import { roughDuration } from '../../base/rough-duration.js';
 import { printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
 import { type Cell, type Column, tableLines, toned } from '../output/table.js';

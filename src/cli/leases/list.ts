@@ -7,7 +7,7 @@ import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
-import { roughDuration } from '../output/duration.js';
+import { roughDuration } from '../../base/rough-duration.js';
 import { printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
 import { type Cell, type Column, tableLines } from '../output/table.js';
@@ -44,7 +44,10 @@ const QUERY_IGNORED =
 export const spec: CommandSpec = {
   operands: '[prefix]',
   options: [
-    { flag: 'details', about: 'show principals, ages, waits and possible deadlocks; the next three flags imply it' },
+    {
+      flag: 'details',
+      about: 'show principals, ages, waits, lifelines and possible deadlocks; the next three flags imply it',
+    },
     {
       flag: 'sort',
       value: 'ORDER',
@@ -169,6 +172,8 @@ function detailsOf({ lease, queueLength, details }: DomainView, nowUnixMs: numbe
 function asDetailedRow(view: DomainView, nowUnixMs: number): readonly Cell[] {
   const { principal, ageMs, longestWaitMs, possibleDeadlock, holderWaitsFor } = detailsOf(view, nowUnixMs);
   const awaited = holderWaitsFor ?? 'a domain under another prefix';
+  const deadlock = `possible deadlock: its holder waits for ${awaited}`;
+  const lifeline = view.lease?.lifeline?.explanation;
   return [
     ...asRow(view).slice(0, 3),
     principal ?? '',
@@ -176,6 +181,6 @@ function asDetailedRow(view: DomainView, nowUnixMs: number): readonly Cell[] {
     view.leftMs === 0 ? '' : roughDuration(view.leftMs),
     String(view.queueLength),
     longestWaitMs === null ? '' : roughDuration(longestWaitMs),
-    possibleDeadlock ? { text: `possible deadlock: its holder waits for ${awaited}`, tone: 'bad' } : '',
+    possibleDeadlock ? { text: [deadlock, lifeline ?? []].flat().join('. '), tone: 'bad' } : (lifeline ?? ''),
   ];
 }

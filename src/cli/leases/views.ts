@@ -59,6 +59,7 @@ export function leaseRows(lease: LeaseView): (readonly [string, Cell])[] {
     ['holder', lease.holder],
     ...sharingRows(lease),
     ['ttl', `${lease.ttlMs} ms`],
+    ...lifelineRows(lease),
     ['granted at', new Date(lease.grantedAtUnixMs).toISOString()],
     ...lease.metadata.map(([key, value]): readonly [string, Cell] => [`meta ${key}`, value]),
   ];
@@ -71,8 +72,13 @@ export function holderRows(lease: LeaseView): (readonly [string, Cell])[] {
     ...sharingRows(lease),
     ['held since', new Date(lease.grantedAtUnixMs).toISOString()],
     ['ttl', `${lease.ttlMs} ms`],
+    ...lifelineRows(lease),
     ...lease.metadata.map(([key, value]): readonly [string, Cell] => [`meta ${key}`, value]),
   ];
+}
+
+function lifelineRows({ lifeline }: LeaseView): (readonly [string, Cell])[] {
+  return lifeline === undefined ? [] : [['lifeline', lifeline.explanation]];
 }
 
 function sharingRows({ domain, shared, share }: LeaseView): (readonly [string, Cell])[] {
@@ -104,6 +110,7 @@ export function leaseJson(lease: LeaseView): Readonly<Record<string, unknown>> {
     grantedAtUnixMs: lease.grantedAtUnixMs,
     ...(lease.shared && { shared: true }),
     ...(lease.share && { share: { domain: lease.share.domain, token: String(lease.share.token) } }),
+    ...(lease.lifeline && { lifeline: lease.lifeline }),
   };
 }
 

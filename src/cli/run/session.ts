@@ -247,6 +247,7 @@ export class Session {
           `held by ${printable(current.holder)}, token ${current.token}, since ${current.grantedAt.toISOString()}`,
         );
       if (current?.shared === true) this.#io.err(READER_RULES);
+      if (current?.lifelineNote !== undefined) this.#io.err(printable(current.lifelineNote));
     }
     return RUN_EXIT.notGranted;
   }

@@ -115,7 +115,11 @@ export class Api {
   }
 
   async #json<T>(path: string, request: object | undefined, signal: AbortSignal): Promise<T> {
-    const headers = { 'content-type': 'application/json', 'connect-timeout-ms': String(TIMEOUT_MS) };
+    const headers = {
+      'content-type': 'application/json',
+      'connect-timeout-ms': String(TIMEOUT_MS),
+      'fencepost-lifeline': 'true',
+    };
     const response = await fetch(path, {
       ...(request === undefined
         ? { headers: this.#authorization }

@@ -11,6 +11,14 @@ export type SemaphoreOutcome =
   | 'SEMAPHORE_OUTCOME_IN_USE'
   | 'SEMAPHORE_OUTCOME_WRONG_DIRECTION';
 
+export type LifelineState =
+  | 'LIFELINE_STATE_UNSPECIFIED'
+  | 'LIFELINE_STATE_OPEN'
+  | 'LIFELINE_STATE_MISSING'
+  | 'LIFELINE_STATE_PARDONED'
+  | 'LIFELINE_STATE_UNWITNESSED'
+  | 'LIFELINE_STATE_EXPIRING';
+
 export type NotGrantedReason =
   | 'NOT_GRANTED_REASON_UNSPECIFIED'
   | 'NOT_GRANTED_REASON_HELD'
@@ -287,6 +295,14 @@ export interface Lease {
   readonly shared?: boolean;
   readonly share?: LeaseRef;
   readonly crashGraceMs?: number;
+  readonly lifeline?: LifelineStatus;
+}
+
+export interface LifelineStatus {
+  readonly state?: LifelineState;
+  readonly crashGraceMs?: number;
+  readonly closedAtUnixMs?: string;
+  readonly explanation?: string;
 }
 
 export interface AcquireRequest {

@@ -79,6 +79,7 @@ function facts(domain: Domain, slots: readonly Element[], latest: Tenure | undef
     fact('Time left', timeLeft(domain), h('span.muted', {}, ` of ${duration(ttlMs)}`)),
     latest?.token === lease.token && fact('Principal', userText(latest.principal)),
     fact('Granted', ...when(lease.grantedAtUnixMs)),
+    lease.lifeline && fact('Lifeline', lease.lifeline.explanation),
     minHoldMs > 0 && fact('Min. hold', duration(minHoldMs)),
     Object.keys(metadata).length > 0 && fact('Metadata', labels(metadata, MAX_LABELS.lease)),
   );

@@ -1,5 +1,5 @@
 /** The table of leases, with its search status and page buttons. */
-import type { Semaphore } from '../api/types.js';
+import type { Lease, Semaphore } from '../api/types.js';
 import { count } from '../model/format.js';
 import type { LeasePage, Row } from '../model/lease-page.js';
 import { hasFilters, hashOf, type Route } from '../model/route.js';
@@ -60,6 +60,14 @@ function holder(route: Route, domain: Row, semaphores: readonly Semaphore[]): El
   return h('span.badge.accent', {}, prefixLink(route, `${name}#`, text));
 }
 
+/** Marks a holder that may be dead. The domain's panel has the explanation too. */
+function lifelineBadge(lease: Lease | undefined): Child {
+  const { state, explanation } = lease?.lifeline ?? {};
+  if (state === undefined || state === 'LIFELINE_STATE_OPEN') return undefined;
+  const text = state === 'LIFELINE_STATE_MISSING' ? 'no lifeline' : 'lifeline closed';
+  return h('div', { title: explanation }, badge({ text, tone: 'bad' }));
+}
+
 function row(route: Route, domain: Row, semaphores: readonly Semaphore[], now: number): Element {
   const { name, lease, queueLength = 0 } = domain;
   const { principal = '', waitingSinceUnixMs, possibleDeadlock = false } = domain.details ?? {};
@@ -73,6 +81,7 @@ function row(route: Route, domain: Row, semaphores: readonly Semaphore[], now: n
       {},
       holder(route, domain, semaphores),
       possibleDeadlock && h('div', {}, badge({ text: 'possible deadlock', tone: 'bad' })),
+      lifelineBadge(lease),
     ),
     h('td.fencing', {}, lease === undefined ? blank() : token(lease.token)),
     h('td.time-left', {}, timeLeft(domain)),

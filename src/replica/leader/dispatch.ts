@@ -18,6 +18,7 @@ import { isFreezeEnding } from '../expiry/tracking.js';
 import { diskIsLow } from '../health/disk-space.js';
 import { heldFor } from '../holds/elapsed.js';
 import { noteSignOfLife, serveLifeline } from '../lifelines/serve.js';
+import { delaySuccessor } from '../lifelines/successors.js';
 import { stateChange } from '../limits.js';
 import { changeMembers } from '../membership/change.js';
 import { transferTo } from '../membership/leader-transfer.js';
@@ -238,6 +239,9 @@ function startAcquire(context: Context, leadership: Leadership, request: LeaderR
   const command = acquireCommand(context, request, call);
   switch (known?.type) {
     case undefined: {
+      const canWitness = call.lifelineId !== undefined;
+      if (canWitness && delaySuccessor(context, leadership, request, call, restartOf(context, leadership, request)))
+        return;
       if (diskIsLow(context)) {
         const floor = context.options.diskFloorBytes;
         const message = `less than ${floor} bytes are free on the leader, or on at least half of the voters`;

@@ -10,8 +10,9 @@ import type { Lease, QuotaKind, Result } from '../../lease/types.js';
 import { renewConfirmed } from '../expiry/renewal.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
 import { removeWitness } from '../lifelines/state.js';
+import { explainedLeaseView } from '../lifelines/status.js';
 import { sharedLimits } from '../limits.js';
-import { grantView, leaseState, leaseView } from '../reads/views.js';
+import { grantView, leaseState } from '../reads/views.js';
 import { queueResult } from '../routing/state.js';
 import { type Context, failed, type Leadership } from '../state.js';
 import type { CallId, CallResult } from '../types.js';
@@ -135,7 +136,7 @@ export function respondNotGranted(
   respondToAcquire(context, request, {
     type: 'notGranted',
     reason,
-    current: current === undefined ? undefined : leaseView(current),
+    current: current === undefined ? undefined : explainedLeaseView(context, current),
     queueLength: queueOf(context.lease, domain).length,
     coolDownLeftMs: coolDownLeftMs(context, domain),
   });

@@ -103,7 +103,7 @@ function suspect(context: Context, leadership: Leadership, lifeline: Lifeline, r
   lifeline.closedAt = nowMs;
   lifeline.reportTookMs = Math.max(0, LIFELINE_REPORT_MS - (report.longPollUntil - nowMs));
   setDue(leadership.lifelines.due, lifeline, nowMs + KEEP_MS);
-  route.suspects.set(lifeline, { witnessedMs: 0, lookAtMs: 0 });
+  route.suspects.set(lifeline, { witnessedMs: 0, lookAtMs: 0, creditedMs: 0 });
   leadership.lifelines.troubled.add(route);
   const timers = [...(timersOfLifeline(leadership, lifeline.key) ?? [])];
   if (timers.length > 0) {

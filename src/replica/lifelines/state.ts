@@ -1,6 +1,8 @@
 /** What a leader knows of the lifelines. None of it is replicated, so a new leader inherits no suspects. */
-import type { NodeId } from '../../base/ids.js';
-import { LIFELINE_REPORT_MS } from '../../base/lifeline.js';
+import type { NodeId, RequestId } from '../../base/ids.js';
+import { LIFELINE_REPORT_MS, lifelineKey } from '../../base/lifeline.js';
+import { NODE_SUCCESSOR_WITNESS_MS } from '../../base/protocol-times.js';
+import type { Lease } from '../../lease/types.js';
 import type { LeaderRequest } from '../leader/state.js';
 import { createTimerWheel, dropDue, type Scheduled, type TimerWheel } from '../timer-wheel.js';
 
@@ -26,6 +28,17 @@ export interface Suspicion {
   witnessedMs: number;
   /** The value of `witnessedMs` at which its leases are next compared with it. */
   lookAtMs: number;
+  /** The time since the close that had no witness. It counts only once a successor has come that cannot wait. */
+  creditedMs: number;
+}
+
+/** An Acquire whose denial is delayed until a suspect's lease ends. */
+interface Successor {
+  readonly request: LeaderRequest;
+  readonly lease: Lease;
+  readonly denyAt: number;
+  readonly retryAt: number;
+  readonly resume: () => void;
 }
 
 /** The lifelines of the clients that reach the cluster in the same way. */
@@ -50,6 +63,9 @@ export interface LifelinesLeaderState {
   readonly troubled: Set<Route>;
   readonly due: TimerWheel<Lifeline>;
   nextCountAt: number;
+  readonly successors: Successor[];
+  /** The end of each recent successor's delay, which its retries must not extend. */
+  readonly denyAt: Map<RequestId, number>;
 }
 
 export function createLeaderState(): LifelinesLeaderState {
@@ -60,7 +76,26 @@ export function createLeaderState(): LifelinesLeaderState {
     troubled: new Set(),
     due: createTimerWheel(),
     nextCountAt: 0,
+    successors: [],
+    denyAt: new Map(),
   };
+}
+
+/** Returns the lifeline of a lease, if this leader knows it. */
+export function lifelineOf({ byKey }: LifelinesLeaderState, { lifelineId, owner }: Lease): Lifeline | undefined {
+  return lifelineId && byKey.get(lifelineKey(lifelineId, owner));
+}
+
+/** Returns the grace of a lifeline that is a suspect. */
+export function suspicionOf(lifeline: Lifeline | undefined): Suspicion | undefined {
+  return lifeline?.route.suspects.get(lifeline);
+}
+
+/** Returns how much longer the route needs a witness before a suspect's lease ends. */
+export function graceLeftMs({ witnessedMs, creditedMs }: Suspicion, { crashGraceMs = Infinity }: Lease): number {
+  const leastMs = Math.min(crashGraceMs, NODE_SUCCESSOR_WITNESS_MS);
+  const neededMs = Math.max(leastMs, crashGraceMs - creditedMs);
+  return Math.max(0, neededMs - witnessedMs);
 }
 
 /** Records that the lifeline's stream is open until `request` ends. */
@@ -90,6 +125,7 @@ function countWitness({ witnesses, suspects }: Route, { origin }: LeaderRequest,
 export function startOver(suspicion: Suspicion): void {
   suspicion.witnessedMs = 0;
   suspicion.lookAtMs = 0;
+  suspicion.creditedMs = 0;
 }
 
 /** Ends a suspicion, and returns whether there was one. */

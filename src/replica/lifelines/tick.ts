@@ -4,18 +4,17 @@ import type { LeaseTimer } from '../expiry/clock.js';
 import { leaseBudget, proposeCrashed } from '../expiry/propose-due.js';
 import { timersOfLifeline } from '../expiry/tracking.js';
 import { holdersWaitingSince } from '../leader/state.js';
-import { peerView } from '../peers/state.js';
-import type { Context, Leadership } from '../state.js';
+import { type Context, EVERY_TICK, type Leadership } from '../state.js';
 import { nextDueAt, setDue, takeDue } from '../timer-wheel.js';
-import { forget, KEEP_MS, type Lifeline, type Route, startOver, type Suspicion } from './state.js';
+import { forget, graceLeftMs, KEEP_MS, type Lifeline, startOver, type Suspicion } from './state.js';
+import { releaseSuccessors } from './successors.js';
+import { hasLiveWitness } from './witnesses.js';
 
 const COUNT_EVERY_MS = 40;
 /** One count adds at most this much, so that a stalled leader does not use up a grace. */
 const MAX_COUNT_MS = 100;
 /** A suspect may get a further lease, and an Expire may have no effect. Its leases are read again after this time. */
 const LOOK_AGAIN_MS = 250;
-/** The witnesses of a node that has been silent for this long may have closed unnoticed. It is half the least grace. */
-const SILENT_NODE_MS = 500;
 
 export function tick(context: Context, leadership: Leadership): void {
   const { nowMs } = context.time;
@@ -25,6 +24,7 @@ export function tick(context: Context, leadership: Leadership): void {
       forget(state, lifeline);
     else setDue(state.due, lifeline, nowMs + KEEP_MS);
   }
+  if (state.denyAt.size > 0) releaseSuccessors(context, leadership);
   // A deferred call may be the one that acquits a suspect.
   if (state.troubled.size === 0 || nowMs < state.nextCountAt || holdersWaitingSince(leadership) < Infinity) return;
   state.nextCountAt = nowMs + COUNT_EVERY_MS;
@@ -44,14 +44,8 @@ export function tick(context: Context, leadership: Leadership): void {
 }
 
 export function dueAt(_: Context, { lifelines: state }: Leadership, horizon: number): number {
+  if (state.successors.length > 0) return EVERY_TICK;
   return Math.min(state.troubled.size > 0 ? state.nextCountAt : Infinity, nextDueAt(state.due, horizon));
-}
-
-function hasLiveWitness({ peers, time, options }: Context, { witnesses }: Route): boolean {
-  const silentMs = Math.max(SILENT_NODE_MS, 2 * options.heartbeatMs);
-  return [...witnesses.keys()].some(
-    (node) => node === undefined || time.nowMs - (peerView(peers, node)?.heardAt ?? -Infinity) < silentMs,
-  );
 }
 
 function collectDue(
@@ -63,8 +57,9 @@ function collectDue(
   let lookAtMs = suspicion.witnessedMs + LOOK_AGAIN_MS;
   for (const timer of timersOfLifeline(leadership, key) ?? []) {
     if (due.length >= leaseBudget(leadership)) return;
-    const graceMs = leaseOf(context.lease, timer.domain)?.crashGraceMs ?? Infinity;
-    if (graceMs > suspicion.witnessedMs) lookAtMs = Math.min(lookAtMs, graceMs);
+    const lease = leaseOf(context.lease, timer.domain);
+    const leftMs = lease === undefined ? Infinity : graceLeftMs(suspicion, lease);
+    if (leftMs > 0) lookAtMs = Math.min(lookAtMs, suspicion.witnessedMs + leftMs);
     else if (timer.expiring === undefined) due.push(timer);
   }
   suspicion.lookAtMs = lookAtMs;

@@ -17,13 +17,14 @@ import { grantFreezeAlarm, leaseLeftMs } from '../expiry/tracking.js';
 import { lostEntryAlarms, raisedAlarms } from '../health/alarms.js';
 import { slowDiskAlarm } from '../health/watchdog.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
+import { explainedLeaseView } from '../lifelines/status.js';
 import { limitsAlarm, sharedLimits } from '../limits.js';
 import { memberViews } from '../membership/current.js';
 import { directoryAlarms } from '../peers/failure-detector.js';
 import { loggedRevisionOf, revisionOf } from '../revisions/mapping.js';
 import type { Context } from '../state.js';
 import { domainBytes } from './sizes.js';
-import { leaseView, waiterView } from './views.js';
+import { waiterView } from './views.js';
 
 /** One domain with its waiters. */
 export function getResponse(context: Context, domain: Domain): GetAnswer {
@@ -63,10 +64,11 @@ export function domainView(context: Context, domain: Domain): DomainView {
   const lease = leaseOf(context.lease, domain);
   // A client that knows no shared leases must not take the domain for free.
   const share = firstShare(context.lease, domain);
+  const shown = share === undefined ? lease : asPresented(share);
   const held = lease === undefined ? sharesOf(context.lease, domain) : [lease];
   return {
     domain,
-    lease: share === undefined ? lease && leaseView(lease) : leaseView(asPresented(share)),
+    lease: shown && explainedLeaseView(context, shown),
     leftMs: Math.max(0, ...held.map((each) => leaseLeftMs(context, each))),
     queueLength: queueOf(context.lease, domain).length,
     coolDownLeftMs: coolDownLeftMs(context, domain),

@@ -18,5 +18,6 @@ export function leaseBytes({ domain, holder, metadata }: Pick<LeaseView, 'domain
 export function domainBytes({ domain, lease, details }: DomainView): number {
   const detailBytes =
     details === undefined ? 0 : RECORD_BYTES + utf8Length(details.principal) + details.holderWaitsFor.length;
-  return RECORD_BYTES + domain.length + (lease === undefined ? 0 : leaseBytes(lease)) + detailBytes;
+  const lifelineBytes = lease?.lifeline === undefined ? 0 : RECORD_BYTES + lease.lifeline.explanation.length;
+  return RECORD_BYTES + domain.length + (lease === undefined ? 0 : leaseBytes(lease)) + detailBytes + lifelineBytes;
 }

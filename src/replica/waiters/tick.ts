@@ -5,7 +5,7 @@
 import { blockingLease, position } from '../../lease/lookup.js';
 import { proposeInternal } from '../leader/propose.js';
 import { respondToAcquire } from '../leader/respond.js';
-import { leaseView } from '../reads/views.js';
+import { explainedLeaseView } from '../lifelines/status.js';
 import { type Context, EVERY_TICK, type Leadership } from '../state.js';
 import { nextDueAt, takeDue } from '../timer-wheel.js';
 import { offerAgain, trackInheritedWaiters } from './queue.js';
@@ -45,7 +45,7 @@ function endLongPolls(context: Context, trackedWaiter: TrackedWaiter): void {
     respondToAcquire(context, request, {
       type: 'queued',
       position: position(context.lease, waiter),
-      current: current === undefined ? undefined : leaseView(current),
+      current: current === undefined ? undefined : explainedLeaseView(context, current),
       ...(slack > 0 && { slackMs: slack }),
     });
   }

@@ -3,6 +3,7 @@ import { gunzipSync } from 'node:zlib';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
 import { fromJson, toJson } from '../../wire/codec/json.js';
+import { LifelineStatus } from '../../wire/generated/v1.js';
 import { decode, encode, type MessageType } from '../../wire/codec/message.js';
 import { MAX_REQUEST_BYTES } from '../admission/account.js';
 import type { Codec } from '../admission/call.js';
@@ -72,8 +73,10 @@ export function gunzip(message: Buffer): Buffer | { readonly problem: string } {
 }
 
 /** Encodes a response as JSON. The result must not be modified. */
-export function responseToJson(codec: Codec, response: unknown): Buffer {
-  const stringify = (message: object): Buffer => Buffer.from(JSON.stringify(toJson(codec.response, message)));
+export function responseToJson(codec: Codec, response: unknown, showsLifelines = false): Buffer {
+  // Another program's crash grace must not add a field to the reads of a strict client.
+  const hidden = showsLifelines ? undefined : LifelineStatus;
+  const stringify = (message: object): Buffer => Buffer.from(JSON.stringify(toJson(codec.response, message, hidden)));
   if (codec.toMessage !== undefined) return stringify(codec.toMessage(response));
   const bytes = codec.responseSerialize(response);
   const json = jsonOfBytes.get(bytes) ?? stringify(decode(codec.response, bytes));

@@ -34,20 +34,23 @@ function defaultsOf(type: MessageType): Readonly<Record<string, unknown>> {
 
 /**
  * Returns the JSON value of a message. Scripts rely on the defaults of the fields of 0.3.0, so those are included. A
- * later field is omitted at its default, because a strict client rejects a field that it does not know.
+ * later field is omitted at its default, because a strict client rejects a field that it does not know. For the
+ * same reason, every nested message of the type `hidden` is omitted.
  */
-export function toJson(type: MessageType, message: object): unknown {
+export function toJson(type: MessageType, message: object, hidden?: MessageType): unknown {
   if (type.name === 'google.protobuf.Duration') return durationToJson(message as { seconds: Int64; nanos: number });
   const json: Record<string, unknown> = {};
   for (const field of type.fields) {
     const value = (message as Record<string, unknown>)[field.name] ?? defaultsOf(type)[field.name];
     if (field.omitDefault && isDefault(type, field, value)) continue;
+    if (field.kind === 'message' && field.type() === hidden) continue;
     if (field.many === 'map')
       json[field.name] = Object.fromEntries(
-        (value as Pair<unknown>[]).map(([key, each]) => [key, valueToJson(field, each)]),
+        (value as Pair<unknown>[]).map(([key, each]) => [key, valueToJson(field, each, hidden)]),
       );
-    else if (field.many === 'list') json[field.name] = (value as unknown[]).map((each) => valueToJson(field, each));
-    else if (value !== undefined) json[field.name] = valueToJson(field, value);
+    else if (field.many === 'list')
+      json[field.name] = (value as unknown[]).map((each) => valueToJson(field, each, hidden));
+    else if (value !== undefined) json[field.name] = valueToJson(field, value, hidden);
   }
   return json;
 }
@@ -59,8 +62,8 @@ function isDefault(type: MessageType, field: Field, value: unknown): boolean {
   return zero === undefined ? value === undefined : valueToJson(field, value) === valueToJson(field, zero);
 }
 
-function valueToJson(field: Field, value: unknown): unknown {
-  if (field.kind === 'message') return toJson(field.type(), value as object);
+function valueToJson(field: Field, value: unknown, hidden?: MessageType): unknown {
+  if (field.kind === 'message') return toJson(field.type(), value as object, hidden);
   if (field.kind === 'enum') return field.type.names[field.type.labels.indexOf(value as string)] ?? value;
   if (field.kind === 'bytes') return Buffer.from(value as Uint8Array).toString('base64');
   return field.kind === 'int64' ? String(value) : value;

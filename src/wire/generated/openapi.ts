@@ -214,7 +214,7 @@ export const OPENAPI: object = {
         operationId: 'Acquire',
         tags: ['LeaseService'],
         description:
-          "Requests a lease. A request_id takes effect once, however often and on whichever nodes it is retried.\n\nWaiting is a long poll. One call waits for at most min(ttl_ms / 2, 20 s, the call's deadline minus 250 ms)\nand then returns `queued`. Call again with the same request_id until the lease is granted or wait_ms has\npassed (WAIT_OVER). A request that has had no open call for 5 s leaves the queue and is never granted.\nAmong hundreds of waiters it gets more time; see Queued.slack_ms.\n\nThe leader confirms the lease for every `granted` response, including a repeated one, so rule 1 applies.",
+          "Requests a lease. A request_id takes effect once, however often and on whichever nodes it is retried.\n\nWaiting is a long poll. One call waits for at most min(ttl_ms / 2, 20 s, the call's deadline minus 250 ms)\nand then returns `queued`. Call again with the same request_id until the lease is granted or wait_ms has\npassed (WAIT_OVER). A request that has had no open call for 5 s leaves the queue and is never granted.\nAmong hundreds of waiters it gets more time; see Queued.slack_ms.\n\nA request with a lifeline may take up to 6 s beyond its wait_ms, if the holder's crash grace ends in that time.\nIf the call's deadline is shorter, it gets OVERLOADED early enough for a retry.\n\nThe leader confirms the lease for every `granted` response, including a repeated one, so rule 1 applies.",
         parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Wait' }],
         requestBody: {
           required: true,
@@ -1575,6 +1575,11 @@ export const OPENAPI: object = {
             minimum: 0,
             maximum: 4294967295,
           },
+          lifeline: {
+            description:
+              'Set in Get, List, Queued and NotGranted for a lease with a crash grace. In JSON, it needs the request header\n"Fencepost-Lifeline: true". A node before 0.6.0 omits it.',
+            allOf: [{ $ref: '#/components/schemas/LifelineStatus' }],
+          },
         },
       },
       Queued: {
@@ -1808,6 +1813,33 @@ export const OPENAPI: object = {
           },
         },
       },
+      LifelineStatus: {
+        description: 'Why a lease with a crash grace has not ended.',
+        type: 'object',
+        properties: {
+          state: {
+            description: "What the leader knows of the holder's lifeline.",
+            allOf: [{ $ref: '#/components/schemas/LifelineState' }],
+          },
+          crashGraceMs: {
+            description: "The lease's crash grace, in milliseconds.",
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
+          closedAtUnixMs: {
+            description:
+              "The leader's wall clock time at which the lifeline closed, in Unix milliseconds, or 0 if it saw no close.",
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+          explanation: {
+            description: 'The same in English sentences, with what the cluster is waiting for. The wording may change.',
+            type: 'string',
+          },
+        },
+      },
       NotGrantedReason: {
         description: 'Why a lease was not granted.',
         type: 'string',
@@ -1936,6 +1968,26 @@ export const OPENAPI: object = {
             pattern: '^-?[0-9]+$',
           },
         },
+      },
+      LifelineState: {
+        description: "The state of a holder's lifeline.",
+        type: 'string',
+        enum: [
+          'LIFELINE_STATE_UNSPECIFIED',
+          'LIFELINE_STATE_OPEN',
+          'LIFELINE_STATE_MISSING',
+          'LIFELINE_STATE_PARDONED',
+          'LIFELINE_STATE_UNWITNESSED',
+          'LIFELINE_STATE_EXPIRING',
+        ],
+        'x-enum-descriptions': [
+          'The responding node is not the leader, or only a newer server knows the state.',
+          'The lifeline is open.',
+          'It is not open, and this leader has not seen it close. The lease relies on its TTL.',
+          'It has closed, but a proxy may be the cause. The lease relies on its TTL.',
+          'It has closed, and the grace waits for another lifeline of its route.',
+          'It has closed, and the grace is running.',
+        ],
       },
       QueueChanged: {
         description: "A queue's new length.",

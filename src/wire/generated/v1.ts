@@ -32,6 +32,19 @@ export const SemaphoreOutcome = {
 } as const;
 export type SemaphoreOutcome = (typeof SemaphoreOutcome.labels)[number];
 
+export const LifelineState = {
+  labels: ['unspecified', 'open', 'missing', 'pardoned', 'unwitnessed', 'expiring'],
+  names: [
+    'LIFELINE_STATE_UNSPECIFIED',
+    'LIFELINE_STATE_OPEN',
+    'LIFELINE_STATE_MISSING',
+    'LIFELINE_STATE_PARDONED',
+    'LIFELINE_STATE_UNWITNESSED',
+    'LIFELINE_STATE_EXPIRING',
+  ],
+} as const;
+export type LifelineState = (typeof LifelineState.labels)[number];
+
 export const NotGrantedReason = {
   labels: ['unspecified', 'held', 'wait_over', 'queue_full', 'cool_down', 'slots_differ', 'recovering'],
   names: [
@@ -2170,6 +2183,7 @@ export interface Lease {
   readonly shared: boolean;
   readonly share: LeaseRef | undefined;
   readonly crashGraceMs: number;
+  readonly lifeline: LifelineStatus | undefined;
 }
 
 export const Lease: runtime.MessageType<Lease> = {
@@ -2185,6 +2199,7 @@ export const Lease: runtime.MessageType<Lease> = {
     { id: 8, name: 'shared', protoName: 'shared', kind: 'bool' },
     { id: 9, name: 'share', protoName: 'share', kind: 'message', type: () => LeaseRef },
     { id: 10, name: 'crashGraceMs', protoName: 'crash_grace_ms', kind: 'uint32', omitDefault: true },
+    { id: 11, name: 'lifeline', protoName: 'lifeline', kind: 'message', type: () => LifelineStatus, omitDefault: true },
   ],
   read: readLease,
   write: writeLease,
@@ -2201,6 +2216,7 @@ function readLease(from: FieldReader, outer: number): Lease {
   let $shared: boolean = false;
   let $share: LeaseRef | undefined;
   let $crashGraceMs: number = 0;
+  let $lifeline: LifelineStatus | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2234,6 +2250,9 @@ function readLease(from: FieldReader, outer: number): Lease {
       case 10:
         $crashGraceMs = from.uint32();
         break;
+      case 11:
+        $lifeline = readLifelineStatus(from, from.enter());
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -2250,6 +2269,7 @@ function readLease(from: FieldReader, outer: number): Lease {
     shared: $shared,
     share: $share,
     crashGraceMs: $crashGraceMs,
+    lifeline: $lifeline,
   };
 }
 
@@ -2275,6 +2295,67 @@ function writeLease(to: FieldWriter, message: runtime.Init<Lease>): void {
   }
   if (message.crashGraceMs !== undefined && message.crashGraceMs !== 0)
     to.uint32(10, message.crashGraceMs, 'crashGraceMs');
+  if (message.lifeline !== undefined) {
+    const begun = to.begin(11);
+    writeLifelineStatus(to, message.lifeline);
+    to.end(begun);
+  }
+}
+
+export interface LifelineStatus {
+  readonly state: LifelineState | number;
+  readonly crashGraceMs: number;
+  readonly closedAtUnixMs: runtime.Int64;
+  readonly explanation: string;
+}
+
+export const LifelineStatus: runtime.MessageType<LifelineStatus> = {
+  name: 'fencepost.v1.LifelineStatus',
+  fields: [
+    { id: 1, name: 'state', protoName: 'state', kind: 'enum', type: LifelineState, omitDefault: true },
+    { id: 2, name: 'crashGraceMs', protoName: 'crash_grace_ms', kind: 'uint32', omitDefault: true },
+    { id: 3, name: 'closedAtUnixMs', protoName: 'closed_at_unix_ms', kind: 'int64', omitDefault: true },
+    { id: 4, name: 'explanation', protoName: 'explanation', kind: 'string', omitDefault: true },
+  ],
+  read: readLifelineStatus,
+  write: writeLifelineStatus,
+};
+
+function readLifelineStatus(from: FieldReader, outer: number): LifelineStatus {
+  let $state: LifelineState | number = 'unspecified';
+  let $crashGraceMs: number = 0;
+  let $closedAtUnixMs: runtime.Int64 = 0;
+  let $explanation: string = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $state = from.label(LifelineState.labels);
+        break;
+      case 2:
+        $crashGraceMs = from.uint32();
+        break;
+      case 3:
+        $closedAtUnixMs = from.exactInteger();
+        break;
+      case 4:
+        $explanation = from.string();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { state: $state, crashGraceMs: $crashGraceMs, closedAtUnixMs: $closedAtUnixMs, explanation: $explanation };
+}
+
+function writeLifelineStatus(to: FieldWriter, message: runtime.Init<LifelineStatus>): void {
+  if (message.state !== undefined && message.state !== 'unspecified') to.label(1, message.state, LifelineState.labels);
+  if (message.crashGraceMs !== undefined && message.crashGraceMs !== 0)
+    to.uint32(2, message.crashGraceMs, 'crashGraceMs');
+  if (message.closedAtUnixMs !== undefined && message.closedAtUnixMs !== 0)
+    to.int64(3, message.closedAtUnixMs, 'closedAtUnixMs');
+  if (message.explanation !== undefined && message.explanation !== '') to.string(4, message.explanation);
 }
 
 export interface AcquireRequest {

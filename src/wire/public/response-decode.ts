@@ -18,6 +18,7 @@ import type {
   MemberView,
   PeerStatus,
 } from '../../base/api.js';
+import type { LifelineStatus } from '../../base/lifeline.js';
 import { unreachable } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
 import type { GetHistoryAnswer } from '../../base/history.js';
@@ -200,7 +201,13 @@ export function readLease(lease: v1.Lease): LeaseView {
   const { holder, metadata, ttlMs } = lease;
   const grantedAtUnixMs = integer('grantedAtUnixMs', lease.grantedAtUnixMs);
   const view = withOptions({ domain: of, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease);
-  return lease.share === undefined ? view : { ...view, share: readRef(lease.share) };
+  if (lease.share !== undefined) return { ...view, share: readRef(lease.share) };
+  return lease.lifeline === undefined ? view : { ...view, lifeline: readLifeline(lease.lifeline) };
+}
+
+function readLifeline(status: v1.LifelineStatus): LifelineStatus {
+  const closedAtUnixMs = integer('closedAtUnixMs', status.closedAtUnixMs);
+  return { ...status, state: known(status.state) ?? 'unspecified', closedAtUnixMs };
 }
 
 function readRef(ref: v1.LeaseRef): LeaseRef {

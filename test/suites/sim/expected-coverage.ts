@@ -269,6 +269,7 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'lifeline evidence checked',
   'lifeline takeover checked',
   'lifeline records checked',
+  'lifeline successor checked',
   ...Object.keys(EPISODES),
   ...SCENARIOS.map(({ name }) => name),
 ];

@@ -5,6 +5,15 @@ package generated
 
 import "fencepost.invalid/fencepost/internal/protobuf"
 
+var namesOfLifelineState = []protobuf.Enum{
+	"LIFELINE_STATE_UNSPECIFIED",
+	"LIFELINE_STATE_OPEN",
+	"LIFELINE_STATE_MISSING",
+	"LIFELINE_STATE_PARDONED",
+	"LIFELINE_STATE_UNWITNESSED",
+	"LIFELINE_STATE_EXPIRING",
+}
+
 var namesOfNotGrantedReason = []protobuf.Enum{
 	"NOT_GRANTED_REASON_UNSPECIFIED",
 	"NOT_GRANTED_REASON_HELD",
@@ -99,6 +108,7 @@ type Lease struct {
 	Shared          bool              `json:"shared,omitempty"`
 	Share           LeaseRef          `json:"share,omitempty"`
 	CrashGraceMs    uint32            `json:"crashGraceMs,omitempty"`
+	Lifeline        LifelineStatus    `json:"lifeline,omitempty"`
 }
 
 func (m *Lease) Encode(to *protobuf.Writer) {
@@ -112,6 +122,7 @@ func (m *Lease) Encode(to *protobuf.Writer) {
 	to.Bool(8, m.Shared)
 	to.Message(9, m.Share.Encode)
 	to.Uint32(10, m.CrashGraceMs)
+	to.Message(11, m.Lifeline.Encode)
 }
 
 func (m *Lease) Decode(from *protobuf.Reader, end int) {
@@ -137,6 +148,39 @@ func (m *Lease) Decode(from *protobuf.Reader, end int) {
 			m.Share.Decode(from, from.End())
 		case 10<<3 | protobuf.Varint:
 			m.CrashGraceMs = from.Uint32()
+		case 11<<3 | protobuf.Delimited:
+			m.Lifeline.Decode(from, from.End())
+		default:
+			from.Skip(tag)
+		}
+	}
+}
+
+type LifelineStatus struct {
+	State          protobuf.Enum `json:"state,omitempty"`
+	CrashGraceMs   uint32        `json:"crashGraceMs,omitempty"`
+	ClosedAtUnixMs int64         `json:"closedAtUnixMs,omitempty,string"`
+	Explanation    string        `json:"explanation,omitempty"`
+}
+
+func (m *LifelineStatus) Encode(to *protobuf.Writer) {
+	to.Enum(1, m.State, namesOfLifelineState)
+	to.Uint32(2, m.CrashGraceMs)
+	to.Int64(3, m.ClosedAtUnixMs)
+	to.String(4, m.Explanation)
+}
+
+func (m *LifelineStatus) Decode(from *protobuf.Reader, end int) {
+	for from.Before(end) {
+		switch tag := from.Tag(); tag {
+		case 1<<3 | protobuf.Varint:
+			m.State = from.Enum(namesOfLifelineState)
+		case 2<<3 | protobuf.Varint:
+			m.CrashGraceMs = from.Uint32()
+		case 3<<3 | protobuf.Varint:
+			m.ClosedAtUnixMs = from.Int64()
+		case 4<<3 | protobuf.Delimited:
+			m.Explanation = from.String()
 		default:
 			from.Skip(tag)
 		}

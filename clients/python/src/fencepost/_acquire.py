@@ -150,7 +150,7 @@ class Acquisition:
                     queued, slack = True, response.queued.slack_ms / 1000
                     # The cluster ends the wait itself, unless the request reached it late.
                     if _clock.now() >= self._wait_ends_at + min(_times.POLL_TIMEOUT, self._call_timeout / 2):
-                        raise NotGrantedError(request.domain, "wait_over", optional_lease_info(response.queued.current))
+                        raise _denial(request.domain, "wait_over", response.queued.current)
                 case "not_granted":
                     reason = reason_of(response.not_granted)
                     # After `wait_over` the cluster has recorded the request as ended, so no delayed copy is granted.
@@ -158,7 +158,7 @@ class Acquisition:
                     # If the wait ran out between two request ids, the last one did not queue.
                     if reason in ("held", "cool_down") and self._wanted.wait > 0:
                         reason = "wait_over"
-                    raise NotGrantedError(request.domain, reason, optional_lease_info(response.not_granted.current))
+                    raise _denial(request.domain, reason, response.not_granted.current)
                 case "ended":
                     return None
                 case _:
@@ -213,3 +213,7 @@ class Acquisition:
 
     def _time_for_call(self) -> float:
         return max(0.001, min(self._call_timeout, self._ends_at - _clock.now()))
+
+
+def _denial(domain: str, reason: str, current: pb.Lease) -> NotGrantedError:
+    return NotGrantedError(domain, reason, optional_lease_info(current), current.lifeline.explanation)

@@ -116,11 +116,11 @@ class NotGrantedError(FencepostError):
     """The domain was not available within `wait`."""
 
     @_or_message(domain="", reason="unspecified", current=None, retryable=True)
-    def __init__(self, domain: str, reason: str, current: LeaseInfo | None) -> None:
+    def __init__(self, domain: str, reason: str, current: LeaseInfo | None, detail: str = "") -> None:
         holder = f" {current.holder!r} holds it with token {current.token}." if current else ""
         if current and current.shared:
             holder += " Up to 1000 readers share it, and none overtakes a waiting writer."
-        super().__init__(f"{domain} was not granted ({reason}).{holder}")
+        super().__init__(f"{domain} was not granted ({reason}).{holder} {detail}".rstrip())
         self.domain = domain
         self.reason = reason
         """`held`, `wait_over`, `queue_full`, `cool_down`, `slots_differ`, `recovering` or `unspecified`."""

@@ -7,6 +7,7 @@ import { expect } from 'vitest';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { Adapter, granted, type HeldLease } from './adapter.js';
+import { scheduledJob } from './scheduled-job.js';
 import { Stage, type Subject } from './stage.js';
 
 const TERMS = { ttlMs: 300_000, waitMs: 0 };
@@ -134,6 +135,7 @@ export const TAKEOVER = [
   { rule: 'only progress keeps a lease', scenario: hungHolder },
   { rule: 'a hung shard fails and moves', scenario: hungShard },
   { rule: 'work that has returned or failed does not hang', scenario: idleShards },
+  { rule: 'a run without a wait replaces a killed holder', scenario: scheduledJob },
 ];
 
 /** All clients share one restart. With a single node, it hits every lifeline. */

@@ -7,6 +7,8 @@ import type { Observer, Process, Report, Step } from '../observation.js';
 
 /** Tolerance for floating-point rounding, in milliseconds. */
 const ROUNDING_MS = 0.01;
+/** The part of a longer grace that needs a witness, once a successor has come that cannot wait. */
+const HURRIED_MS = 4_000;
 
 /** A lifeline call that is open at a process. `key` names the owner and the id. */
 type OpenCall = LifelineCall & { readonly key: string };
@@ -14,6 +16,7 @@ type OpenCall = LifelineCall & { readonly key: string };
 /** The reported close of one stream. Times are on the leader's clock. */
 interface Close {
   readonly call: OpenCall;
+  readonly reportedAt: number;
   witnessedFrom: number | undefined;
   longestWitnessedMs: number;
 }
@@ -31,6 +34,7 @@ interface Evidence {
  * - EARLY: a marked Expire names a lease without the option, or one whose owner's side has not broken a stream that was
  *   reported in this term.
  * - GRACE: the leader knew a higher number, or no other lifeline of the route was open for a whole grace since then.
+ *   A grace of over 4 s, which only a scheduled job has, must have passed and needs that witness for 4 s.
  */
 export class LifelineChecker implements Observer {
   readonly #report: Report;
@@ -83,7 +87,7 @@ export class LifelineChecker implements Observer {
     return evidence;
   }
 
-  #check(lease: Lease, { closes, highest }: Evidence, { at, process }: Step): void {
+  #check(lease: Lease, { closes, highest }: Evidence, { at, process, time }: Step): void {
     const { domain, token, owner, lifelineId = '', crashGraceMs } = lease;
     const fail = (code: string, why: string): void => {
       this.#report({ code, text: `${at.toFixed(2)}: ${process.member.node} expires ${domain} ${token} early ${why}` });
@@ -92,18 +96,21 @@ export class LifelineChecker implements Observer {
     const key = `${owner} ${lifelineId}`;
     const broken = [...closes.values()].filter(({ call }) => call.key === key && this.#broken.has(streamOf(call)));
     const latest = broken.filter(({ call }) => call.number >= (highest.get(key) ?? 0));
+    const witnessMs = Math.min(crashGraceMs ?? Infinity, HURRIED_MS);
     if (crashGraceMs === undefined) fail('EARLY', 'although it has no crash grace');
     else if (broken.length === 0) fail('EARLY', "without the report of a close from its holder's side");
     else if (latest.length === 0) fail('GRACE', 'although it knows a later stream');
-    else if (latest.every(({ longestWitnessedMs }) => longestWitnessedMs < crashGraceMs - ROUNDING_MS))
-      fail('GRACE', `without a witness for ${crashGraceMs} ms in a row`);
+    else if (latest.every(({ reportedAt }) => time.nowMs - reportedAt < crashGraceMs - ROUNDING_MS))
+      fail('GRACE', `within ${crashGraceMs} ms of the report`);
+    else if (latest.every(({ longestWitnessedMs }) => longestWitnessedMs < witnessMs - ROUNDING_MS))
+      fail('GRACE', `without a witness for ${witnessMs} ms in a row`);
   }
 }
 
 function trackCloses({ closes }: Evidence, open: readonly OpenCall[], nowMs: number): void {
   for (const call of open) {
     if (call.step === 'closed' && !closes.has(streamOf(call)))
-      closes.set(streamOf(call), { call, witnessedFrom: undefined, longestWitnessedMs: 0 });
+      closes.set(streamOf(call), { call, reportedAt: nowMs, witnessedFrom: undefined, longestWitnessedMs: 0 });
   }
   for (const close of closes.values()) {
     const { key, route } = close.call;

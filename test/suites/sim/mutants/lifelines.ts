@@ -2,6 +2,8 @@ import type { Mutant } from './mutant.js';
 
 const NODE = 'src/server/admission/lifeline.ts';
 const SERVE = 'src/replica/lifelines/serve.ts';
+const STATE = 'src/replica/lifelines/state.ts';
+const SUCCESSORS = 'src/replica/lifelines/successors.ts';
 const TICK = 'src/replica/lifelines/tick.ts';
 const COMMON = { area: 'lease', source: 'docs/internals/lifelines.md' } as const;
 
@@ -59,7 +61,7 @@ export const LIFELINE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'witness-at-silent-node',
-    file: TICK,
+    file: 'src/replica/lifelines/witnesses.ts',
     text: '< silentMs',
     replacement: '< silentMs * Infinity',
     rule: 'Only a witness at a responsive node counts.',
@@ -110,7 +112,7 @@ export const LIFELINE_MUTANTS: readonly Mutant[] = [
     file: TICK,
     text: 'of timersOfLifeline(leadership, key) ?? []',
     replacement: 'of [...leadership.expiry.clock.timers.values()].filter((each) => (each.lifeline ?? key) === key)',
-    also: [{ file: TICK, text: '?.crashGraceMs ?? Infinity', replacement: '?.crashGraceMs ?? 1_000' }],
+    also: [{ file: STATE, text: 'crashGraceMs = Infinity', replacement: 'crashGraceMs = 1_000' }],
     rule: 'A lease without a crash grace never expires early.',
   },
   {
@@ -128,5 +130,29 @@ export const LIFELINE_MUTANTS: readonly Mutant[] = [
     text: 'lifeline.witness === undefined &&',
     replacement: 'lifeline.number < 0 &&',
     rule: 'The leader forgets a lifeline that has neither a stream nor a lease.',
+  },
+  {
+    ...COMMON,
+    name: 'successor-denied-at-once',
+    file: SUCCESSORS,
+    text: 'state.troubled.size === 0 ||',
+    replacement: 'state.troubled.size >= 0 ||',
+    rule: "A run without a wait gets a dead holder's lease.",
+  },
+  {
+    ...COMMON,
+    name: 'successor-shortens-grace',
+    file: STATE,
+    text: 'crashGraceMs - creditedMs',
+    replacement: 'creditedMs > 0 ? 0 : crashGraceMs',
+    rule: 'Even for a successor that cannot wait, the lifeline must have been closed for the whole grace.',
+  },
+  {
+    ...COMMON,
+    name: 'successor-needs-no-witness',
+    file: STATE,
+    text: 'Math.max(leastMs, ',
+    replacement: 'Math.max(0 * leastMs, ',
+    rule: 'The last seconds of every grace need a witness.',
   },
 ];

@@ -16,6 +16,12 @@ END_REASON_WITHDRAWN: EndReason
 FRESHNESS_LINEARIZABLE: Freshness
 FRESHNESS_LOCAL: Freshness
 FRESHNESS_UNSPECIFIED: Freshness
+LIFELINE_STATE_EXPIRING: LifelineState
+LIFELINE_STATE_MISSING: LifelineState
+LIFELINE_STATE_OPEN: LifelineState
+LIFELINE_STATE_PARDONED: LifelineState
+LIFELINE_STATE_UNSPECIFIED: LifelineState
+LIFELINE_STATE_UNWITNESSED: LifelineState
 LIST_SORT_AGE: ListSort
 LIST_SORT_QUEUE: ListSort
 LIST_SORT_UNSPECIFIED: ListSort
@@ -158,7 +164,7 @@ class GetResponse(_message.Message):
     def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., domain: _Optional[_Union[Domain, _Mapping]] = ...) -> None: ...
 
 class Lease(_message.Message):
-    __slots__ = ["crash_grace_ms", "domain", "granted_at_unix_ms", "holder", "metadata", "min_hold_ms", "share", "shared", "token", "ttl_ms"]
+    __slots__ = ["crash_grace_ms", "domain", "granted_at_unix_ms", "holder", "lifeline", "metadata", "min_hold_ms", "share", "shared", "token", "ttl_ms"]
     class MetadataEntry(_message.Message):
         __slots__ = ["key", "value"]
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -170,6 +176,7 @@ class Lease(_message.Message):
     DOMAIN_FIELD_NUMBER: _ClassVar[int]
     GRANTED_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
     HOLDER_FIELD_NUMBER: _ClassVar[int]
+    LIFELINE_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
     MIN_HOLD_MS_FIELD_NUMBER: _ClassVar[int]
     SHARED_FIELD_NUMBER: _ClassVar[int]
@@ -180,13 +187,14 @@ class Lease(_message.Message):
     domain: str
     granted_at_unix_ms: int
     holder: str
+    lifeline: LifelineStatus
     metadata: _containers.ScalarMap[str, str]
     min_hold_ms: int
     share: LeaseRef
     shared: bool
     token: int
     ttl_ms: int
-    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ..., holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., ttl_ms: _Optional[int] = ..., granted_at_unix_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: bool = ..., share: _Optional[_Union[LeaseRef, _Mapping]] = ..., crash_grace_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ..., holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., ttl_ms: _Optional[int] = ..., granted_at_unix_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: bool = ..., share: _Optional[_Union[LeaseRef, _Mapping]] = ..., crash_grace_ms: _Optional[int] = ..., lifeline: _Optional[_Union[LifelineStatus, _Mapping]] = ...) -> None: ...
 
 class LeaseRef(_message.Message):
     __slots__ = ["domain", "token"]
@@ -213,6 +221,18 @@ class LifelineResponse(_message.Message):
     HEADER_FIELD_NUMBER: _ClassVar[int]
     header: ResponseHeader
     def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ...) -> None: ...
+
+class LifelineStatus(_message.Message):
+    __slots__ = ["closed_at_unix_ms", "crash_grace_ms", "explanation", "state"]
+    CLOSED_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    CRASH_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
+    EXPLANATION_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    closed_at_unix_ms: int
+    crash_grace_ms: int
+    explanation: str
+    state: LifelineState
+    def __init__(self, state: _Optional[_Union[LifelineState, str]] = ..., crash_grace_ms: _Optional[int] = ..., closed_at_unix_ms: _Optional[int] = ..., explanation: _Optional[str] = ...) -> None: ...
 
 class ListQuery(_message.Message):
     __slots__ = ["possible_deadlock", "principal", "sort", "waiting"]
@@ -498,6 +518,9 @@ class WithdrawResponse(_message.Message):
     HEADER_FIELD_NUMBER: _ClassVar[int]
     header: ResponseHeader
     def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ...) -> None: ...
+
+class LifelineState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
 
 class NotGrantedReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []

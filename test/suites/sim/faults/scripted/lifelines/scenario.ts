@@ -6,12 +6,13 @@ import type { Scenario, Stage } from '../stage.js';
 import { EPISODES } from './episodes.js';
 import { Route } from './route.js';
 import { storm } from './storm.js';
+import { scheduledRuns } from './successor.js';
 
 const EPISODES_PER_RUN = 3;
 /** A leader forgets a lifeline within 15 s by its own clock. This limit adds a margin. */
 const FORGET_MS = 16_000;
 
-/** Clients with lifelines: a few episodes whose outcome is known, and then a storm or a wait for the leader to forget. */
+/** Clients with lifelines: a few episodes whose outcome is known, and then a storm, or a quiet time and a scheduled job. */
 export const LIFELINE_SCENARIO: Scenario = {
   name: 'lifelines',
   weight: 25,
@@ -31,7 +32,10 @@ export const LIFELINE_SCENARIO: Scenario = {
       const route = new Route(stage, 'storm');
       await storm(stage, route);
       route.close();
-    } else await expectForgotten(stage);
+    } else {
+      await expectForgotten(stage);
+      await scheduledRuns(stage, new Route(stage, 'scheduled'));
+    }
   },
 };
 

@@ -138,7 +138,7 @@ final class Acquire {
       slackMs = response.getQueued().getSlackMs();
       // The cluster ends the wait itself, unless the request reached it late.
       if (Clock.ms() >= waitEndsAt + Math.min(Times.POLL_TIMEOUT_MS, settings.callTimeoutMs / 2)) {
-        throw new NotGrantedException(domain, "wait_over", Views.optionalLease(response.getQueued().getCurrent()));
+        throw new NotGrantedException(domain, "wait_over", response.getQueued().getCurrent());
       }
     }
   }
@@ -149,7 +149,7 @@ final class Acquire {
     recorded = earlierUnknown && !reason.equals("wait_over");
     // If the wait ran out between two request ids, the last one did not queue.
     if (options.waitMs > 0 && (reason.equals("held") || reason.equals("cool_down"))) reason = "wait_over";
-    return new NotGrantedException(domain, reason, Views.optionalLease(response.getCurrent()));
+    return new NotGrantedException(domain, reason, response.getCurrent());
   }
 
   private void validateGrant(AcquireRequest request, AcquireResponse response) {
