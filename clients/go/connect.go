@@ -139,7 +139,7 @@ func nodeError(body wireError, metadata http.Header) *Error {
 	return &Error{
 		Code:           reason,
 		Message:        body.Message,
-		Retryable:      err == nil,
+		Retryable:      err == nil && metadata.Get("fencepost-permanent") != "true",
 		OutcomeUnknown: metadata.Get("fencepost-outcome") != "not-done",
 		retryDelay:     fromMillis(uint32(delay)),
 		revision:       revision,

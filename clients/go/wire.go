@@ -77,7 +77,7 @@ func responseOf(result *pb.OperationResult, header pb.ResponseHeader) (body any,
 		err = &Error{
 			Code:           result.Error.Reason,
 			Message:        result.Error.Message,
-			Retryable:      result.Error.RetryDelayMs > 0,
+			Retryable:      result.Error.RetryDelayMs > 0 && !result.Error.Permanent,
 			OutcomeUnknown: result.Error.OutcomeUnknown,
 			retryDelay:     fromMillis(result.Error.RetryDelayMs),
 			revision:       result.Error.Revision,

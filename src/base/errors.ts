@@ -218,6 +218,11 @@ export interface Failure {
   readonly outcome: Outcome;
   /** For REQUEST_TOO_OLD only: a `seen_revision` for a new request id. Sent as the `fencepost-revision` trailer. */
   readonly revision?: number;
+  /**
+   * Set if this failure lasts until an operator acts, although its reason is retryable. The failure keeps its retry
+   * delay, because the TypeScript client up to 0.5.0 retries by the reason alone, and would otherwise not pause.
+   */
+  readonly permanent?: true;
 }
 
 /** Creates a failure. Its outcome comes from {@link ERRORS} unless `more` overrides it. */

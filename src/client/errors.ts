@@ -183,18 +183,23 @@ function isClientCode(code: ErrorCode): code is keyof typeof CLASSES {
 }
 
 /** Copies the error of a call, with a different message or outcome. */
-export function rewrapError({ code }: FencepostError, message: string, details: ErrorDetails): FencepostError {
+export function rewrapError(
+  { code, retryable }: FencepostError,
+  message: string,
+  details: ErrorDetails,
+): FencepostError {
   assert(
     code !== 'NOT_GRANTED' && code !== 'LEASE_LOST' && code !== 'COMPACTED',
     () => `${code} is not the error of a call and cannot be copied`,
   );
-  return errorWith(code, message, details);
+  return errorWith(code, message, { retryable, ...details });
 }
 
 /** Creates the error for a failure that the node at `endpoint` reported. */
 export function errorFromFailure(failure: Failure, endpoint: string): ClusterError {
   return new ClusterError(failure.reason, `${failure.message} (from ${endpoint}). ${ERRORS[failure.reason].remedy}`, {
     outcome: failure.outcome,
+    ...(failure.permanent && { retryable: false }),
   });
 }
 

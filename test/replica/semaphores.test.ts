@@ -63,9 +63,11 @@ it('lets clients retry a full quota of semaphores only if waiting can free it', 
   const rejection = async () =>
     failureOf(await cluster.answered(cluster.call(follower, acquireOf('new', { slots: 2 }))));
   await granted(cluster, leader, acquireOf('gpu', { slots: 2 }));
-  expect(await rejection()).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done' });
+  const passing = await rejection();
+  expect(passing).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done' });
+  expect(passing.permanent).toBeUndefined();
   await cluster.answered(cluster.call(follower, GROW));
   const final = await rejection();
-  expect(final).toMatchObject({ reason: 'INVALID_REQUEST', outcome: 'not-done' });
+  expect(final).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done', permanent: true });
   expect(final.message).toMatch(/limit of semaphores: 1;.*fencepost semaphore delete/);
 });

@@ -463,6 +463,8 @@ export interface ForwardedFailure {
   readonly outcome: FailureOutcome;
   /** A revision to use as the seen_revision of a new request id. */
   readonly revision: number | undefined;
+  /** Whether the error lasts until an operator acts. An older member drops this field, and its client then retries. */
+  readonly permanent: boolean | undefined;
 }
 
 /** Reports that the receiver is not the leader. */

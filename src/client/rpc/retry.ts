@@ -4,7 +4,6 @@
  */
 import type { Answer, Call, Header } from '../../base/api.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
-import { ERRORS } from '../../base/errors.js';
 import type { Domain } from '../../base/ids.js';
 import { FIRST_ATTEMPT_MS, MAX_ATTEMPT_MS, MIN_ATTEMPT_MS, ROUND_PAUSE_MS } from '../../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
@@ -245,7 +244,7 @@ export class Transport {
         const error = errorFromFailure(failure, endpoint.address);
         const revision = (failure.revision ?? 0) as Revision;
         this.#picker.markFailed(endpoint, failure.reason, nowMs);
-        const repeat = ERRORS[failure.reason].retryable && (failure.outcome === 'not-done' || isSafeToRetry(call));
+        const repeat = error.retryable && (failure.outcome === 'not-done' || isSafeToRetry(call));
         if (!repeat) return { type: 'stop', error, revision };
         return { type: 'retry', error, revision, delayMs: reply.retryDelayMs };
       }

@@ -541,4 +541,5 @@ export interface OperationError {
   readonly outcomeUnknown?: boolean;
   readonly retryDelayMs?: number;
   readonly revision?: string;
+  readonly permanent?: boolean;
 }

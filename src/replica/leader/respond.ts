@@ -178,11 +178,10 @@ function rejectOverQuota(
 ): void {
   const problem = `${of} has reached its limit of ${what}: ${limit}`;
   if (what === 'semaphores' && isFullOfPermanent(context.lease, request.principal.name)) {
-    // Released TypeScript clients retry every QUOTA_EXCEEDED, and older members cannot forward a new reason.
     const message =
-      `slots needs a new semaphore, but ${problem}; semaphores that were resized, or created below cluster version 8, ` +
+      `${problem}; semaphores that were resized, or created below cluster version 8, ` +
       'are never forgotten, so delete unused ones with `fencepost semaphore delete`';
-    rejectNotDone(context, request, 'INVALID_REQUEST', message);
+    complete(context, request, failed({ ...failure('QUOTA_EXCEEDED', message), permanent: true }));
     return;
   }
   rejectNotDone(context, request, 'QUOTA_EXCEEDED', problem + quotaHint(context, what));

@@ -1966,6 +1966,7 @@ function readForwardedFailure(from: FieldReader, outer: number): types.Forwarded
   let $message = '';
   let $outcome = 0;
   let $revision: number | undefined;
+  let $permanent: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1985,6 +1986,10 @@ function readForwardedFailure(from: FieldReader, outer: number): types.Forwarded
         rules.wireType(tag, 0, 'revision');
         $revision = from.safeInteger('revision');
         break;
+      case 5:
+        rules.wireType(tag, 0, 'permanent');
+        $permanent = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1998,6 +2003,7 @@ function readForwardedFailure(from: FieldReader, outer: number): types.Forwarded
     message: rules.anyText($message, 'message'),
     outcome: rules.label(FailureOutcome, $outcome, 'outcome'),
     revision: $revision,
+    permanent: $permanent,
   };
   return message;
 }
@@ -2007,6 +2013,7 @@ function writeForwardedFailure(to: FieldWriter, message: types.ForwardedFailure)
   to.string(2, message.message);
   to.label(3, message.outcome, FailureOutcome);
   if (message.revision !== undefined) to.uint64(4, message.revision, 'revision');
+  if (message.permanent !== undefined) to.bool(5, message.permanent);
 }
 
 export const ForwardedNotLeader: runtime.Codec<types.ForwardedNotLeader> = {

@@ -4438,6 +4438,7 @@ export interface OperationError {
   readonly outcomeUnknown: boolean;
   readonly retryDelayMs: number;
   readonly revision: runtime.Int64;
+  readonly permanent: boolean;
 }
 
 export const OperationError: runtime.MessageType<OperationError> = {
@@ -4449,6 +4450,7 @@ export const OperationError: runtime.MessageType<OperationError> = {
     { id: 4, name: 'outcomeUnknown', protoName: 'outcome_unknown', kind: 'bool' },
     { id: 5, name: 'retryDelayMs', protoName: 'retry_delay_ms', kind: 'uint32' },
     { id: 6, name: 'revision', protoName: 'revision', kind: 'int64' },
+    { id: 7, name: 'permanent', protoName: 'permanent', kind: 'bool', omitDefault: true },
   ],
   read: readOperationError,
   write: writeOperationError,
@@ -4461,6 +4463,7 @@ function readOperationError(from: FieldReader, outer: number): OperationError {
   let $outcomeUnknown: boolean = false;
   let $retryDelayMs: number = 0;
   let $revision: runtime.Int64 = 0;
+  let $permanent: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -4482,6 +4485,9 @@ function readOperationError(from: FieldReader, outer: number): OperationError {
       case 6:
         $revision = from.exactInteger();
         break;
+      case 7:
+        $permanent = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -4494,6 +4500,7 @@ function readOperationError(from: FieldReader, outer: number): OperationError {
     outcomeUnknown: $outcomeUnknown,
     retryDelayMs: $retryDelayMs,
     revision: $revision,
+    permanent: $permanent,
   };
 }
 
@@ -4505,6 +4512,7 @@ function writeOperationError(to: FieldWriter, message: runtime.Init<OperationErr
   if (message.retryDelayMs !== undefined && message.retryDelayMs !== 0)
     to.uint32(5, message.retryDelayMs, 'retryDelayMs');
   if (message.revision !== undefined && message.revision !== 0) to.int64(6, message.revision, 'revision');
+  if (message.permanent !== undefined && message.permanent !== false) to.bool(7, message.permanent);
 }
 
 export const BackupService = {

@@ -111,12 +111,12 @@ function readResponse({ type, method, response, revision }: sent.ForwardedAnswer
  * A member that predates access files drops the whole stream at a reason that it does not know. A denial therefore
  * travels as INVALID_REQUEST, which is not retried either, with its real reason at the start of the message.
  */
-function failureOf({ reason, message, outcome, revision }: Failure): sent.ForwardedFailure {
+function failureOf({ reason, message, outcome, revision, permanent }: Failure): sent.ForwardedFailure {
   const text = isDenial(reason) ? { reason: DENIAL_CARRIER, message: `${reason}: ${message}` } : { reason, message };
-  return { type: 'failure', ...text, outcome, revision };
+  return { type: 'failure', ...text, outcome, revision, permanent };
 }
 
-function readFailure({ reason, message, outcome, revision }: sent.ForwardedFailure): Failure {
+function readFailure({ reason, message, outcome, revision, permanent }: sent.ForwardedFailure): Failure {
   if (!isReason(reason)) throw new CorruptBytes('forwarded failure', `reason '${reason}' is not known to this version`);
   const [start = ''] = message.split(': ', 1);
   const wrapped = reason === DENIAL_CARRIER && isDenial(start);
@@ -125,5 +125,6 @@ function readFailure({ reason, message, outcome, revision }: sent.ForwardedFailu
     message: wrapped ? message.slice(start.length + 2) : message,
     outcome,
     ...(revision !== undefined && { revision }),
+    ...(permanent === true && { permanent }),
   };
 }

@@ -237,10 +237,10 @@ function readResult(result: v1.OperationResult): PipelineResult {
     const response = taggedOf(result) as Extract<WireResponse, { readonly type: PipelineCall['type'] }>;
     return { id, type: 'answer', answer: readAnswer(response) as PipelineAnswer };
   }
-  const { reason: name, message, retryDelayMs } = error;
+  const { reason: name, message, retryDelayMs, permanent } = error;
   const revision = error.revision > 0 ? Number(error.revision) : undefined;
   const outcome = error.outcomeUnknown ? 'unknown' : 'not-done';
-  return { id, type: 'failure', ...receivedFailure({ name, message, outcome, retryDelayMs, revision }) };
+  return { id, type: 'failure', ...receivedFailure({ name, message, outcome, retryDelayMs, revision, permanent }) };
 }
 
 /** Counts the kinds that are set. A message that sets more than one is invalid. */

@@ -14,6 +14,8 @@ export const TRAILER_OUTCOME = 'fencepost-outcome';
 export const TRAILER_RETRY_DELAY = 'retry-delay-ms';
 /** The trailer with a revision to use as `seen_revision` of a new request id. Only REQUEST_TOO_OLD sets it. */
 export const TRAILER_REVISION = 'fencepost-revision';
+/** The trailer that is `true` if the error lasts until an operator acts. */
+const TRAILER_PERMANENT = 'fencepost-permanent';
 /** The trailer with the encoded `google.rpc.Status`. */
 export const TRAILER_DETAILS = 'grpc-status-details-bin';
 
@@ -56,6 +58,7 @@ export function failureToStatus(original: Failure): CallStatus {
   ];
   if (retryDelayMs > 0) trailers.push([TRAILER_RETRY_DELAY, String(retryDelayMs)]);
   if (failure.revision !== undefined) trailers.push([TRAILER_REVISION, String(failure.revision)]);
+  if (failure.permanent) trailers.push([TRAILER_PERMANENT, 'true']);
   trailers.push([TRAILER_DETAILS, encodeStatus(failure, code, retryDelayMs)]);
   return { code, message: failure.message, trailers };
 }
@@ -83,7 +86,9 @@ export function failureFromTrailers(message: string, trailers: Trailers): Receiv
   const retryDelayMs = digitsOf(trailers, TRAILER_RETRY_DELAY) ?? 0;
   // Unless the trailer says `not-done`, the call may have taken effect.
   const outcome = textOf(trailers, TRAILER_OUTCOME) === ('not-done' satisfies Outcome) ? 'not-done' : 'unknown';
-  return receivedFailure({ name, message, outcome, retryDelayMs, revision: digitsOf(trailers, TRAILER_REVISION) });
+  const revision = digitsOf(trailers, TRAILER_REVISION);
+  const permanent = textOf(trailers, TRAILER_PERMANENT) === 'true';
+  return receivedFailure({ name, message, outcome, retryDelayMs, revision, permanent });
 }
 
 /** Like {@link failureFromTrailers}, for a failure whose fields are already decoded. */
@@ -93,14 +98,16 @@ export function receivedFailure(fields: {
   readonly outcome: Outcome;
   readonly retryDelayMs: number;
   readonly revision: number | undefined;
+  readonly permanent: boolean;
 }): ReceivedFailure {
-  const { name, message, outcome, retryDelayMs, revision } = fields;
+  const { name, message, outcome, retryDelayMs, revision, permanent } = fields;
   const known = isReason(name);
   const failure: Failure = {
     reason: known ? name : retryDelayMs > 0 ? 'LEADER_CHANGED' : 'INTERNAL',
     message: known ? message : `${name}: ${message}`,
     outcome,
     ...(revision === undefined ? {} : { revision }),
+    ...(permanent && { permanent }),
   };
   return { failure, retryDelayMs };
 }
@@ -122,9 +129,14 @@ function digitsOf(trailers: Trailers, key: string): number | undefined {
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-function encodeStatus({ reason, message, outcome, revision }: Failure, code: number, retryDelayMs: number): Uint8Array {
+function encodeStatus(
+  { reason, message, outcome, revision, permanent }: Failure,
+  code: number,
+  retryDelayMs: number,
+): Uint8Array {
   const metadata = Object.entries<string>({ outcome, remedy: ERRORS[reason].remedy });
   if (revision !== undefined) metadata.push(['revision', String(revision)]);
+  if (permanent) metadata.push(['permanent', 'true']);
   const details = [packed(ErrorInfo, { reason, domain: ERROR_DOMAIN, metadata })];
   const retryDelay = { seconds: Math.floor(retryDelayMs / 1_000), nanos: (retryDelayMs % 1_000) * 1_000_000 };
   if (retryDelayMs > 0) details.push(packed(RetryInfo, { retryDelay }));

@@ -942,6 +942,7 @@ type OperationError struct {
 	OutcomeUnknown bool   `json:"outcomeUnknown,omitempty"`
 	RetryDelayMs   uint32 `json:"retryDelayMs,omitempty"`
 	Revision       int64  `json:"revision,omitempty,string"`
+	Permanent      bool   `json:"permanent,omitempty"`
 }
 
 func (m *OperationError) Encode(to *protobuf.Writer) {
@@ -951,6 +952,7 @@ func (m *OperationError) Encode(to *protobuf.Writer) {
 	to.Bool(4, m.OutcomeUnknown)
 	to.Uint32(5, m.RetryDelayMs)
 	to.Int64(6, m.Revision)
+	to.Bool(7, m.Permanent)
 }
 
 func (m *OperationError) Decode(from *protobuf.Reader, end int) {
@@ -968,6 +970,8 @@ func (m *OperationError) Decode(from *protobuf.Reader, end int) {
 			m.RetryDelayMs = from.Uint32()
 		case 6<<3 | protobuf.Varint:
 			m.Revision = from.Int64()
+		case 7<<3 | protobuf.Varint:
+			m.Permanent = from.Bool()
 		default:
 			from.Skip(tag)
 		}

@@ -159,4 +159,6 @@ class PipelineStream:
 
 def _failure(error: pb.OperationError) -> Failure:
     outcome: Outcome = "unknown" if error.outcome_unknown else "not-done"
-    return Failure("UNKNOWN", error.message, error.reason, outcome, error.retry_delay_ms / 1000 or None, error.revision)
+    may_retry = error.retry_delay_ms > 0 and not error.permanent
+    delay = error.retry_delay_ms / 1000 if may_retry else None
+    return Failure("UNKNOWN", error.message, error.reason, outcome, delay, error.revision)

@@ -18,4 +18,6 @@ export async function permanentSemaphores(subject: Subject): Promise<void> {
   }
   const result = await stage.adapter.send('acquire', { ...terms, domain: 'tenant/new', waitMs: HOUR_MS }).result();
   expect(JSON.stringify(result)).toContain('fencepost semaphore delete');
+  const rejected = stage.observer.acquire('tenant/new', terms);
+  await expect(rejected).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED', retryable: false });
 }

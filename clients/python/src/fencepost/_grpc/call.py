@@ -173,7 +173,8 @@ class Call:
             self.end(self._response if self._is_unary else Failure("UNAVAILABLE", "the node ended the stream"))
 
     def _failure(self, status: str) -> Failure:
-        delay = self._number(b"retry-delay-ms")
+        is_permanent = self._text(b"fencepost-permanent") == "true"
+        delay = None if is_permanent else self._number(b"retry-delay-ms")
         return Failure(
             status,
             self._text(b"grpc-message"),

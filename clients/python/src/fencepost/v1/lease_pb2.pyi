@@ -317,20 +317,22 @@ class Operation(_message.Message):
     def __init__(self, id: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., renew: _Optional[_Union[RenewRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., withdraw: _Optional[_Union[WithdrawRequest, _Mapping]] = ..., unordered: bool = ...) -> None: ...
 
 class OperationError(_message.Message):
-    __slots__ = ["code", "message", "outcome_unknown", "reason", "retry_delay_ms", "revision"]
+    __slots__ = ["code", "message", "outcome_unknown", "permanent", "reason", "retry_delay_ms", "revision"]
     CODE_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     OUTCOME_UNKNOWN_FIELD_NUMBER: _ClassVar[int]
+    PERMANENT_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     RETRY_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     code: int
     message: str
     outcome_unknown: bool
+    permanent: bool
     reason: str
     retry_delay_ms: int
     revision: int
-    def __init__(self, code: _Optional[int] = ..., reason: _Optional[str] = ..., message: _Optional[str] = ..., outcome_unknown: bool = ..., retry_delay_ms: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
+    def __init__(self, code: _Optional[int] = ..., reason: _Optional[str] = ..., message: _Optional[str] = ..., outcome_unknown: bool = ..., retry_delay_ms: _Optional[int] = ..., revision: _Optional[int] = ..., permanent: bool = ...) -> None: ...
 
 class OperationResult(_message.Message):
     __slots__ = ["acquire", "error", "id", "release", "renew", "withdraw"]

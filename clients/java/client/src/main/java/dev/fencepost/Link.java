@@ -104,7 +104,7 @@ final class Link {
 
   FencepostException error(OperationError error) {
     return new FencepostException(error.getReason(), describe(error.getMessage(), error.getReason()),
-        error.getOutcomeUnknown(), error.getRetryDelayMs(), error.getRevision());
+        error.getOutcomeUnknown(), error.getPermanent() ? 0 : error.getRetryDelayMs(), error.getRevision());
   }
 
   private FencepostException error(MethodDescriptor<?, ?> method, Status status, Metadata trailers) {
@@ -113,8 +113,9 @@ final class Link {
     if (reason != null) {
       respondedAt = Clock.ms();
       boolean unknown = !"not-done".equals(trailers.get(key("fencepost-outcome")));
+      boolean permanent = "true".equals(trailers.get(key("fencepost-permanent")));
       return new FencepostException(reason, describe(text, reason), unknown,
-          number(trailers, "retry-delay-ms"), number(trailers, "fencepost-revision"));
+          permanent ? 0 : number(trailers, "retry-delay-ms"), number(trailers, "fencepost-revision"));
     }
     var code = status.getCode();
     if (code == Status.Code.UNIMPLEMENTED) unimplemented = true;
