@@ -17,6 +17,7 @@ import type {
   ListSemaphoresCall,
 } from './semaphores.js';
 import type { LimitsChange, SharedLimits } from './shared-limits.js';
+import type { WorkEnd } from './work-outcome.js';
 
 /** Identifies one lease. No other lease ever has the same domain and token. */
 export interface LeaseRef {
@@ -107,7 +108,7 @@ export interface RenewCall {
   readonly leases: readonly LeaseRef[];
 }
 /** Ends a lease. */
-export interface ReleaseCall {
+export interface ReleaseCall extends WorkEnd {
   readonly type: 'release';
   readonly lease: LeaseRef;
 }

@@ -25,5 +25,7 @@ export const COOL_DOWN_LIMIT_VERSION = 6;
 export const LIFELINE_VERSION = 7;
 /** From this version on, a new semaphore may be forgotten while it is idle, to make room for another. */
 export const FORGETTABLE_SEMAPHORE_VERSION = 8;
+/** From this version on, a release records the outcome of its work. */
+export const WORK_OUTCOME_VERSION = 8;
 /** The highest version that this build supports. */
 export const LATEST_CLUSTER_VERSION = 8;

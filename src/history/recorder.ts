@@ -72,6 +72,7 @@ export class Recorder {
 
 function causeOf(command: Command | undefined): typeof NO_CAUSE {
   if (command?.type === 'forceRelease') return command;
+  if (command?.type === 'release' && command.note !== undefined) return { by: '', note: command.note };
   return command?.type === 'expire' && command.crashed ? CRASH_END : NO_CAUSE;
 }
 

@@ -1,14 +1,13 @@
 import { expect, it } from 'vitest';
 import { failure, type Failure } from '../../src/base/errors.js';
 import { errorFromFailure, rewrapError } from '../../src/client/errors.js';
-import type { CallId } from '../../src/replica/types.js';
 import { decodeForwardedResult, encodeForwardedResult } from '../../src/wire/peer/forward.js';
 import { failureFromTrailers, failureToStatus } from '../../src/wire/public/status.js';
 
 const PERMANENT: Failure = { ...failure('QUOTA_EXCEEDED', 'full'), permanent: true };
 
 it('a member forwards the mark', () => {
-  const sent = { id: 1 as CallId, result: { type: 'failure', failure: PERMANENT } } as const;
+  const sent = { id: 1, result: { type: 'failure', failure: PERMANENT } } as const;
   expect(decodeForwardedResult(encodeForwardedResult(sent))).toEqual(sent);
 });
 

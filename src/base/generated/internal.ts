@@ -692,6 +692,8 @@ export interface ReleaseCommand {
   readonly atUnixMs: number;
   /** For a lease with a minimum hold: the time since its grant, in milliseconds. */
   readonly heldMs?: number | undefined;
+  /** What went wrong with the holder's work. Only the history reads it. */
+  readonly note?: string | undefined;
 }
 
 /** Ends the lease if it is live, regardless of its owner. */

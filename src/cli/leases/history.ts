@@ -168,6 +168,7 @@ function asRow(tenure: TenureView): readonly Cell[] {
   const text = note === '' ? ending + byWhom : `${ending}${byWhom}: ${note}`;
   const heldMs = (live ? Date.now() : endedAtUnixMs) - grantedAtUnixMs;
   const lost = reason === 'expired' || reason === 'force_released';
+  const failed = reason === 'released' && note !== '';
   return [
     domain,
     sharedToken === 0 ? String(token) : `${sharedToken} (shared)`,
@@ -176,6 +177,6 @@ function asRow(tenure: TenureView): readonly Cell[] {
     formatTime(grantedAtUnixMs),
     live ? '' : formatTime(endedAtUnixMs),
     roughDuration(Math.max(0, heldMs)),
-    live ? { text: 'still held', tone: 'good' } : { text, tone: lost ? 'bad' : 'plain' },
+    live ? { text: 'still held', tone: 'good' } : { text, tone: lost || failed ? 'bad' : 'plain' },
   ];
 }

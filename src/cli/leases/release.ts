@@ -1,4 +1,6 @@
+import { WORK_OUTCOMES, type WorkEnd } from '../../base/work-outcome.js';
 import type { CommandSpec } from '../arguments/command.js';
+import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
@@ -7,11 +9,19 @@ import { endedJson, endedRows } from './views.js';
 /** `fencepost release <domain> <token>`. */
 export const spec: CommandSpec = {
   operands: '<domain> <token>',
-  options: CLUSTER_OPTIONS,
+  options: [
+    {
+      flag: 'outcome',
+      value: 'NAME',
+      about: `what went wrong with the work, for the history: ${WORK_OUTCOMES.join(', ')}`,
+    },
+    ...CLUSTER_OPTIONS,
+  ],
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
+    const workEnd = readOutcome(input);
     return await runOnCluster(input, io, async (cluster) => {
-      const { answer } = await cluster.call({ type: 'release', lease });
+      const { answer } = await cluster.call({ type: 'release', lease, ...workEnd });
       const { released, ended } = answer;
       const json = {
         released,
@@ -29,3 +39,12 @@ export const spec: CommandSpec = {
     });
   },
 };
+
+function readOutcome(input: Input): WorkEnd {
+  const given = input.text('outcome');
+  const outcome = WORK_OUTCOMES.find((name) => name === given);
+  if (outcome !== undefined) return { outcome };
+  if (given !== undefined)
+    input.addProblem(`--outcome must be one of ${WORK_OUTCOMES.join(', ')}, not ${JSON.stringify(given)}`);
+  return {};
+}

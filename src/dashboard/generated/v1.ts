@@ -38,6 +38,13 @@ export type EndReason =
   | 'END_REASON_NEVER_GRANTED'
   | 'END_REASON_LEFT_QUEUE';
 
+export type WorkOutcome =
+  | 'WORK_OUTCOME_UNSPECIFIED'
+  | 'WORK_OUTCOME_FAILED'
+  | 'WORK_OUTCOME_NO_PROGRESS'
+  | 'WORK_OUTCOME_TIME_LIMIT'
+  | 'WORK_OUTCOME_ABANDONED';
+
 export type Freshness = 'FRESHNESS_UNSPECIFIED' | 'FRESHNESS_LINEARIZABLE' | 'FRESHNESS_LOCAL';
 
 export type ListSort = 'LIST_SORT_UNSPECIFIED' | 'LIST_SORT_AGE' | 'LIST_SORT_WAIT' | 'LIST_SORT_QUEUE';
@@ -383,6 +390,9 @@ export interface Live {
 
 export interface ReleaseRequest {
   readonly lease?: LeaseRef;
+  readonly outcome?: WorkOutcome;
+  readonly exitCode?: number;
+  readonly signal?: string;
 }
 
 export interface ReleaseResponse {

@@ -2,6 +2,7 @@
 import type { Api } from '../api/client.js';
 import type { Tenure } from '../api/types.js';
 import type { HistoryGap } from '../generated/v1.js';
+import { endLabel, type Label } from './format.js';
 import { type Problem, problemOf, REFRESH_MS } from './reads.js';
 import type { Loop } from './task.js';
 
@@ -17,6 +18,14 @@ const PAUSE_FACTOR = 4;
 /** Whether the lease has not ended. */
 export function isHeld({ reason = '' }: Tenure): boolean {
   return reason === '';
+}
+
+/** Names the state of a tenure. A release has a note only if its work went wrong. */
+export function tenureLabel(tenure: Tenure): Label {
+  if (isHeld(tenure)) return { text: 'held', tone: 'good' };
+  const { reason = '', note = '' } = tenure;
+  const label = endLabel(`END_REASON_${reason.toUpperCase()}`);
+  return reason === 'released' && note !== '' ? { ...label, tone: 'bad' } : label;
 }
 
 export class History implements Loop {

@@ -2,8 +2,8 @@
 import type { Tenure } from '../api/types.js';
 import type { HistoryGap } from '../generated/v1.js';
 import { noteOf } from '../model/feed.js';
-import { duration, endLabel, type Label, moment, timeOf } from '../model/format.js';
-import { type History, isHeld } from '../model/history.js';
+import { duration, type Label, moment, timeOf } from '../model/format.js';
+import { type History, tenureLabel } from '../model/history.js';
 import { type Child, h } from './dom.js';
 import { badge, sentence, time, token, userText } from './parts.js';
 
@@ -35,9 +35,7 @@ export function timeline({ name, tenures, gaps, hasMore, problem }: History, now
   if (tenures === undefined) return [failure ?? h('p.muted', {}, 'Loading…')];
   const spans = tenures.map((tenure): Span => {
     const from = Number(tenure.grantedAtUnixMs);
-    const outcome: Label = isHeld(tenure)
-      ? { text: 'held', tone: 'good' }
-      : endLabel(`END_REASON_${tenure.reason?.toUpperCase() ?? ''}`);
+    const outcome = tenureLabel(tenure);
     // The node's clock was read up to one poll ago, so a grant may be newer.
     return { ...tenure, from, to: Math.max(from, timeOf(tenure.endedAtUnixMs) ?? now), outcome };
   });

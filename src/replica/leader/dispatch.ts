@@ -5,10 +5,12 @@
  */
 import type { ListCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
+import { WORK_OUTCOME_VERSION } from '../../base/cluster-version.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { MAX_PREFIX_QUOTAS } from '../../base/limits.js';
 import { type LimitsChange, PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
+import { outcomeNote } from '../../base/work-outcome.js';
 import { conflictingField } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest, liveLease } from '../../lease/lookup.js';
@@ -162,7 +164,10 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       const { skippedWaiters, atUnixMs } = handoffFields(context, leadership, domain);
       const command = { type: 'release', domain, token, owner, skippedWaiters, atUnixMs } as const;
       const held = heldFor(context, liveLease(context.lease, command));
-      propose(context, leadership, held === undefined ? command : { ...command, ...held }, request);
+      // An older member could not apply the note, and the lease must end in any case.
+      const note = context.lease.clusterVersion < WORK_OUTCOME_VERSION ? undefined : outcomeNote(call);
+      const noted = note === undefined ? command : { ...command, note };
+      propose(context, leadership, held === undefined ? noted : { ...noted, ...held }, request);
       return;
     }
     case 'withdraw': {

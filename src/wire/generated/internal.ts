@@ -2978,6 +2978,7 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
   let $skippedWaiters: types.ReleaseCommand['skippedWaiters'][number][] | undefined;
   let $atUnixMs = 0;
   let $heldMs: number | undefined;
+  let $note: string | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -3005,6 +3006,10 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
         rules.wireType(tag, 0, 'heldMs');
         $heldMs = from.uint32();
         break;
+      case 7:
+        rules.wireType(tag, 2, 'note');
+        $note = from.string();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -3021,6 +3026,7 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
     atUnixMs: $atUnixMs,
   };
   if ($heldMs !== undefined) message.heldMs = $heldMs;
+  if ($note !== undefined) message.note = rules.text($note, 'note');
   return message;
 }
 
@@ -3031,12 +3037,14 @@ function writeReleaseCommand(to: FieldWriter, message: types.ReleaseCommand): vo
   for (const value of message.skippedWaiters) to.cleanString(4, value, 'skippedWaiters');
   to.uint64(5, message.atUnixMs, 'atUnixMs');
   if (message.heldMs !== undefined) to.uint32(6, message.heldMs, 'heldMs');
+  if (message.note !== undefined) to.cleanString(7, message.note, 'note');
 }
 
 /** Returns the lowest format that has all the fields that are set. */
 export function formatOfReleaseCommand(message: Omit<types.ReleaseCommand, 'format'>): number {
   let format = 1;
   if (message.heldMs !== undefined) format = Math.max(format, 3);
+  if (message.note !== undefined) format = Math.max(format, 8);
   return format;
 }
 

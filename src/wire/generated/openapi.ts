@@ -943,9 +943,29 @@ export const OPENAPI: object = {
         },
       },
       ReleaseRequest: {
-        description: 'The request of Release.',
+        description:
+          "The request of Release. It has no field for an error's text, because such a text may contain secrets.",
         type: 'object',
-        properties: { lease: { description: 'The lease to end.', allOf: [{ $ref: '#/components/schemas/LeaseRef' }] } },
+        properties: {
+          lease: { description: 'The lease to end.', allOf: [{ $ref: '#/components/schemas/LeaseRef' }] },
+          outcome: {
+            description:
+              'Recorded in the history from cluster version 8 on, and otherwise ignored. An unknown number counts as FAILED.\nIn JSON, a node before 0.6.0 rejects this field and the next two with INVALID_REQUEST: release again without them.',
+            allOf: [{ $ref: '#/components/schemas/WorkOutcome' }],
+          },
+          exitCode: {
+            description: "Only with FAILED: the exit code of the work's process, or 0 for none.",
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
+          signal: {
+            description:
+              'Only with FAILED, and without exit_code: the signal that ended that process, as "SIG" and 1 to 12 of [A-Z0-9+-].',
+            type: 'string',
+          },
+        },
         additionalProperties: false,
       },
       ReleaseResponse: {
@@ -1461,7 +1481,11 @@ export const OPENAPI: object = {
             description: 'The principal that forced the release, or "lifeline" if a crash grace ended the lease.',
             type: 'string',
           },
-          note: { description: "The operator's note, or an explanation of the lifeline.", type: 'string' },
+          note: {
+            description:
+              "The operator's note, or an explanation of the lifeline. A released lease has a note only if its work went wrong.\nWorkOutcome lists those notes, and their texts never change.",
+            type: 'string',
+          },
         },
       },
       HistoryGap: {
@@ -1689,6 +1713,25 @@ export const OPENAPI: object = {
             allOf: [{ $ref: '#/components/schemas/Ended' }],
           },
         },
+      },
+      WorkOutcome: {
+        description:
+          "What went wrong with the work under a lease. Each comment starts with the note that the lease's Tenure gets.",
+        type: 'string',
+        enum: [
+          'WORK_OUTCOME_UNSPECIFIED',
+          'WORK_OUTCOME_FAILED',
+          'WORK_OUTCOME_NO_PROGRESS',
+          'WORK_OUTCOME_TIME_LIMIT',
+          'WORK_OUTCOME_ABANDONED',
+        ],
+        'x-enum-descriptions': [
+          'No note: the holder knows of no failure.',
+          '"failed", "failed with exit code 3" or "failed with signal SIGKILL": the work ended with an error.',
+          '"progress timeout": the work did not report progress in time.',
+          '"time limit": the work was stopped because it took too long.',
+          '"abandoned": the holder gave the lease up before the work had finished, for example after failed renewals.',
+        ],
       },
       Freshness: {
         description: 'The consistency of a read.',

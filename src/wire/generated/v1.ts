@@ -83,6 +83,18 @@ export const EndReason = {
 } as const;
 export type EndReason = (typeof EndReason.labels)[number];
 
+export const WorkOutcome = {
+  labels: ['unspecified', 'failed', 'no_progress', 'time_limit', 'abandoned'],
+  names: [
+    'WORK_OUTCOME_UNSPECIFIED',
+    'WORK_OUTCOME_FAILED',
+    'WORK_OUTCOME_NO_PROGRESS',
+    'WORK_OUTCOME_TIME_LIMIT',
+    'WORK_OUTCOME_ABANDONED',
+  ],
+} as const;
+export type WorkOutcome = (typeof WorkOutcome.labels)[number];
+
 export const Freshness = {
   labels: ['unspecified', 'linearizable', 'local'],
   names: ['FRESHNESS_UNSPECIFIED', 'FRESHNESS_LINEARIZABLE', 'FRESHNESS_LOCAL'],
@@ -3031,29 +3043,49 @@ function writeLive(to: FieldWriter, message: runtime.Init<Live>): void {
 
 export interface ReleaseRequest {
   readonly lease: LeaseRef | undefined;
+  readonly outcome: WorkOutcome | number;
+  readonly exitCode: number;
+  readonly signal: string;
 }
 
 export const ReleaseRequest: runtime.MessageType<ReleaseRequest> = {
   name: 'fencepost.v1.ReleaseRequest',
-  fields: [{ id: 1, name: 'lease', protoName: 'lease', kind: 'message', type: () => LeaseRef }],
+  fields: [
+    { id: 1, name: 'lease', protoName: 'lease', kind: 'message', type: () => LeaseRef },
+    { id: 2, name: 'outcome', protoName: 'outcome', kind: 'enum', type: WorkOutcome, omitDefault: true },
+    { id: 3, name: 'exitCode', protoName: 'exit_code', kind: 'uint32', omitDefault: true },
+    { id: 4, name: 'signal', protoName: 'signal', kind: 'string', omitDefault: true },
+  ],
   read: readReleaseRequest,
   write: writeReleaseRequest,
 };
 
 function readReleaseRequest(from: FieldReader, outer: number): ReleaseRequest {
   let $lease: LeaseRef | undefined;
+  let $outcome: WorkOutcome | number = 'unspecified';
+  let $exitCode: number = 0;
+  let $signal: string = '';
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         $lease = readLeaseRef(from, from.enter());
         break;
+      case 2:
+        $outcome = from.label(WorkOutcome.labels);
+        break;
+      case 3:
+        $exitCode = from.uint32();
+        break;
+      case 4:
+        $signal = from.string();
+        break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { lease: $lease };
+  return { lease: $lease, outcome: $outcome, exitCode: $exitCode, signal: $signal };
 }
 
 function writeReleaseRequest(to: FieldWriter, message: runtime.Init<ReleaseRequest>): void {
@@ -3062,6 +3094,10 @@ function writeReleaseRequest(to: FieldWriter, message: runtime.Init<ReleaseReque
     writeLeaseRef(to, message.lease);
     to.end(begun);
   }
+  if (message.outcome !== undefined && message.outcome !== 'unspecified')
+    to.label(2, message.outcome, WorkOutcome.labels);
+  if (message.exitCode !== undefined && message.exitCode !== 0) to.uint32(3, message.exitCode, 'exitCode');
+  if (message.signal !== undefined && message.signal !== '') to.string(4, message.signal);
 }
 
 export interface ReleaseResponse {

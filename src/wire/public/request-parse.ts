@@ -85,10 +85,7 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
     case 'renew':
       return { type: request.type, leases: leases(request.message, problems) };
     case 'release':
-      return {
-        type: request.type,
-        lease: validLease(request.message.lease) ?? lease('lease', request.message.lease, problems),
-      };
+      return release(request.message, problems);
     case 'withdraw':
       return {
         type: request.type,
@@ -252,6 +249,25 @@ export function parseHistory(message: v1.GetHistoryRequest, problems: string[]):
     pageSize: pageSize === 0 ? DEFAULT_PAGE_SIZE : pageSize,
     pageToken,
   };
+}
+
+function release(message: v1.ReleaseRequest, problems: string[]): ParsedCall {
+  const call = {
+    type: 'release',
+    lease: validLease(message.lease) ?? lease('lease', message.lease, problems),
+  } as const;
+  const { exitCode, signal } = message;
+  // The outcome of a newer client must not make its release fail.
+  const outcome = typeof message.outcome === 'number' ? 'failed' : message.outcome;
+  const hasCode = exitCode !== 0;
+  const hasSignal = signal !== '';
+  if (hasCode && hasSignal) problems.push('exit_code and signal are both set; set only one');
+  if ((hasCode || hasSignal) && outcome !== 'failed')
+    problems.push('exit_code and signal need the outcome WORK_OUTCOME_FAILED; set it, or leave them out');
+  if (hasSignal && !/^SIG[A-Z0-9+-]{1,12}$/.test(signal))
+    problems.push('signal must be SIG and 1 to 12 characters of [A-Z0-9+-], such as SIGKILL');
+  if (outcome === 'unspecified') return call;
+  return { ...call, outcome, ...(hasCode && { exitCode }), ...(hasSignal && { signal }) };
 }
 
 function forceRelease(message: v1.ForceReleaseRequest, problems: string[]): ParsedCall {

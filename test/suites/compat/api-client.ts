@@ -80,6 +80,7 @@ interface Responses {
   Withdraw: object;
   Get: { readonly domain: Domain };
   List: { readonly domains: readonly Domain[] };
+  GetHistory: { readonly tenures: readonly { readonly domain: string; readonly note: string }[] };
   GetStatus: Status;
   GetStateHash: { readonly hash: Buffer };
   TransferLeadership: object;

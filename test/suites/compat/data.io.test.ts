@@ -44,6 +44,11 @@ for (const fixture of readFixtures()) {
         await cluster.untilStatus(name, 'the replayed tail', (status) => BigInt(status.appliedRevision) >= end);
         expect(await cluster.state(name), name).toMatchObject(stored.tail.state);
       }
+      const { failedTenure } = stored.tail;
+      if (failedTenure !== undefined) {
+        const { tenures } = await cluster.api('n1').call('GetHistory', { domain: failedTenure.domain });
+        expect(tenures).toMatchObject([failedTenure]);
+      }
       await checkRequests(cluster, stored);
       if (stored.semaphores !== undefined) {
         const { semaphores } = await cluster.available(() => cluster.api('n1').call('ListSemaphores'));

@@ -22,7 +22,12 @@ export interface ClusterManifest {
     readonly hash?: string;
   };
   /** The state after the log tail, which ends at `revision`. */
-  readonly tail: { readonly revision: string; readonly state: NodeState };
+  readonly tail: {
+    readonly revision: string;
+    readonly state: NodeState;
+    /** From format 12 on: a tenure whose outcome is in the tail. The directories have no history of their own. */
+    readonly failedTenure?: { readonly domain: string; readonly note: string };
+  };
   readonly term: string;
   /** The requests whose leases are live, with their tokens. */
   readonly granted: readonly { readonly request: AcquireRequest; readonly token: string }[];

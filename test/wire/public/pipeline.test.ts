@@ -67,7 +67,12 @@ describe('operations', () => {
     const good = encodeRequest('pipeline', { operations: [{ id: 8, release: {} }] });
     expect(readOperations(Buffer.concat([bytes, good]))).toEqual([
       { id: 7, timeoutMs: 0, unordered: false, request: undefined },
-      { id: 8, timeoutMs: 0, unordered: false, request: { type: 'release', message: { lease: undefined } } },
+      {
+        id: 8,
+        timeoutMs: 0,
+        unordered: false,
+        request: { type: 'release', message: { outcome: 'unspecified', exitCode: 0, signal: '' } },
+      },
     ]);
   });
 

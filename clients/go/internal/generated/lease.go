@@ -35,6 +35,14 @@ var namesOfEndReason = []protobuf.Enum{
 	"END_REASON_LEFT_QUEUE",
 }
 
+var namesOfWorkOutcome = []protobuf.Enum{
+	"WORK_OUTCOME_UNSPECIFIED",
+	"WORK_OUTCOME_FAILED",
+	"WORK_OUTCOME_NO_PROGRESS",
+	"WORK_OUTCOME_TIME_LIMIT",
+	"WORK_OUTCOME_ABANDONED",
+}
+
 type ResponseHeader struct {
 	Cluster     string `json:"cluster,omitempty"`
 	Incarnation string `json:"incarnation,omitempty"`
@@ -534,13 +542,19 @@ func (m *Live) Decode(from *protobuf.Reader, end int) {
 }
 
 type ReleaseRequest struct {
-	Lease *LeaseRef `json:"lease,omitempty"`
+	Lease    *LeaseRef     `json:"lease,omitempty"`
+	Outcome  protobuf.Enum `json:"outcome,omitempty"`
+	ExitCode uint32        `json:"exitCode,omitempty"`
+	Signal   string        `json:"signal,omitempty"`
 }
 
 func (m *ReleaseRequest) Encode(to *protobuf.Writer) {
 	if m.Lease != nil {
 		to.Message(1, m.Lease.Encode)
 	}
+	to.Enum(2, m.Outcome, namesOfWorkOutcome)
+	to.Uint32(3, m.ExitCode)
+	to.String(4, m.Signal)
 }
 
 func (m *ReleaseRequest) Decode(from *protobuf.Reader, end int) {
@@ -551,6 +565,12 @@ func (m *ReleaseRequest) Decode(from *protobuf.Reader, end int) {
 				m.Lease = new(LeaseRef)
 			}
 			m.Lease.Decode(from, from.End())
+		case 2<<3 | protobuf.Varint:
+			m.Outcome = from.Enum(namesOfWorkOutcome)
+		case 3<<3 | protobuf.Varint:
+			m.ExitCode = from.Uint32()
+		case 4<<3 | protobuf.Delimited:
+			m.Signal = from.String()
 		default:
 			from.Skip(tag)
 		}

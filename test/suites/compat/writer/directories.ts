@@ -64,7 +64,7 @@ class Requests {
     this.ended.push(released.request, forced.request, withdrawn.request);
     return () =>
       Promise.all([
-        api.call('Release', { lease: released.lease }),
+        api.call('Release', { lease: released.lease, outcome: 'WORK_OUTCOME_FAILED', exitCode: 3 }),
         api.call('ForceRelease', { ...forced.lease, note: 'the holder hangs' }),
         api.call('Withdraw', withdrawn.request),
       ]);
@@ -146,12 +146,15 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
     }),
   );
   const { semaphores } = await api.call('ListSemaphores');
+  const { tenures } = await api.call('GetHistory', { domain: 'tail/released' });
+  const [failedTenure] = tenures;
+  assert.ok(failedTenure?.note === 'failed with exit code 3', 'the release in the tail has lost its outcome');
   await cluster.kill();
 
   const snapshot = await readSnapshot(build, folder, lastRevision);
   const { granted, waiting } = requests;
   const coolingDown = ['snapshot/expired', 'tail/expired', 'snapshot/min-hold', 'tail/min-hold'];
-  const tail = { revision: lastRevision, state };
+  const tail = { revision: lastRevision, state, failedTenure };
   return { snapshot, tail, term, granted, waiting, ended, coolingDown, semaphore: SEMAPHORE, semaphores };
 }
 

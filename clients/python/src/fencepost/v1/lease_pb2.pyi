@@ -33,6 +33,11 @@ NOT_GRANTED_REASON_RECOVERING: NotGrantedReason
 NOT_GRANTED_REASON_SLOTS_DIFFER: NotGrantedReason
 NOT_GRANTED_REASON_UNSPECIFIED: NotGrantedReason
 NOT_GRANTED_REASON_WAIT_OVER: NotGrantedReason
+WORK_OUTCOME_ABANDONED: WorkOutcome
+WORK_OUTCOME_FAILED: WorkOutcome
+WORK_OUTCOME_NO_PROGRESS: WorkOutcome
+WORK_OUTCOME_TIME_LIMIT: WorkOutcome
+WORK_OUTCOME_UNSPECIFIED: WorkOutcome
 
 class AcquireRequest(_message.Message):
     __slots__ = ["cool_down_ms", "crash_grace_ms", "domain", "holder", "lifeline_id", "metadata", "min_hold_ms", "request_id", "seen_revision", "shared", "slots", "ttl_ms", "wait_forever", "wait_ms"]
@@ -383,10 +388,16 @@ class Queued(_message.Message):
     def __init__(self, position: _Optional[int] = ..., current: _Optional[_Union[Lease, _Mapping]] = ..., slack_ms: _Optional[int] = ...) -> None: ...
 
 class ReleaseRequest(_message.Message):
-    __slots__ = ["lease"]
+    __slots__ = ["exit_code", "lease", "outcome", "signal"]
+    EXIT_CODE_FIELD_NUMBER: _ClassVar[int]
     LEASE_FIELD_NUMBER: _ClassVar[int]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    SIGNAL_FIELD_NUMBER: _ClassVar[int]
+    exit_code: int
     lease: LeaseRef
-    def __init__(self, lease: _Optional[_Union[LeaseRef, _Mapping]] = ...) -> None: ...
+    outcome: WorkOutcome
+    signal: str
+    def __init__(self, lease: _Optional[_Union[LeaseRef, _Mapping]] = ..., outcome: _Optional[_Union[WorkOutcome, str]] = ..., exit_code: _Optional[int] = ..., signal: _Optional[str] = ...) -> None: ...
 
 class ReleaseResponse(_message.Message):
     __slots__ = ["ended", "header", "released"]
@@ -528,6 +539,9 @@ class NotGrantedReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class EndReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = []
+
+class WorkOutcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []
 
 class Freshness(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):

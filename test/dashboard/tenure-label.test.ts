@@ -1,0 +1,9 @@
+import { expect, it } from 'vitest';
+import type { Tenure } from '../../src/dashboard/api/types.js';
+import { tenureLabel } from '../../src/dashboard/model/history.js';
+
+it('marks a release whose work went wrong, and no other', () => {
+  const toneOf = (note: string) => tenureLabel({ reason: 'released', note } as Tenure).tone;
+  expect(toneOf('time limit')).toBe('bad');
+  expect(toneOf('')).not.toBe('bad');
+});
