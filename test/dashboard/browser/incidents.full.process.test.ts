@@ -1,7 +1,10 @@
 /** What the dashboard shows in an incident. */
+import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
+import type { RequestId } from '../../../src/base/ids.js';
 import { connect } from '../../../src/client/index.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
+import { fencepost } from '../../support/processes/package.js';
 import { chromiumMissing, openTab } from './browser.js';
 import { acquireCall, expectNoOverflow, grant, LONG_TTL_MS, untilDomains } from './kit.js';
 
@@ -47,4 +50,33 @@ it('shows a hung holder and a deadlock, and sorts and filters the leases', async
   await first.release();
   await tab.untilText('#health', /^Healthy$/);
   expect(tab.problems).toEqual([]);
+});
+
+it('says why a dead holder still has its lease, as the commands do', async (context) => {
+  context.skip(chromiumMissing !== undefined, chromiumMissing);
+  await using cluster = await ProcessCluster.started();
+  const node = cluster.other(await cluster.untilLeader());
+  const lifelineId = randomUUID() as RequestId;
+  await grant(cluster, node, acquireCall('jobs/report', 'crashed', { crashGraceMs: 1_000, lifelineId }));
+  await using tab = await openTab(`http://${node.apiAddress}/#domain=jobs/report`);
+  await tab.untilText('#lease-rows .holder', /^crashed no lifeline$/);
+
+  const lifeline = await fetch(`http://${node.apiAddress}/fencepost.v1.LeaseService/Lifeline`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ id: lifelineId, number: 1, route: 'jobs' }),
+  });
+  await tab.untilText('#lease-rows .holder', /^crashed$/);
+  await lifeline.body?.cancel();
+  const explanation = /crash grace is 1s\. The holder's lifeline closed \w+ ago.* and none is/;
+  await tab.untilText('#lease-rows .holder', /^crashed lifeline closed$/);
+  await tab.untilText('#current', explanation);
+  await tab.page.setViewportSize({ width: 320, height: 900 });
+  await expectNoOverflow(tab);
+
+  const env = { FENCEPOST_ENDPOINTS: node.clientAddress };
+  for (const line of ['get jobs/report', 'list --details', 'acquire jobs/report', 'run jobs/report -- true']) {
+    const { stdout, stderr } = await fencepost(line.split(' '), { env }).result();
+    expect(stdout + stderr, line).toMatch(explanation);
+  }
 });
