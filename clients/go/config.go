@@ -87,6 +87,8 @@ type settings struct {
 	bearer *reloading[string]
 	// bearerCallback is nil without a callback.
 	bearerCallback *tokenCallback
+	// noTCPKeepAlive is true for a lifeline, which the kernel must not close during a partition.
+	noTCPKeepAlive bool
 }
 
 func (c Config) resolve(lookup func(string) (string, bool)) (settings, error) {

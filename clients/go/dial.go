@@ -76,6 +76,9 @@ func isDialError(err error) bool {
 
 func (s settings) dial(ctx context.Context, host, address string) (net.Conn, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout}
+	if s.noTCPKeepAlive {
+		dialer.KeepAlive = -1
+	}
 	var conn net.Conn
 	var err error
 	if s.tls != nil {

@@ -118,12 +118,16 @@ for (const cleanupMs of Object.values(CLOSE_CLEANUP_MS)) {
 export const LIFELINE_BEAT_MS = 10_000;
 /** A node that has sent nothing for this long may have caused a close itself, and does not report it. */
 export const NODE_LIFELINE_SILENCE_MS = 15_000;
-/** A client leaves a node that has sent nothing for this long. */
+/** A client opens another attempt beside a stream that has been silent for this long. 0.5.0 closes the stream. */
 export const LIFELINE_SILENCE_MS = 25_000;
 /** A node that took this long may have sent its first message too late, and does not report a close either. */
 export const NODE_LIFELINE_OPEN_MS = 2_000;
-/** A client gives up an attempt whose first message takes this long. */
+/** A client opens another attempt beside one whose first message takes this long. 0.5.0 closes the slow one. */
 export const LIFELINE_OPEN_MS = 3_000;
+/** An attempt without a connection has sent nothing, so it may end. Python and Go limit every connection attempt. */
+export const LIFELINE_CONNECT_MS = { typescript: 10_000, java: 10_000 } as const;
+/** A client warns if a new lifeline has had no message for this long. */
+export const LIFELINE_UNCONFIRMED_MS = 10_000;
 /** Calls and closes that happened together reach the leader within this time. */
 export const NODE_LIFELINE_SETTLE_MS = 100;
 /** The leader ignores a renewal right after a close, because it may precede a death. A client waits this long to renew. */

@@ -1,7 +1,7 @@
 /** Builds the parts through which the client and the command line reach a cluster. */
 import type { Header } from '../base/api.js';
 import { Timeline } from './clock.js';
-import type { OpenLifeline } from './lifeline/lifeline.js';
+import type { OpenLifeline } from './lifeline/attempts.js';
 import type { ClientSettings } from './options.js';
 import { streamsAfterToken } from './rpc/authentication.js';
 import type { EndpointOptions } from './rpc/endpoint.js';

@@ -1,6 +1,7 @@
 /** The gRPC implementation of {@link OpenLifeline}: one connection with one stream. */
 import type { Socket } from 'node:net';
 import type { ChannelOptions, ServiceError } from '@grpc/grpc-js';
+import { LIFELINE_CONNECT_MS } from '../../base/protocol-times.js';
 import { revealSockets } from '../../grpc-internals/credentials.js';
 import { METHOD_OF } from '../../wire/public/methods.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
@@ -8,7 +9,7 @@ import { GrpcConnection } from '../rpc/connection.js';
 import { replyFor } from '../rpc/status.js';
 import type { Security } from '../rpc/tls.js';
 import type { WatchEnd } from '../watch/channel.js';
-import type { OpenLifeline } from './lifeline.js';
+import type { OpenLifeline } from './attempts.js';
 
 /** After a pause, the timeout of a ping would close the connection, which looks like a death. */
 const NO_PINGS: ChannelOptions = { 'grpc.keepalive_time_ms': -1 };
@@ -20,11 +21,13 @@ export function grpcLifelines(security: Security): OpenLifeline {
     const revealing = Object.assign(() => revealSockets(security(endpoint), sockets), security);
     const connection = new GrpcConnection(endpoint, revealing, NO_PINGS);
     const { path, requestSerialize, responseDeserialize } = METHOD_OF.lifeline;
-    const stream = connection.link().client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, call);
+    const link = connection.link();
+    const stream = link.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, call);
     let open = true;
     const close = (): void => {
       if (!open) return;
       open = false;
+      cancelTimer();
       stream.cancel();
       connection.close();
       // A silent peer would never complete a graceful close.
@@ -35,9 +38,26 @@ export function grpcLifelines(security: Security): OpenLifeline {
       close();
       listener.end(why);
     };
-    stream.on('data', ({ header }: PublicResponse) => {
-      // grpc-js keeps the process alive for every open call.
+    // grpc-js keeps the process alive for every open call.
+    const letProcessExit = (): void => {
       for (const socket of sockets) socket.unref();
+    };
+    // Without a connection, no node knows this attempt, so its close is harmless.
+    let cancelTimer = connection.loop.after(LIFELINE_CONNECT_MS.typescript, () => {
+      end({ type: 'ended' });
+    });
+    const unsubscribe = link.onReady(() => {
+      unsubscribe();
+      cancelTimer();
+      // The call starts later in this turn, and may never get a message.
+      cancelTimer = connection.loop.after(0, letProcessExit);
+      const channel = link.client.getChannel();
+      channel.watchConnectivityState(channel.getConnectivityState(false), Infinity, () => {
+        if (open) listener.draining?.();
+      });
+    });
+    stream.on('data', ({ header }: PublicResponse) => {
+      letProcessExit();
       if (open && header !== undefined) listener.message({ header });
     });
     stream.on('error', (error: ServiceError) => {

@@ -78,7 +78,8 @@ export class OneCluster {
           listener.end(foreign);
         }
       };
-      const watch = open(endpoint, call, { message, end: listener.end.bind(listener) }, closed);
+      const draining = (): void => listener.draining?.();
+      const watch = open(endpoint, call, { message, draining, end: listener.end.bind(listener) }, closed);
       return watch;
     };
   }

@@ -11,6 +11,8 @@ export type WatchEnd = { readonly type: 'ended' } | Exclude<Reply, { readonly ty
 /** Receives the events of a watch. It is never called before the watch is open or after the watch has ended. */
 export interface WatchListener<M = DecodedWatchMessage> {
   message(message: M): void;
+  /** Only a lifeline reports that its connection takes no more calls, as after a GOAWAY. The stream may stay open. */
+  draining?(): void;
   /** Called once, unless the watch was closed first. */
   end(end: WatchEnd): void;
 }

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { EndedView } from '../../../src/base/api.js';
 import { CRASH_END, type LifelineCall } from '../../../src/base/lifeline.js';
 import { createClient } from '../../../src/client/client.js';
-import type { OpenLifeline } from '../../../src/client/lifeline/lifeline.js';
+import type { OpenLifeline } from '../../../src/client/lifeline/attempts.js';
 import { foreignStatus, type Reply } from '../../../src/client/rpc/channel.js';
 import type { WatchEnd } from '../../../src/client/watch/channel.js';
 import { FakeWatches } from '../watch/world.js';
@@ -31,10 +31,10 @@ function world() {
       Object.assign(reply.answer.outcome.lease, { crashGraceMs: TERMS.crashGraceMs });
     return reply;
   };
-  const attempts: (LifelineCall & { endpoint: string; closed: boolean })[] = [];
+  const attempts: (LifelineCall & { endpoint: string; closed: boolean; listener: Parameters<OpenLifeline>[2] })[] = [];
   let latest: Parameters<OpenLifeline>[2];
   const open: OpenLifeline = (endpoint, call, listener) => {
-    const attempt = { ...call, endpoint, closed: false };
+    const attempt = { ...call, endpoint, closed: false, listener };
     attempts.push(attempt);
     latest = listener;
     return { pause: () => undefined, resume: () => undefined, close: () => (attempt.closed = true) };
@@ -96,6 +96,56 @@ it('an acquire waits 1 s for the first attempt, which gets 3 s, and an open stre
   await expectAfter(3_000 + 250);
   await confirm();
   await expectAfter(25_000);
+});
+
+it('closes only the attempts before a confirmed one, and waits at four', async () => {
+  const { time, attempts, warnings, hold, confirm } = world();
+  const open = () => attempts.filter(({ closed }) => !closed).map(({ number }) => number);
+  await hold();
+  await time.run(120_000);
+  expect(open()).toEqual([1, 2, 3, 4]);
+  attempts[1]?.listener.message({ header: header() });
+  await settle();
+  expect(open()).toEqual([2, 3, 4, 5]);
+  attempts[2]?.listener.end(SILENT as WatchEnd);
+  await time.run(60_000);
+  expect(open()).toEqual([2, 4, 5, 6]);
+  await confirm();
+  await time.run(20_000);
+  expect([open(), warnings]).toEqual([[6], [expect.stringContaining('proxy buffers')]]);
+});
+
+it('backs off and warns behind a proxy that delivers a stream only at its end', async () => {
+  const { client, attempts, warnings, expectAfter } = world();
+  client.acquire('a', TERMS).catch(() => undefined);
+  for (const backoffMs of [125, 250, 500, 1_000, 2_000]) {
+    await expectAfter(3_000 + backoffMs);
+    attempts.at(-2)?.listener.message({ header: header() });
+    attempts.at(-2)?.listener.end(errorReply('REQUEST_ID_REUSED') as WatchEnd);
+  }
+  expect(warnings).toEqual([expect.stringContaining('proxy buffers')]);
+});
+
+it('a GOAWAY causes no jeopardy, unless the old stream breaks before the next is confirmed', async () => {
+  const { net, attempts, hold, expectAfter } = world();
+  const lease = await hold();
+  attempts[0]?.listener.draining?.();
+  await expectAfter(0);
+  expect([lease.state, attempts[0]?.closed]).toEqual(['held', false]);
+  attempts[0]?.listener.end(SILENT as WatchEnd);
+  await settle();
+  expect(lease.state).toBe('jeopardy');
+  await expectAfter(200, () => net.of('renew').length);
+});
+
+it('backs off from a proxy that sends GOAWAY after every request', async () => {
+  const { client, attempts, confirm, expectAfter } = world();
+  client.acquire('a', TERMS).catch(() => undefined);
+  for (const backoffMs of [125, 250, 500]) {
+    attempts.at(-1)?.listener.draining?.();
+    await confirm();
+    await expectAfter(backoffMs);
+  }
 });
 
 it('closes 30 s after the last lease, and starts again with a new id', async () => {

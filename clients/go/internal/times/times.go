@@ -37,6 +37,7 @@ const CloseCleanup = 2000 * time.Millisecond
 const LifelineBeat = 10000 * time.Millisecond
 const LifelineSilence = 25000 * time.Millisecond
 const LifelineOpen = 3000 * time.Millisecond
+const LifelineUnconfirmed = 10000 * time.Millisecond
 const LifelineSettle = 200 * time.Millisecond
 const LifelineHarmless = 500 * time.Millisecond
 const LifelineStart = 1000 * time.Millisecond

@@ -25,7 +25,6 @@ from .v1 import lease_pb2 as pb
 _UNTRUSTED_PAUSE = 10.0
 # One attempt of a watch or a lifeline waits this many seconds for the callback's bearer token.
 _STREAM_TOKEN_WAIT = 0.9
-_LAST_LOOK = 0.05
 _SET_CA = "pass tls=Tls(ca_file=...), or set FENCEPOST_CA_FILE and pass no endpoints."
 _MOVED = Failure("UNAVAILABLE", "the node is silent or has no leader, and another node has one")
 _CANNOT_SERVE = {
@@ -107,38 +106,27 @@ class Endpoint:
         if failure is not None:
             raise self._on_failure(failure, channel, sent_at, token)
 
-    async def lifeline(self, request: pb.LifelineRequest, confirm: Callable[[pb.ResponseHeader], None]) -> Failure:
-        """Reads one attempt of a lifeline, on a connection of its own. Its keepalive never ends it before its limit."""
+    async def lifeline(
+        self, request: pb.LifelineRequest, confirm: Callable[[pb.ResponseHeader], None], draining: Callable[[], None]
+    ) -> Failure:
+        """Reads one attempt of a lifeline, on a connection of its own. A ping's timeout would look like a death."""
         try:
             if self._bearer_callback:
                 await self._bearer_callback.ready(_STREAM_TOKEN_WAIT)
-            token, channel = self._bearer_token(), self._new_channel()
+            token, channel = self._bearer_token(), self._new_channel(pings=False)
         except FencepostError as error:
             return Failure("UNAVAILABLE", str(error))
-        loop, limit = asyncio.get_running_loop(), _times.LIFELINE_OPEN
-        inbox: asyncio.Queue[bytes | Failure] = asyncio.Queue()
-
-        async def read(timeout: float) -> bytes | Failure:
-            def give_up() -> None:
-                if inbox.empty():
-                    inbox.put_nowait(TIMED_OUT)
-
-            timer = loop.call_later(timeout, give_up)
-            data = await inbox.get()
-            timer.cancel()
-            return data
-
+        inbox: asyncio.Queue[bytes | Failure | None] = asyncio.Queue()
         try:
-            channel.start("Lifeline", token, inbox.put_nowait, request.SerializeToString())
-            while True:
-                if (data := await read(limit)) is TIMED_OUT:
-                    # After a long wait for the GIL, timers run before the loop sees what has arrived meanwhile.
-                    data = await read(_LAST_LOOK)
-                if isinstance(data, Failure):
-                    is_rotated = data.reason == "UNAUTHENTICATED" and self._replace_bearer_token(token)
-                    return replace(data, retry_delay=0) if is_rotated else data
-                confirm(pb.LifelineResponse.FromString(data).header)
-                limit = _times.LIFELINE_SILENCE
+            call = channel.start("Lifeline", token, inbox.put_nowait, request.SerializeToString())
+            call.on_draining = lambda: inbox.put_nowait(None)
+            while not isinstance(data := await inbox.get(), Failure):
+                if data is None:
+                    draining()
+                else:
+                    confirm(pb.LifelineResponse.FromString(data).header)
+            is_rotated = data.reason == "UNAUTHENTICATED" and self._replace_bearer_token(token)
+            return replace(data, retry_delay=0) if is_rotated else data
         except DecodeError:
             return UNREADABLE
         finally:
@@ -191,13 +179,13 @@ class Endpoint:
             return self._bearer_callback.replace(denied)
         return self._bearer_token(reread=True) != denied
 
-    def _new_channel(self) -> Channel:
+    def _new_channel(self, pings: bool = True) -> Channel:
         try:
             context = context_for(self._settings.tls, Target(self.address, None).host) if self._settings.tls else None
         except OSError as error:
             self.avoid(_times.AVOID_SILENT)
             raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
-        return Channel(Target(self.address, context), self._resolver)
+        return Channel(Target(self.address, context, pings), self._resolver)
 
     def _connect(self) -> PipelineChannel:
         self._channel = PipelineChannel(self._new_channel())

@@ -15,6 +15,7 @@ import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
 import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
+import { LIFELINE_FAULTS, outlast } from './lifelines.js';
 import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
@@ -224,6 +225,13 @@ describe.concurrent.each(TAKEOVER)('takeover: $rule', ({ scenario }) => {
     await scenario(stage, cluster);
   });
 });
+
+for (const { rule, fault, full } of LIFELINE_FAULTS)
+  describe.concurrent(`takeover: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
+    it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
+      await outlast(fault, cluster, completeSubjects.get(name) ?? context.skip(missing));
+    });
+  });
 
 it("takeover: every client keeps its lease through a node's restart", (context) =>
   withEveryClient(context, completeSubjects, nodeRestart));

@@ -23,10 +23,10 @@ function routeOf({ links }: Stage): string {
 }
 
 /** Opens a lifeline on the adapter's route, but past its proxies. A grace needs it, and it ends with its node. */
-async function witness(stage: Stage, cluster: ProcessCluster): Promise<void> {
+export async function witness(route: string, cluster: ProcessCluster): Promise<void> {
   const options = { method: 'POST', headers: { 'content-type': 'application/json' }, agent: false };
   const call = request(`http://${cluster.node().apiAddress}/fencepost.v1.LeaseService/Lifeline`, options);
-  call.on('error', () => undefined).end(JSON.stringify({ id: randomUUID(), number: 1, route: routeOf(stage) }));
+  call.on('error', () => undefined).end(JSON.stringify({ id: randomUUID(), number: 1, route }));
   const [response] = (await once(call, 'response')) as [IncomingMessage];
   expect(String(await once(response, 'data'))).toContain('"header"');
 }
@@ -52,7 +52,7 @@ async function expectKept(stage: Stage, lease: HeldLease): Promise<void> {
 
 async function pauseAndKill(stage: Stage, cluster: ProcessCluster): Promise<void> {
   const { adapter, observer, domain } = stage;
-  await witness(stage, cluster);
+  await witness(routeOf(stage), cluster);
   const lease = await hold(stage, GRACE_MS);
   adapter.signal('SIGSTOP');
   await sleep(1.5 * GRACE_MS);
@@ -65,7 +65,7 @@ async function pauseAndKill(stage: Stage, cluster: ProcessCluster): Promise<void
 
 async function brokenConnection(stage: Stage, cluster: ProcessCluster): Promise<void> {
   const { adapter, links } = stage;
-  await witness(stage, cluster);
+  await witness(routeOf(stage), cluster);
   const lease = await hold(stage, AMPLE_MS);
   for (const link of links) link.reset();
   await untilLifeline(stage);
@@ -149,7 +149,7 @@ export async function nodeRestart(subjects: readonly Subject[]): Promise<void> {
     await Promise.all([cluster.untilAllServe(), ...stages.map(untilLifeline)]);
     await Promise.all(
       held.map(async ({ stage, lease }) => {
-        await witness(stage, cluster);
+        await witness(routeOf(stage), cluster);
         await sleep(1.5 * GRACE_MS);
         await expectKept(stage, lease);
       }),

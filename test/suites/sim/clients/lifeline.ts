@@ -31,7 +31,7 @@ interface Stream {
   gaveUp: boolean;
 }
 
-/** Keeps a lifeline open as `lease.proto` prescribes, with the timeouts of the bundled clients. */
+/** Keeps a lifeline open like the clients of 0.5.0. They close a silent stream, so they need every rule of the node. */
 export class SimLifeline {
   /** The node of the current attempt. */
   node: NodeId;

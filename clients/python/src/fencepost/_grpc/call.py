@@ -91,6 +91,8 @@ class Call:
         self.has_one_request = request is not None
         self.on_change: Callable[[Call], object] = lambda _: None
         """Tells the channel or connection that has the call about a write or the end."""
+        self.on_draining: Callable[[], object] = lambda: None
+        """Tells the caller that the call continues on a connection that takes no new ones."""
         self._loop = loop
         self._method = method
         self._token = token

@@ -45,6 +45,7 @@ class Connection:
         self._writers: OrderedDict[int, Call] = OrderedDict()
         self._flush_due = False
         self._heard_at = loop.time()
+        self._pings = target.pings
         self._pinged = False
         self._link = Link(loop, target, to, self._receive, self._fail)
         self._timer = loop.call_later(_CONNECT_TIMEOUT, self._fail, _NO_CONNECTION)
@@ -154,7 +155,8 @@ class Connection:
                     self._max_calls = limit.new_value
                 self.ready = True
                 self._timer.cancel()
-                self._keep_alive()
+                if self._pings:
+                    self._keep_alive()
                 self._report()
             case GoAway():
                 self._drain(event.last_stream_id, f"the peer sent GOAWAY with HTTP/2 code {event.code}")
@@ -163,6 +165,8 @@ class Connection:
         self.failure = Failure("UNAVAILABLE", details)
         for call in [call for number, call in self._calls.items() if number > last_accepted]:
             call.end(self.failure)
+        for call in self._calls.values():
+            call.on_draining()
         self._report()
 
     def _keep_alive(self) -> None:

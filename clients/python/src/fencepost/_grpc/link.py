@@ -24,6 +24,8 @@ class Target:
     address: str
     """`host:port`, with an IPv6 address in brackets."""
     tls: ssl.SSLContext | None
+    pings: bool = True
+    """Whether a silent connection gets a ping, and is closed without a response to it."""
 
     @property
     def host(self) -> str:

@@ -6,6 +6,7 @@ import dev.fencepost.v1.LeaseServiceGrpc;
 import dev.fencepost.v1.OperationError;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
+import io.grpc.ConnectivityState;
 import io.grpc.Context;
 import io.grpc.ManagedChannel;
 import io.grpc.Metadata;
@@ -56,6 +57,17 @@ final class Link {
 
   void release() {
     if (users.decrementAndGet() == 0) channel.shutdownNow();
+  }
+
+  /** Reports once that the connection is ready, and once that it takes no more calls, as after a GOAWAY. */
+  void followConnection(Runnable onReady, Runnable onDraining) {
+    var state = channel.getState(false);
+    if (state == ConnectivityState.READY) {
+      onReady.run();
+      channel.notifyWhenStateChanged(state, onDraining);
+    } else if (state != ConnectivityState.SHUTDOWN) {
+      channel.notifyWhenStateChanged(state, () -> followConnection(onReady, onDraining));
+    }
   }
 
   /** Starts an attempt. The caller enforces the timeout, and cancels the future when it gives up. */

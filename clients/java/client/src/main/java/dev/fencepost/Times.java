@@ -33,6 +33,8 @@ final class Times {
   static final long LIFELINE_BEAT_MS = 10000;
   static final long LIFELINE_SILENCE_MS = 25000;
   static final long LIFELINE_OPEN_MS = 3000;
+  static final long LIFELINE_CONNECT_MS = 10000;
+  static final long LIFELINE_UNCONFIRMED_MS = 10000;
   static final long LIFELINE_SETTLE_MS = 200;
   static final long LIFELINE_HARMLESS_MS = 500;
   static final long LIFELINE_START_MS = 1000;
