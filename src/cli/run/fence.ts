@@ -59,7 +59,7 @@ export class FencedDatabase {
       clearTimeout(timer);
       listener?.[Symbol.dispose]();
       // A silent network would never confirm the close.
-      void fence?.close();
+      fence?.close().catch(() => undefined);
     }
   }
 }
