@@ -31,6 +31,7 @@ type received struct {
 	pb.AcquireRequest
 	Leases        []pb.LeaseRef `json:"leases"`
 	Lease         pb.LeaseRef   `json:"lease"`
+	Outcome       string        `json:"outcome"`
 	StartRevision int64         `json:"-"`
 	lifeline      pb.LifelineRequest
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
@@ -60,6 +61,8 @@ type Lease struct {
 	// settled is closed when the lease has ended and its Release call, if any, has returned with releaseErr.
 	settled    chan struct{}
 	releaseErr error
+	// workFailed says whether the work's last run has failed. Work may still fail after the close of the client.
+	workFailed atomic.Bool
 
 	mu sync.Mutex
 	// deadline is the safe deadline on the client's clock.
@@ -232,8 +235,7 @@ func (l *Lease) settle(cause error) {
 	if endedByCluster || (isLost && l.hasCoolDown) {
 		return
 	}
-	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
-	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: &l.own}, limits)
+	got, err := l.sendRelease(isLost)
 	l.releaseErr = err
 	if err != nil || got.body.Released {
 		return
@@ -245,6 +247,26 @@ func (l *Lease) settle(cause error) {
 			l.warnOfLoss(lost)
 		}
 	}
+}
+
+// sendRelease releases the lease with the outcome of its work.
+func (l *Lease) sendRelease(isLost bool) (reply[pb.ReleaseResponse], error) {
+	request := pb.ReleaseRequest{Lease: &l.own}
+	switch {
+	case l.hasHung():
+		request.Outcome = "WORK_OUTCOME_NO_PROGRESS"
+	case isLost:
+		request.Outcome = "WORK_OUTCOME_ABANDONED"
+	case l.workFailed.Load():
+		request.Outcome = "WORK_OUTCOME_FAILED"
+	}
+	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
+	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &request, limits)
+	if request.Outcome != "" && callError(err).Code == "INVALID_REQUEST" {
+		// In JSON, a node before 0.6.0 rejects the outcome as an unknown field.
+		return cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: &l.own}, limits)
+	}
+	return got, err
 }
 
 func (l *Lease) warnOfLoss(lost *LostError) {

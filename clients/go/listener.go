@@ -143,20 +143,24 @@ type panicError struct{}
 
 func (panicError) Error() string { return "fencepost: the work panicked or ended its goroutine" }
 
-// runWork calls work, and keeps its error for the event that ends the lease. It forgets the error of an earlier run.
+// runWork calls work, and keeps its failure for the release and the listener. It forgets the failure of an earlier run.
 func (l *Lease) runWork(ctx context.Context, work func(context.Context) error) (err error) {
-	if l.client.transport.listener == nil {
-		return work(ctx)
-	}
-	l.update(func() { l.workErr = nil })
+	l.setWorkErr(nil)
 	defer func() {
 		if isFailure(ctx, err) {
-			l.update(func() { l.workErr = err })
+			l.setWorkErr(err)
 		}
 	}()
 	// The deferred call sees this value only if work does not return.
 	err = panicError{}
 	return work(ctx)
+}
+
+func (l *Lease) setWorkErr(err error) {
+	l.workFailed.Store(err != nil)
+	if l.client.transport.listener != nil {
+		l.update(func() { l.workErr = err })
+	}
 }
 
 func logListenerPanic() {

@@ -163,6 +163,9 @@ def run_threads():
                     on_grant(command, client.acquire(command["domain"], abort=abort, **options_of(command)))
                 case "staleLeader":
                     stale_leader(command)
+                case "failingWork":
+                    with client.leases(command["domains"], **options_of(command)):
+                        raise fencepost.StaleTokenError("a secret", "stale")
                 case "slowWork":
                     slow_work(command)
                     write(id=command["id"])
@@ -263,6 +266,9 @@ async def run_tasks():
                     on_grant(command, await client.acquire(command["domain"], **options_of(command)))
                 case "staleLeader":
                     await stale_leader(command)
+                case "failingWork":
+                    async with client.leases(command["domains"], **options_of(command)):
+                        raise fencepost.StaleTokenError("a secret", "stale")
                 case "slowWork":
                     await slow_work(command)
                     write(id=command["id"])

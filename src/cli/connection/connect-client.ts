@@ -1,5 +1,6 @@
 import { type Client, createClient } from '../../client/client.js';
 import { SILENT_LOGGER } from '../../client/lease/events.js';
+import { grpcLifelines } from '../../client/lifeline/grpc.js';
 import { Authentication } from '../../client/rpc/authentication.js';
 import { OneCluster } from '../../client/rpc/one-cluster.js';
 import { openPipelineChannel } from '../../client/rpc/pipeline-channel.js';
@@ -18,6 +19,7 @@ export function connectClient(connection: ConnectionSettings, holder: string, sa
   return createClient({ endpoints, callTimeoutMs, tls, ...bearer, holder, logger: SILENT_LOGGER }, systemRuntime(), {
     open: (endpoint) => notice.watching(endpoint, openPipelineChannel(endpoint, security)),
     openWatch: grpcWatches(security),
+    openLifeline: grpcLifelines(security),
     tokens,
     cluster: new OneCluster(),
   });

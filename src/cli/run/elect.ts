@@ -9,18 +9,18 @@ import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
 import { CLUSTER_OPTIONS, readEndpoints, runOnCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
-import { ACQUIRE_OPTIONS, type AcquireArgs, readAcquireArgs } from '../leases/acquire-options.js';
+import { ACQUIRE_OPTIONS, type AcquireArgs } from '../leases/acquire-options.js';
 import { leaseJson, leaseRows, viewOf } from '../leases/views.js';
 import { print } from '../output/print.js';
 import { printable, printableJson } from '../output/printable.js';
-import { type Job, JOB_OPTIONS, readOptionalJob, RUN_EXIT, TTL_OPTION } from './job.js';
+import { HOLD_OPTIONS, type Job, JOB_OPTIONS, readHoldArgs, readOptionalJob, RUN_EXIT } from './job.js';
 import { type Ending, Session } from './session.js';
 
 /** The metadata key that holds a candidate's proposal. */
 const PROPOSAL_KEY = 'proposal';
 
 const CANDIDATE_OPTIONS: readonly OptionSpec[] = [
-  TTL_OPTION,
+  ...HOLD_OPTIONS,
   ...ACQUIRE_OPTIONS.filter(({ flag }) => ['cool-down-ms', 'holder', 'meta'].includes(flag)),
   ...JOB_OPTIONS,
 ];
@@ -47,7 +47,7 @@ With --listen: ${EXIT.failed} the cluster was unreachable or returned an error.`
 
 async function campaign(input: Input, io: Io): Promise<number> {
   const command = input.afterDashes();
-  const args = withProposal(input, readAcquireArgs(input));
+  const args = withProposal(input, readHoldArgs(input));
   const extra = input.problems.length === 0 ? input.optionalOperand() : undefined;
   if (extra !== undefined) input.addProblem(`unexpected argument ${JSON.stringify(extra)}; put -- before a command`);
   const job = readOptionalJob(input, command, args.ttlMs);
@@ -114,7 +114,7 @@ async function leadWith(session: Session, args: AcquireArgs, job: Job): Promise<
 
 /** Campaigns until this process is elected, calls `lead`, and resigns. A signal ends the campaign. */
 function leadOnce(session: Session, args: AcquireArgs, lead: (lease: Lease) => Promise<Ending>): Promise<Ending> {
-  const { domain, ttlMs = DEFAULT_TTL_MS, coolDownMs } = args;
+  const { domain, ttlMs = DEFAULT_TTL_MS, coolDownMs, crashGraceMs = 0 } = args;
   // The client would campaign again by itself after a loss, but each run of a command needs a new watchdog first.
   const elected = new AbortController();
   const signal = AbortSignal.any([session.interrupted, elected.signal]);
@@ -122,15 +122,19 @@ function leadOnce(session: Session, args: AcquireArgs, lead: (lease: Lease) => P
   session.showQueue(domain, signal);
   return new Promise<Ending>((resolve, reject) => {
     session.client
-      .elect(domain, { ttlMs, coolDownMs, metadata, signal, onRetry: retryReporter(session) }, async (lease) => {
-        elected.abort();
-        const ending = await lead(lease);
-        // A second signal lets the user skip the wait for the release.
-        session.onSignal(() => {
-          resolve(ending);
-        });
-        return ending;
-      })
+      .elect(
+        domain,
+        { ttlMs, coolDownMs, crashGraceMs, metadata, signal, onRetry: retryReporter(session) },
+        async (lease) => {
+          elected.abort();
+          const ending = await lead(lease);
+          // A second signal lets the user skip the wait for the release.
+          session.onSignal(() => {
+            resolve(ending);
+          });
+          return ending;
+        },
+      )
       .then((ending) => {
         resolve(ending ?? { code: session.interruptedCode, lost: false });
       }, reject);

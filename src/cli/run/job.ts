@@ -1,9 +1,11 @@
 /** The command that `run`, `lock` or `elect` supervises, the flags that say how to stop it, and the exit codes. */
 import { constants } from 'node:os';
+import { MAX_CRASH_GRACE_MS, MIN_CRASH_GRACE_MS } from '../../base/lifeline.js';
 import { DEFAULT_TTL_MS, MAX_TTL_MS } from '../../base/limits.js';
 import type { OptionSpec } from '../arguments/command.js';
 import { withoutDriverName } from '../arguments/database-address.js';
 import type { Input } from '../arguments/input.js';
+import { type AcquireArgs, readAcquireArgs } from '../leases/acquire-options.js';
 
 /** The default of `--kill-after-ms`, as a fraction of the TTL. */
 const DEFAULT_KILL_AFTER_FRACTION = 1 / 5;
@@ -12,12 +14,29 @@ const MAX_KILL_AFTER_FRACTION = 1 / 3;
 /** A timer of Node.js cannot be much longer. */
 const MAX_TIME_LIMIT_MS = 24 * 86_400_000;
 
-/** The TTL of a lease that this process renews. */
-export const TTL_OPTION: OptionSpec = {
-  flag: 'ttl-ms',
-  value: 'MS',
-  about: `how long the lease lasts without a renewal (default ${DEFAULT_TTL_MS}); it is renewed automatically`,
-};
+/** The flags of a lease that this process renews. */
+export const HOLD_OPTIONS: readonly OptionSpec[] = [
+  {
+    flag: 'ttl-ms',
+    value: 'MS',
+    about: `how long the lease lasts without a renewal (default ${DEFAULT_TTL_MS}); it is renewed automatically`,
+  },
+  {
+    flag: 'crash-grace-ms',
+    value: 'MS',
+    about:
+      'end the lease this long after this process dies, whatever the TTL; 1 s to 10 min; needs a guard (default: off)',
+  },
+];
+
+/** Reads the arguments of an acquire, and {@link HOLD_OPTIONS}. */
+export function readHoldArgs(input: Input): AcquireArgs {
+  const args = readAcquireArgs(input);
+  const crashGraceMs = input.integer('crash-grace-ms', 0, MAX_CRASH_GRACE_MS) ?? 0;
+  if (crashGraceMs > 0 && crashGraceMs < MIN_CRASH_GRACE_MS)
+    input.addProblem(`--crash-grace-ms must be at least ${MIN_CRASH_GRACE_MS}, or 0 for off, not ${crashGraceMs}`);
+  return { ...args, crashGraceMs };
+}
 
 /** The flags that need a command. */
 export const JOB_OPTIONS: readonly OptionSpec[] = [
@@ -35,7 +54,8 @@ export const JOB_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'time-limit-ms',
     value: 'MS',
-    about: 'stop the command in the same way after this long, release, and exit with 124 (default: none)',
+    about:
+      'send that signal after this long, and SIGKILL --kill-after later; release, and exit with 124 (default: none)',
   },
 ];
 

@@ -2,17 +2,17 @@ import type { CommandSpec } from '../arguments/command.js';
 import { FOREVER } from '../arguments/durations.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
 import { EXIT } from '../io.js';
-import { ACQUIRE_OPTIONS, readAcquireArgs } from '../leases/acquire-options.js';
+import { ACQUIRE_OPTIONS } from '../leases/acquire-options.js';
 import { leaseJson, leaseRows, viewOf } from '../leases/views.js';
 import { print } from '../output/print.js';
-import { JOB_OPTIONS, readOptionalJob, RUN_EXIT, TTL_OPTION } from './job.js';
+import { HOLD_OPTIONS, JOB_OPTIONS, readHoldArgs, readOptionalJob, RUN_EXIT } from './job.js';
 import { Session, withLease } from './session.js';
 
 /** `fencepost lock <domain> [command [argument…]]`, which works like `etcdctl lock`. */
 export const spec: CommandSpec = {
   operands: '<domain> [command [argument…]]',
   options: [
-    TTL_OPTION,
+    ...HOLD_OPTIONS,
     {
       flag: 'wait-ms',
       value: 'MS',
@@ -29,7 +29,7 @@ FENCING_TOKEN. --json is then not available.`,
 ${RUN_EXIT.failed} the cluster was unreachable or returned an error; ${RUN_EXIT.signalled}+N signal N ended the wait. With a command: those of run.`,
   async run(input, io) {
     const command = input.afterDashes();
-    const given = readAcquireArgs(input);
+    const given = readHoldArgs(input);
     // With a wait, every host would run its scheduled job as soon as the hold has ended.
     const args = input.has('wait-ms') || given.minHoldMs !== undefined ? given : { ...given, waitMs: Infinity };
     const job = readOptionalJob(input, command, args.ttlMs);

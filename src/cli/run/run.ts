@@ -1,16 +1,16 @@
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, JSON_OPTION, readEndpoints } from '../connection/options.js';
 import { EXIT } from '../io.js';
-import { ACQUIRE_OPTIONS, readAcquireArgs } from '../leases/acquire-options.js';
+import { ACQUIRE_OPTIONS } from '../leases/acquire-options.js';
 import { FORWARDED } from '../supervise/signals.js';
-import { JOB_OPTIONS, readJob, RUN_EXIT, TTL_OPTION } from './job.js';
+import { HOLD_OPTIONS, JOB_OPTIONS, readHoldArgs, readJob, RUN_EXIT } from './job.js';
 import { Session, withLease } from './session.js';
 
 /** `fencepost run <domain> -- <command> [argument…]`. */
 export const spec: CommandSpec = {
   operands: '<domain> -- <command> [argument…]',
   options: [
-    TTL_OPTION,
+    ...HOLD_OPTIONS,
     ...ACQUIRE_OPTIONS,
     ...JOB_OPTIONS,
     ...CLUSTER_OPTIONS.filter((option) => option !== JSON_OPTION),
@@ -27,14 +27,15 @@ check it with each write. The command connects with its own settings, and must n
 If renewals fail, --signal is sent --kill-after-ms before the lease's safe deadline, so that SIGKILL arrives in time.
 If an operator ends the lease, the signal is sent as soon as the loss is detected.
 If this process dies, even by SIGKILL, a watchdog process stops the command in the same way. It then releases
-the lease, unless that has a cool-down.
-Ctrl-Z also suspends the renewals: a command that is still suspended at the deadline gets SIGKILL.`,
+the lease, unless that has a cool-down. With --crash-grace, its SIGKILL comes after half the grace at the latest.
+Ctrl-Z also suspends the renewals: a command that is still suspended at the deadline gets SIGKILL.
+fencepost history shows the exit code or signal of a command that failed, and a time limit that passed.`,
   exitCodes: `Exit codes: the command's own; ${RUN_EXIT.signalled}+N signal N ended the command or the wait for the lease; ${RUN_EXIT.notGranted} not granted;
 ${RUN_EXIT.lost} the lease was lost or the time limit passed; ${RUN_EXIT.failed} the cluster or the database was unreachable or returned an error;
 ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} the command was not found; ${EXIT.usage} usage error, nothing was run.`,
   async run(input, io) {
     const command = input.afterDashes();
-    const args = readAcquireArgs(input);
+    const args = readHoldArgs(input);
     if (command.length === 0)
       input.addProblem('the command is missing: fencepost run <domain> -- <command> [argument…]');
     const job = readJob(input, command, args.ttlMs);

@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { DEFAULT_TTL_MS } from '../../base/limits.js';
+import type { WorkEnd } from '../../base/work-outcome.js';
 import type { Client } from '../../client/client.js';
 import { FencepostError, type LeaseLostError, NotGrantedError, READER_RULES } from '../../client/errors.js';
-import { giveUp, type Lease, releaseRefOf, renewalDenialOf } from '../../client/lease/lease.js';
+import { giveUp, type Lease, releaseRefOf, renewalDenialOf, setWorkEnd } from '../../client/lease/lease.js';
 import { ResourceError } from '../../guard/admin/resource-error.js';
 import { leaseVariables } from '../../guard/postgres/admin/lease-option.js';
 import { connectClient } from '../connection/connect-client.js';
@@ -127,7 +128,7 @@ export class Session {
    * Prepares one run of `job`, before the lease is requested. Returns the function that runs it under that lease, or an
    * exit code if the job cannot run. Each run has its own watchdog, because a watchdog keeps its last orders.
    */
-  async prepare(job: Job, { coolDownMs }: AcquireArgs): Promise<((lease: Lease) => Promise<Ending>) | number> {
+  async prepare(job: Job, args: AcquireArgs): Promise<((lease: Lease) => Promise<Ending>) | number> {
     const watchdog = new Watchdog(this.#options.name);
     this.#watchdog = watchdog;
     const problem = await watchdog.started;
@@ -136,7 +137,7 @@ export class Session {
       this.say(`The watchdog process did not start (${problem}), so the command was not run.`);
       return RUN_EXIT.failed;
     }
-    const run = (lease: Lease): Promise<Ending> => this.#run(lease, job, watchdog, coolDownMs);
+    const run = (lease: Lease): Promise<Ending> => this.#run(lease, job, watchdog, args);
     if (job.fence === undefined) return run;
 
     const database = new FencedDatabase(job.fence, this.#options.connection.timeoutMs, this.#io);
@@ -149,6 +150,7 @@ export class Session {
       const failure = await this.#raiseFence(database, lease);
       if (failure === undefined) return await run(lease);
       watchdog.close();
+      setWorkEnd(lease, { outcome: failure.code === RUN_EXIT.failed ? 'failed' : 'abandoned' });
       return failure;
     };
   }
@@ -192,15 +194,17 @@ export class Session {
     return { code: RUN_EXIT.lost, lost: true };
   }
 
-  async #run(lease: Lease, job: Job, watchdog: Watchdog, coolDownMs: number): Promise<Ending> {
+  async #run(lease: Lease, job: Job, watchdog: Watchdog, args: AcquireArgs): Promise<Ending> {
+    const { coolDownMs, crashGraceMs = 0 } = args;
     const { domain, token } = releaseRefOf(lease);
-    const words = ['release', ...this.#options.connection.flags, '--', domain, String(token)];
+    const words = ['release', '--outcome', 'abandoned', ...this.#options.connection.flags, '--', domain, String(token)];
     const outcome = await supervise(lease, {
       ...job,
       environment: environmentOf(lease, job, this.#io),
       descriptors: this.#descriptors,
       sharesGroup: this.#terminal.sharesGroup,
       watchdog,
+      crashGraceMs,
       // Only an expiry starts a cool-down.
       release: coolDownMs === 0 ? { words, cwd: this.#io.folder } : undefined,
       say: this.say,
@@ -213,7 +217,9 @@ export class Session {
     const lost = outcome.type === 'lost';
     const denial = lost ? renewalDenialOf(lease) : undefined;
     if (denial !== undefined) printFailure(this.#io, false, this.#options.name, denial);
-    return { code: this.#exitCodeOf(outcome, job), lost };
+    const code = this.#exitCodeOf(outcome, job);
+    setWorkEnd(lease, workEndOf(outcome, code));
+    return { code, lost };
   }
 
   #exitCodeOf(outcome: Outcome, { command }: Job): number {
@@ -250,6 +256,20 @@ export class Session {
       if (current?.lifelineNote !== undefined) this.#io.err(printable(current.lifelineNote));
     }
     return RUN_EXIT.notGranted;
+  }
+}
+
+function workEndOf(outcome: Outcome, exitCode: number): WorkEnd {
+  switch (outcome.type) {
+    case 'exited':
+    case 'notStarted':
+      return exitCode === 0 ? {} : { outcome: 'failed', exitCode };
+    case 'signalled':
+      return { outcome: 'failed', signal: outcome.signal };
+    case 'timedOut':
+      return { outcome: 'time_limit' };
+    case 'lost':
+      return { outcome: 'abandoned' };
   }
 }
 
@@ -300,6 +320,7 @@ async function acquire(session: Session, args: AcquireArgs): Promise<Lease | und
       coolDownMs,
       minHoldMs,
       shared,
+      crashGraceMs: args.crashGraceMs ?? 0,
       metadata,
       signal,
     });

@@ -1,8 +1,8 @@
 /**
  * Runs a command under a lease. When the lease is lost or about to be, the command gets the stop signal and later
  * SIGKILL. The stop signal is sent `killAfterMs` before the lease's safe deadline, so SIGKILL comes no later than that
- * deadline. The domain therefore cannot be granted again while the command runs, unless an operator ended the lease.
- * The watchdog keeps that promise if this process dies or is suspended.
+ * deadline. The domain therefore cannot be granted again while the command runs, unless an operator or a broken
+ * lifeline ended the lease. The watchdog keeps that promise if this process dies or is suspended.
  */
 import { LeaseLostError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
@@ -22,6 +22,8 @@ export interface SuperviseOptions extends LaunchOptions {
   readonly killAfterMs: number;
   /** The command is stopped in the same way after this many milliseconds. */
   readonly timeLimitMs?: number | undefined;
+  /** The lease ends this many milliseconds after the death of this process. 0 means that only its TTL applies. */
+  readonly crashGraceMs?: number;
   /** What the watchdog runs after it has stopped the command. */
   readonly release?: Orders['release'];
   /** Shows a line to the user. */
@@ -44,12 +46,17 @@ const MAX_CHECK_INTERVAL_FRACTION = 1 / 4;
 
 /** Runs the command and resolves when it and its descendants have exited. */
 export async function supervise(lease: Pick<Lease, 'signal' | 'leftMs'>, options: SuperviseOptions): Promise<Outcome> {
-  const { stopSignal, killAfterMs, timeLimitMs, say, forward, watchdog } = options;
+  const { stopSignal, killAfterMs, timeLimitMs, say, forward, watchdog, crashGraceMs = 0 } = options;
+  // The lifeline closes with this process, although the command still runs. The command must be gone within the grace.
+  const afterDeath = {
+    stopSignal,
+    killAfterMs: crashGraceMs === 0 ? killAfterMs : Math.min(killAfterMs, crashGraceMs / 2),
+  };
   /** Returns the time left. `leftMs` reads the clocks; if the deadline has passed, it aborts the lease's signal. */
   const instruct = (scope: Scope | undefined, release?: Orders['release']): number => {
     const nowMs = machineMs();
     const leftMs = lease.leftMs();
-    if (leftMs > 0) watchdog?.instruct({ scope, deadlineMs: nowMs + leftMs, stopSignal, killAfterMs, release });
+    if (leftMs > 0) watchdog?.instruct({ scope, deadlineMs: nowMs + leftMs, ...afterDeath, release });
     return leftMs;
   };
   const { ended, descendants } = launch(options, (scope) => {

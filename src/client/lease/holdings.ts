@@ -15,7 +15,7 @@ import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { endInfo, leaseInfo } from '../views.js';
 import { abortedError, acquire, type AcquirePorts, type Acquisition, type Granted } from './acquire.js';
-import { reportEvent, warn } from './events.js';
+import { reportEvent, SILENT_LOGGER, warn } from './events.js';
 import { FirstHeader } from './first-header.js';
 import { holdLease, type Lease, type LeasePorts, noteEndBeforeRelease } from './lease.js';
 import { type TrackedLease, Renewer, type RenewReply } from './renewer.js';
@@ -65,9 +65,14 @@ export class Holdings {
       },
     });
     const { endpoints } = settings;
+    // A command reports its own losses, but only the lifeline knows that a crash grace has no effect.
+    const lifelineLogger = settings.logger === SILENT_LOGGER ? undefined : settings.logger;
+    const warnOfLifeline = (text: string): void => {
+      warn(lifelineLogger, runtime, text);
+    };
     this.#lifeline =
       openLifeline &&
-      new Lifeline({ endpoints, open: openLifeline, runtime, transport, renewer: this.#renewer, warn: this.warn });
+      new Lifeline({ endpoints, open: openLifeline, runtime, transport, renewer: this.#renewer, warn: warnOfLifeline });
     this.warnOfWait = waitWarnings(runtime.clocks, this.warn);
     this.#acquirePorts = {
       transport,
@@ -255,7 +260,7 @@ export class Holdings {
   }
 
   async #sendRelease(tracked: TrackedLease): Promise<void> {
-    const call = { type: 'release', lease: tracked.ref } as const;
+    const call = { type: 'release', lease: tracked.ref, ...tracked.workEnd } as const;
     const waitedMs = Math.min(tracked.ttlMs, this.#settings.callTimeoutMs);
     const outcome = await this.#transport.call(call, waitedMs).result;
     if (outcome.type === 'answer' && outcome.answer.ended !== undefined)

@@ -2,6 +2,7 @@
 import type { EndedView } from '../../base/api.js';
 import { clusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
+import type { WorkEnd } from '../../base/work-outcome.js';
 import { ClosedError, type FencepostError, LeaseLostError } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
 import type { AcquireSettings } from '../options.js';
@@ -71,7 +72,10 @@ export function holdLease(ports: LeasePorts, granted: Granted, settings: Acquire
     // The last renewal may have succeeded although its response was lost. Release, so that the next holder need not
     // wait for the expiry. A lease with a cool-down must expire instead, because only an expiry starts the cool-down
     // that lets unfinished work end.
-    if (cause.type !== 'ended' && coolDownMs === 0) ports.background(ports.sendRelease(tracked));
+    if (cause.type !== 'ended' && coolDownMs === 0) {
+      tracked.workEnd = { outcome: cause.type === 'no_progress' ? 'no_progress' : 'abandoned' };
+      ports.background(ports.sendRelease(tracked));
+    }
     const error = new LeaseLostError(lease.domain, token, endOf(cause), tracked.denial, cause.type === 'no_progress');
     if (tracked.selfReporting !== true) ports.warnOfLoss(error);
     abort.abort(error);
@@ -174,10 +178,16 @@ export function runUnder<T>(lease: Lease | undefined, work: () => Promise<T> | T
   return reporter === undefined ? work() : reporter.aroundWork(work);
 }
 
-/** Sets or clears the work's error, which the listener gets with the end of `lease`. */
+/** Sets or clears what the release of `lease` says about its work. */
+export function setWorkEnd(lease: Lease | undefined, end: WorkEnd | undefined): void {
+  if (lease !== undefined && SOURCES in lease) sourcesOf(lease).tracked.workEnd = end;
+}
+
+/** Sets or clears the work's error. The listener gets it with the end of `lease`, and the cluster gets only the outcome. */
 export function setWorkFailure(lease: Lease | undefined, failure: { readonly error: unknown } | undefined): void {
   const reporter = reporterOf(lease);
   if (reporter !== undefined) reporter.failure = failure;
+  setWorkEnd(lease, failure && { outcome: 'failed' });
 }
 
 function reporterOf(lease: Lease | undefined): TrackedLease['reporter'] {

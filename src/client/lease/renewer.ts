@@ -13,6 +13,7 @@ import {
   MIN_LEASE_ATTEMPT_MS,
   RENEW_BACKOFF_MS,
 } from '../../base/protocol-times.js';
+import type { WorkEnd } from '../../base/work-outcome.js';
 import type { Moment, Timeline } from '../clock.js';
 import type { FencepostError } from '../errors.js';
 import type { Timers } from '../runtime.js';
@@ -56,6 +57,8 @@ export interface TrackedLease {
   work?: { readonly stop: (() => void) | undefined; end?: () => Promise<void> };
   /** Whether the holder reports a loss itself, so that the default warnings would be duplicates. */
   selfReporting?: boolean;
+  /** What the release says about the work. */
+  workEnd?: WorkEnd | undefined;
   /** Set if the client has a listener. */
   reporter?: {
     failure: { readonly error: unknown } | undefined;

@@ -9,6 +9,7 @@ import {
   lossBeforeRelease,
   restartProgress,
   runUnder,
+  setWorkEnd,
   setWorkFailure,
   suspendProgress,
   throwIfStopped,
@@ -104,7 +105,10 @@ export async function runAndRelease<T>(
   } catch (error) {
     const stops = [signal, ...leases.map((lease) => lease.signal)];
     const obeyed = stops.some((stop) => stop?.aborted === true && isCausedByAbort(error, stop.reason));
-    if (!obeyed) setWorkFailure(leases[0], { error });
+    if (obeyed) throw error;
+    // The listener hears of the error once, but each domain has its own history.
+    setWorkFailure(leases[0], { error });
+    for (const other of leases.slice(1)) setWorkEnd(other, { outcome: 'failed' });
     throw error;
   } finally {
     await releaseAll(leases);

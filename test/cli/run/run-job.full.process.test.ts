@@ -9,6 +9,7 @@ import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
 import { Child } from '../../support/processes/child.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
+import { firstEnd } from '../../support/processes/history.js';
 import { commandOf } from '../../support/processes/package.js';
 
 const IDLES = 'echo $PPID > wrapper; echo $$ > pid; while :; do sleep 0.05; done';
@@ -101,13 +102,42 @@ describe.runIf(process.platform === 'linux')('without a terminal, fencepost run'
     // The watchdog keeps the output open.
     await shell.exited;
     expect((await state()).lease === undefined).toBe(releases);
+    if (releases) expect(await firstEnd(cluster, domain)).toEqual(['released', 'abandoned']);
   });
 
   it('stops a command at its time limit, even one that ignores the signal, and releases', async () => {
     const shell = start(`trap '' TERM; exec sleep 600`, 'sh', '-c', `exec ${run} --ttl 1h --time-limit 0.3s -- sh job`);
     expect(await shell.untilExit()).toBe(124);
     expect(shell.stderr).toContain('The time limit of 300 ms has passed');
-    expect((await state()).lease).toBeUndefined();
+    expect(await firstEnd(cluster, domain)).toEqual(['released', 'time limit']);
+  });
+
+  it.each([
+    ['run', 'exit 0', ''],
+    ['lock', 'exit 3', 'failed with exit code 3'],
+    ['elect', 'kill -KILL $$', 'failed with signal SIGKILL'],
+  ])('records the outcome under %s of "%s"', async (name, script, note) => {
+    await start(script, 'sh', '-c', `exec "$NODE" "$MAIN" ${name} ${domain} -- sh job`).exited;
+    expect(await firstEnd(cluster, domain)).toEqual(['released', note]);
+  });
+
+  it.each(['run', 'elect'])('ends the command of a killed %s within the crash grace', async (name) => {
+    // With a cool-down the watchdog does not release, so only the grace can end the lease.
+    const line = `exec "$NODE" "$MAIN" ${name} ${domain} --ttl 1h --cool-down 1ms --crash-grace 3s`;
+    const holder = start(`trap '' TERM; ${IDLES}`, 'sh', '-c', `${line} -- sh job`);
+    const pid = await pidIn('pid');
+    const successor = start('', 'sh', '-c', `${line} ${name === 'run' ? '--wait 1h' : ''} -- true`);
+    await until('the successor to queue', async () => (await state()).queueLength === 1);
+    holder.signal('SIGKILL');
+    expect(await firstEnd(cluster, domain)).toEqual(['expired', expect.stringContaining('crash grace')]);
+    expect(runs(pid)).toBe(false);
+    expect(await successor.untilExit()).toBe(0);
+  });
+
+  it('warns if the cluster is too old for a crash grace', async () => {
+    await using old = await ProcessCluster.started({ nodes: 1, config: { maxClusterVersion: 6 } });
+    start('', 'sh', '-c', `exec ${run} --endpoints ${old.node().clientAddress} --crash-grace 1s -- true`);
+    await shows('relies on its TTL');
   });
 
   it('lets a lease with a cool-down expire after the time limit', async () => {

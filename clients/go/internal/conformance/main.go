@@ -111,6 +111,9 @@ func (a *adapter) start(c command) {
 		go a.elect(ctx, c)
 	case c.Op == "slowWork":
 		go a.slowWork(ctx, c)
+	case c.Op == "failingWork":
+		fail := func(context.Context, []*fencepost.Lease) error { return errors.New("a secret") }
+		go func() { a.respond(c, message{}, a.client.WithLeases(ctx, c.Domains, c.options(), fail)) }()
 	case c.Op == "staleLeader":
 		go a.staleLeader(ctx, c)
 	case c.Op == "finish":

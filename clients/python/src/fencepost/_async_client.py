@@ -12,6 +12,7 @@ from ._cancel import cancelled_on_loss
 from ._elect import campaign_job, next_leader
 from ._errors import LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
 from ._group.runners import TaskRunner
+from ._holding import recording_work
 from ._lease import AsyncLease, release_all_async
 from ._observe import Observer, list_page
 from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
@@ -65,7 +66,11 @@ class AsyncClient(BaseClient):
         try:
             for lease in leases:
                 lease._begin_work(asyncio.current_task())
-            with self._around_work(leases), cancelled_on_loss(leases if cancel_on_loss else []):
+            with (
+                recording_work([lease._holding for lease in leases]),
+                self._around_work(leases),
+                cancelled_on_loss(leases if cancel_on_loss else []),
+            ):
                 yield leases
         finally:
             await release_all_async(leases)

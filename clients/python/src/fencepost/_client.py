@@ -11,6 +11,7 @@ from ._base_client import BaseClient
 from ._elect import campaign_job, next_leader
 from ._errors import AbortedError, LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
 from ._group.runners import ThreadRunner
+from ._holding import recording_work
 from ._lease import Lease, release_all
 from ._observe import Observer, list_page
 from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
@@ -76,7 +77,7 @@ class Client(BaseClient):
         try:
             for lease in leases:
                 lease._begin_work(threading.get_ident())
-            with self._around_work(leases):
+            with recording_work([lease._holding for lease in leases]), self._around_work(leases):
                 yield leases
         finally:
             release_all(leases)

@@ -296,7 +296,7 @@ class Engine:
             info = holding.info
             # After one TTL the lease has expired anyway.
             with contextlib.suppress(FencepostError):
-                reply = await self.transport.call(pb.ReleaseRequest(lease=holding.ref), pb.ReleaseResponse, info.ttl)
+                reply = await self.transport.call(holding.release_request(), pb.ReleaseResponse, info.ttl)
                 self._cleaned += 1
                 ended = reply.response.ended
                 # A TTL's expiry is no loss here, because the work ended before the safe deadline.

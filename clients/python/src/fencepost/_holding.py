@@ -4,11 +4,11 @@ import contextlib
 import logging
 import math
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from typing import Literal
 
 from . import _clock, _times
-from ._errors import FencepostError, LeaseLostError
+from ._errors import AbortedError, ClosedError, FencepostError, LeaseLostError
 from ._listener import Reporter
 from ._threads import Latch, is_logged, log
 from ._views import lease_info, reason_of, ref_of
@@ -63,6 +63,7 @@ class Holding:
         self._outcome: dict[str, list[tuple[str, ...]]] = {}
         self.ended = Latch()
         self.work: Work | None = None
+        self._work_failed = False
 
     @property
     def _end(self) -> tuple[str, ...] | None:
@@ -183,6 +184,25 @@ class Holding:
         """Returns the listener's context for the program's work under this lease, and under those on `domains`."""
         return self.reporter.around_work(domains) if self.reporter else NO_SCOPE
 
+    def record_work(self, error: BaseException | None) -> None:
+        """Records whether the work's last run has failed. Work that was told to stop has not."""
+        if isinstance(error, SystemExit):
+            self._work_failed = error.code not in (None, 0)
+            return
+        obeyed_close = self.closed and isinstance(error, LeaseLostError | ClosedError)
+        self._work_failed = isinstance(error, Exception) and not isinstance(error, AbortedError) and not obeyed_close
+
+    def release_request(self) -> pb.ReleaseRequest:
+        """Returns the Release of the ended lease, with the outcome of its work."""
+        request = pb.ReleaseRequest(lease=self.ref)
+        if self.hung:
+            request.outcome = pb.WORK_OUTCOME_NO_PROGRESS
+        elif self.state() == "lost":
+            request.outcome = pb.WORK_OUTCOME_ABANDONED
+        elif self._work_failed:
+            request.outcome = pb.WORK_OUTCOME_FAILED
+        return request
+
     def _clocks_jumped(self, now: float, skew: float) -> bool:
         paused = now - self._checked_at - _times.CLOCK_CHECK
         return max(paused, abs(skew - self._skew)) > self.info.ttl / 3
@@ -201,3 +221,16 @@ class Holding:
         if is_logged(level):
             log(level, "%s", self.error())
         return True
+
+
+@contextlib.contextmanager
+def recording_work(holdings: Sequence[Holding]) -> Iterator[None]:
+    """Records the end of one run of the work under `holdings`, for their releases."""
+    for holding in holdings:
+        holding.record_work(None)
+    try:
+        yield
+    except BaseException as error:
+        for holding in holdings:
+            holding.record_work(error)
+        raise

@@ -119,6 +119,7 @@ class BaseLease:
         return self._holding.error() if self.state == "lost" else self._loss_at_release
 
     def _end_work(self, error: BaseException | None) -> None:
+        self._holding.record_work(error)
         if reporter := self._holding.reporter:
             reporter.work_ended(error)
 

@@ -16,6 +16,7 @@ import * as features from './features.js';
 import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
 import { LIFELINE_FAULTS, outlast } from './lifelines.js';
+import { outcomes } from './outcomes.js';
 import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
@@ -218,6 +219,13 @@ for (const { rule, scenario, full } of STOPPING)
       await scenario(stage);
     });
   });
+
+describe.concurrent('a release carries the outcome of its work', () => {
+  it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
+    await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
+    await outcomes(stage, cluster);
+  });
+});
 
 describe.concurrent.each(TAKEOVER)('takeover: $rule', ({ scenario }) => {
   it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {

@@ -58,6 +58,8 @@ const OPERATIONS = {
     if (kind !== 'group') return client[kind](domain, { ttlMs }, slow);
     return client.group(domain, { shards: 1, ttlMs }, (_, lease, stop) => slow(lease, stop));
   },
+  failingWork: ({ domains, ttlMs }) =>
+    client.withLeases(domains, { ttlMs }, () => Promise.reject(new Error('a secret'))),
   staleLeader: ({ id, domain, ttlMs }) =>
     client.elect(domain, { ttlMs }, async (lease) => {
       write({ event: 'started', target: id, ...refOf(lease) });

@@ -12,7 +12,7 @@ from typing import Any, Generic, TypeVar
 from .._engine import POLL_INTERVAL, Engine, Job
 from .._errors import ClosedError, UnreachableError
 from .._gevent import under_gevent
-from .._holding import Holding, Work
+from .._holding import Holding, Work, recording_work
 from .._lease import AsyncLease, Lease
 from .._threads import Latch
 from .._work import run_for_effect, run_for_effect_async, start_task
@@ -95,7 +95,7 @@ class ThreadRunner(_Runner[threading.Event]):
         holding.work = work = Work(stop=None if under_gevent() else stop.set)
 
         def run_in_scope() -> None:
-            with holding.around_work():
+            with recording_work([holding]), holding.around_work():
                 run_for_effect(self._work, shard, Lease(self.engine, holding), stop)
 
         def run() -> None:
@@ -139,7 +139,7 @@ class TaskRunner(_Runner[asyncio.Task[object]]):
 
     def start_work(self, shard: int, holding: Holding, done: Done) -> None:
         async def run_in_scope() -> None:
-            with holding.around_work():
+            with recording_work([holding]), holding.around_work():
                 await run_for_effect_async(self._work, shard, AsyncLease(self.engine, holding))
 
         self._running[holding] = task = start_task(run_in_scope())

@@ -8,6 +8,7 @@ import dev.fencepost.v1.Ended;
 import dev.fencepost.v1.LeaseRef;
 import dev.fencepost.v1.ReleaseRequest;
 import dev.fencepost.v1.ReleaseResponse;
+import dev.fencepost.v1.WorkOutcome;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.Callable;
@@ -50,6 +51,8 @@ public final class Lease implements AutoCloseable, FencedLease {
   /** The error of the last renewal, or null. */
   volatile @Nullable FencepostException renewalError;
   private volatile boolean endedBeforeRelease;
+  /** Whether the work's last run has failed. */
+  private volatile boolean workFailed;
   private final LeaseInfo info;
   private final Grant grant;
   private final Supplier<Clock.Moment> clock;
@@ -200,11 +203,19 @@ public final class Lease implements AutoCloseable, FencedLease {
   /**
    * Passes the work's exception to the client's listener, as the {@link LeaseEvent#error} of this lease's end. Call it
    * before {@link #close}, which cannot see an exception. {@code elect} and {@code group} call it themselves. It ignores
-   * an interrupt and a jeopardy, which only tell the work to stop.
+   * an interrupt and a jeopardy, which only tell the work to stop. The cluster's history then shows the work as failed,
+   * but never gets the exception's text. Null clears an earlier failure.
    */
   public void reportFailure(@Nullable Throwable error) {
+    if (error == null) {
+      clearFailure();
+      return;
+    }
     boolean obeyed = error instanceof LeaseLostException lost ? lost.reason().equals("jeopardy") : Elect.isStop(error);
-    if (reporter != null && !obeyed) reporter.setWorkError(error);
+    if (obeyed) return;
+    // Work may learn of the client's close through the loss of its lease.
+    workFailed = !(error instanceof LeaseLostException stop && stop.reason().equals("closed"));
+    if (reporter != null) reporter.setWorkError(error);
   }
 
   @Override
@@ -254,12 +265,21 @@ public final class Lease implements AutoCloseable, FencedLease {
 
   /** Forgets the failure of the work's earlier run. */
   void clearFailure() {
+    workFailed = false;
     if (reporter != null) reporter.setWorkError(null);
   }
 
-  /** Returns work that runs in the listener's context for this lease. */
+  /** Returns work that reports its failure, and runs in the listener's context for this lease. */
   <T> Callable<T> aroundWork(Callable<T> job) {
-    return reporter == null ? job : reporter.aroundWork(job);
+    Callable<T> reporting = () -> {
+      try {
+        return job.call();
+      } catch (Throwable error) {
+        reportFailure(error);
+        throw error;
+      }
+    };
+    return reporter == null ? reporting : reporter.aroundWork(reporting);
   }
 
   /** Works like {@link #close}, without the wait. */
@@ -415,7 +435,16 @@ public final class Lease implements AutoCloseable, FencedLease {
 
   private Cleanup.Call<ReleaseRequest, ReleaseResponse> prepareRelease() {
     // After one TTL the lease has expired anyway.
-    return cleanup.prepare(Rpc.RELEASE, ReleaseRequest.newBuilder().setLease(ref).build(), ttlMs);
+    return cleanup.prepare(Rpc.RELEASE, ReleaseRequest.newBuilder().setLease(ref).setOutcome(outcome()).build(), ttlMs);
+  }
+
+  private WorkOutcome outcome() {
+    String lossReason = loss.isDone() ? loss.join().reason() : "";
+    return switch (lossReason) {
+      case "no_progress" -> WorkOutcome.WORK_OUTCOME_NO_PROGRESS;
+      case "abandoned" -> WorkOutcome.WORK_OUTCOME_ABANDONED;
+      default -> workFailed ? WorkOutcome.WORK_OUTCOME_FAILED : WorkOutcome.WORK_OUTCOME_UNSPECIFIED;
+    };
   }
 
   private void reportEarlierLoss(ReleaseResponse response) {

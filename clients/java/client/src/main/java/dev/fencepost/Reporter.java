@@ -65,14 +65,7 @@ final class Reporter implements Rejections.Hook {
   }
 
   <T> Callable<T> aroundWork(Callable<T> work) {
-    return within(() -> listener.aroundWork(lease), () -> {
-      try {
-        return work.call();
-      } catch (Throwable error) {
-        lease.reportFailure(error);
-        throw error;
-      }
-    });
+    return within(() -> listener.aroundWork(lease), work);
   }
 
   /** Returns work that runs in a scope of the listener, or without it if the listener fails. */

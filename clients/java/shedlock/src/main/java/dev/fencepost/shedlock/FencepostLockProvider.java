@@ -46,8 +46,8 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
   }
 
   /**
-   * Uses the TTL, the cool-down, the metadata and the call timeout of the options. That timeout is 5 s unless it is set.
-   * A lock is always exclusive, and never waits.
+   * Uses the TTL, the cool-down, the crash grace, the progress timeout, the metadata and the call timeout of the options.
+   * The call timeout is 5 s unless it is set. A lock is always exclusive, and never waits.
    */
   @NullUnmarked
   public FencepostLockProvider(FencepostClient client, LeaseOptions options) {

@@ -74,7 +74,8 @@ final class Beans {
     @ConditionalOnMissingBean(LockProvider.class)
     FencepostLockProvider fencepostLockProvider(FencepostClient client, FencepostProperties properties) {
       var locks = properties.shedlock();
-      var options = new LeaseOptions().withTtl(locks.ttl()).withCoolDown(locks.coolDown());
+      var options = new LeaseOptions().withTtl(locks.ttl()).withCoolDown(locks.coolDown())
+          .withCrashGrace(locks.crashGrace()).withProgressTimeout(locks.progressTimeout());
       return new FencepostLockProvider(client, options, locks.prefix());
     }
   }

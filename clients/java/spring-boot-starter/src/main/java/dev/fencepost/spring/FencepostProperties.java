@@ -55,7 +55,11 @@ record FencepostProperties(
   }
 
   record ShedLock(
-      @DefaultValue("shedlock/") String prefix, @DefaultValue("15s") Duration ttl, @DefaultValue("0s") Duration coolDown) {}
+      @DefaultValue("shedlock/") String prefix,
+      @DefaultValue("15s") Duration ttl,
+      @DefaultValue("0s") Duration coolDown,
+      @DefaultValue("0s") Duration crashGrace,
+      @DefaultValue("0s") Duration progressTimeout) {}
 
   private static final Pattern SECURE = Pattern.compile("(?i)(https|grpcs)://");
   private static final Pattern LOOPBACK =

@@ -107,6 +107,12 @@ final class Adapter {
           CLIENT.elect(command.domain(), command.options(), lease -> slowWork(command, lease));
         }
       }
+      case "failingWork" -> {
+        // The client has no withLeases.
+        try (var all = CLIENT.acquireAll(command.domains(), command.options())) {
+          all.leases().forEach(lease -> lease.reportFailure(new IOException("a secret")));
+        }
+      }
       case "staleLeader" -> CLIENT.elect(command.domain(), command.options(), lease -> {
         event(command, "started", ref(lease.info()));
         FINISH.join();

@@ -175,6 +175,19 @@ final class StarterTest {
   }
 
   @Test
+  void theProviderHasTheTakeoverOptions() {
+    connected().withPropertyValues("fencepost.shedlock.crash-grace=1s", "fencepost.shedlock.progress-timeout=50ms").run(context -> {
+      var held = context.getBean(LockProvider.class).lock(lock("hung")).orElseThrow();
+      var reason = new CompletableFuture<String>();
+      FencepostLockProvider.currentLease("hung").onLost(loss -> reason.complete(loss.reason()));
+      assertEquals("no_progress", reason.join());
+      held.unlock();
+    });
+    connected().withPropertyValues("fencepost.shedlock.crash-grace=1ms")
+        .run(context -> assertTrue(String.valueOf(context.getStartupFailure()).contains("crashGrace")));
+  }
+
+  @Test
   void aLeaseOutlastsAnExecutorThatIsOlderThanTheClient() {
     var heldAtTheEnd = new CompletableFuture<Boolean>();
     connected()
