@@ -9,6 +9,7 @@ const DEADLINE_MS = 60_000;
 /** `fencepost.v1.Lease`. Here and below, 64-bit integers are strings and unset messages are null. */
 export interface Lease {
   readonly share?: object | null;
+  readonly lifeline?: object | null;
   readonly domain: string;
   readonly token: string;
   readonly holder: string;

@@ -135,7 +135,12 @@ export class FixtureCluster implements AsyncDisposable {
         voter,
         directoryId,
       })),
-      domains: domains.map(({ domain }) => ({ name: domain.name, lease: domain.lease, waiters: domain.waiters })),
+      // Only the leader's memory has the status of a lifeline.
+      domains: domains.map(({ domain }) => ({
+        name: domain.name,
+        lease: domain.lease && { ...domain.lease, lifeline: null },
+        waiters: domain.waiters,
+      })),
     };
   }
 

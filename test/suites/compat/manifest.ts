@@ -25,7 +25,7 @@ export interface ClusterManifest {
   readonly tail: {
     readonly revision: string;
     readonly state: NodeState;
-    /** From format 12 on: a tenure whose outcome is in the tail. The directories have no history of their own. */
+    /** From format 12 on: a tenure whose outcome is in the tail. */
     readonly failedTenure?: { readonly domain: string; readonly note: string };
   };
   readonly term: string;
