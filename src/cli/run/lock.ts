@@ -6,7 +6,8 @@ import { ACQUIRE_OPTIONS } from '../leases/acquire-options.js';
 import { leaseJson, leaseRows, viewOf } from '../leases/views.js';
 import { print } from '../output/print.js';
 import { HOLD_OPTIONS, JOB_OPTIONS, readHoldArgs, readOptionalJob, RUN_EXIT } from './job.js';
-import { Session, withLease } from './session.js';
+import { Session } from './session.js';
+import { withLease } from './with-lease.js';
 
 /** `fencepost lock <domain> [command [argument…]]`, which works like `etcdctl lock`. */
 export const spec: CommandSpec = {

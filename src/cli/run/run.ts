@@ -4,7 +4,8 @@ import { EXIT } from '../io.js';
 import { ACQUIRE_OPTIONS } from '../leases/acquire-options.js';
 import { FORWARDED } from '../supervise/signals.js';
 import { HOLD_OPTIONS, JOB_OPTIONS, readHoldArgs, readJob, RUN_EXIT } from './job.js';
-import { Session, withLease } from './session.js';
+import { Session } from './session.js';
+import { withLease } from './with-lease.js';
 
 /** `fencepost run <domain> -- <command> [argument…]`. */
 export const spec: CommandSpec = {

@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
-import { DEFAULT_TTL_MS } from '../../base/limits.js';
 import type { WorkEnd } from '../../base/work-outcome.js';
 import type { Client } from '../../client/client.js';
 import { FencepostError, type LeaseLostError, NotGrantedError, READER_RULES } from '../../client/errors.js';
@@ -283,51 +282,4 @@ function environmentOf(lease: Lease, job: Job, io: Io): NodeJS.ProcessEnv {
     FENCING_ISSUER: lease.issuer,
     FENCING_INCARNATION: lease.incarnation,
   };
-}
-
-/**
- * Acquires one lease, works under it, and releases it. Returns the exit code of `work`, or that of the signal that ended
- * the wait. Throws if the lease is not granted.
- */
-export async function withLease(
-  session: Session,
-  args: AcquireArgs,
-  work: (lease: Lease) => Promise<Ending>,
-): Promise<number> {
-  const lease = await acquire(session, args);
-  if (lease === undefined) return session.interruptedCode;
-  const { code } = await work(lease);
-  // A second signal lets the user skip the wait for the release.
-  const skipped = new Promise<void>((resolve) => {
-    session.onSignal(resolve);
-  });
-  await Promise.race([lease.release(), skipped]);
-  return code;
-}
-
-/** Returns undefined if a signal ended the wait. */
-async function acquire(session: Session, args: AcquireArgs): Promise<Lease | undefined> {
-  const { domain, ttlMs = DEFAULT_TTL_MS, waitMs, slots, coolDownMs, minHoldMs = 0, shared = false } = args;
-  const metadata = Object.fromEntries(args.metadata);
-  const signal = session.interrupted;
-  const waiting = new AbortController();
-  if (waitMs > 0) session.showQueue(domain, waiting.signal);
-  try {
-    return await session.client.acquire(domain, {
-      ttlMs,
-      waitMs,
-      slots,
-      coolDownMs,
-      minHoldMs,
-      shared,
-      crashGraceMs: args.crashGraceMs ?? 0,
-      metadata,
-      signal,
-    });
-  } catch (error) {
-    if (signal.aborted) return undefined;
-    throw error;
-  } finally {
-    waiting.abort();
-  }
 }
