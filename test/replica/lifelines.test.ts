@@ -85,9 +85,11 @@ it('says what a lease is waiting for, in reads and denials', async () => {
   expect(await statusAfter({ step: 'witness' })).toMatchObject({ state: 'open', closedAtUnixMs: 0 });
   const closed = await statusAfter({});
   expect(closed?.explanation).toMatch(/grace is 30s.* closed 2s ago.* and none is/);
-  expect(await acquire(cluster, follower, acquireOf('a'))).toMatchObject({
-    current: { lifeline: { explanation: closed?.explanation } },
-  });
+  const denial = async (options = {}) => JSON.stringify(await acquire(cluster, follower, acquireOf('a', options)));
+  expect(await denial()).toContain('and none is. This request has no crash grace.');
+  const lifelineId = newRequestId();
+  await statusAfter({ step: 'witness', id: lifelineId, route: 'other' });
+  expect(await denial({ ...OPTIONS, lifelineId })).toContain('This client has another role or other endpoints');
   expect((await statusAfter({ step: 'witness', id: newRequestId() }))?.explanation).toContain('ends in 27s');
   expect(await statusAfter({ step: 'opened', id: newRequestId(), resumed: true })).toMatchObject({ state: 'pardoned' });
 });

@@ -24,8 +24,7 @@ export const HOLD_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'crash-grace-ms',
     value: 'MS',
-    about:
-      'end the lease this long after this process dies, whatever the TTL; 1 s to 10 min; needs a guard (default: off)',
+    about: 'let a successor take over this long after this process dies; 1 s to 10 min; needs a guard (default: off)',
   },
 ];
 

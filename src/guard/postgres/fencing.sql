@@ -578,7 +578,8 @@ begin
   end if;
   return jsonb_build_object('status', 'unraised', 'presented', presented, 'highest', highest, 'message', format(
     'this connection has token %s of %s, but the fence is below it. Commit fencing.advance with that token before the '
-    'first read. If that was done, the database has lost commits: check the data, and acquire a new lease', presented, domain));
+    'first read, or name this database in --fence. If that was done, the database has lost commits: check the data, and '
+    'acquire a new lease', presented, domain));
 end
 $$;
 

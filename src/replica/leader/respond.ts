@@ -136,7 +136,7 @@ export function respondNotGranted(
   respondToAcquire(context, request, {
     type: 'notGranted',
     reason,
-    current: current === undefined ? undefined : explainedLeaseView(context, current),
+    current: current === undefined ? undefined : explainedLeaseView(context, current, request),
     queueLength: queueOf(context.lease, domain).length,
     coolDownLeftMs: coolDownLeftMs(context, domain),
   });

@@ -1,23 +1,25 @@
 /** Tells operators and denied clients why a lease with a crash grace has not ended. */
 import type { LeaseView } from '../../base/api.js';
-import type { LifelineState, LifelineStatus } from '../../base/lifeline.js';
+import { lifelineKey, type LifelineState, type LifelineStatus } from '../../base/lifeline.js';
 import { roughDuration } from '../../base/rough-duration.js';
 import type { Lease } from '../../lease/types.js';
+import { ownerOf } from '../leader/propose.js';
+import type { LeaderRequest } from '../leader/state.js';
 import { leaseView } from '../reads/views.js';
 import type { Context } from '../state.js';
-import { graceLeftMs, lifelineOf, suspicionOf } from './state.js';
+import { graceLeftMs, lifelineOf, type LifelinesLeaderState, type Route, suspicionOf } from './state.js';
 import { hasLiveWitness } from './witnesses.js';
 
 const WAITS_FOR_TTL = 'A dead holder keeps the lease until its TTL ends.';
 
-/** Returns the public fields of a lease, and the status of its lifeline if it has one. */
-export function explainedLeaseView(context: Context, lease: Lease): LeaseView {
+/** Returns the public fields of a lease, and the status of its lifeline if it has one. `denied` is an Acquire that it blocks. */
+export function explainedLeaseView(context: Context, lease: Lease, denied?: LeaderRequest): LeaseView {
   const { crashGraceMs } = lease;
   const view = leaseView(lease);
-  return crashGraceMs === undefined ? view : { ...view, lifeline: statusOf(context, lease, crashGraceMs) };
+  return crashGraceMs === undefined ? view : { ...view, lifeline: statusOf(context, lease, crashGraceMs, denied) };
 }
 
-function statusOf(context: Context, lease: Lease, crashGraceMs: number): LifelineStatus {
+function statusOf(context: Context, lease: Lease, crashGraceMs: number, denied?: LeaderRequest): LifelineStatus {
   const { leadership, time } = context;
   const lifeline = leadership && lifelineOf(leadership.lifelines, lease);
   const closedForMs = Math.round(time.nowMs - (lifeline?.closedAt ?? time.nowMs) + (lifeline?.reportTookMs ?? 0));
@@ -45,8 +47,18 @@ function statusOf(context: Context, lease: Lease, crashGraceMs: number): Lifelin
   }
   if (!hasLiveWitness(context, lifeline.route)) {
     const witness = "a client with a crash grace and the holder's endpoints and holder role is connected";
-    return status('unwitnessed', `${closed}. The grace runs only while ${witness}, and none is.`);
+    const caller = denied === undefined ? '' : whyNoWitness(leadership.lifelines, lifeline.route, denied);
+    return status('unwitnessed', `${closed}. The grace runs only while ${witness}, and none is.${caller}`);
   }
   const left = roughDuration(Math.ceil(graceLeftMs(suspicion, lease)));
   return status('expiring', `${closed}. The lease ends in ${left}, unless the holder returns.`);
+}
+
+/** The leader cannot name the endpoints, because a route is a hash of them. */
+function whyNoWitness({ byKey }: LifelinesLeaderState, route: Route, request: LeaderRequest): string {
+  const { call } = request;
+  if (call.type !== 'acquire' || call.lifelineId === undefined) return ' This request has no crash grace.';
+  const own = byKey.get(lifelineKey(call.lifelineId, ownerOf(request)));
+  if (own === undefined || own.route === route) return " This client's lifeline is not open.";
+  return ' This client has another role or other endpoints; even their spelling must match.';
 }

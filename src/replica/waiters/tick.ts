@@ -45,7 +45,7 @@ function endLongPolls(context: Context, trackedWaiter: TrackedWaiter): void {
     respondToAcquire(context, request, {
       type: 'queued',
       position: position(context.lease, waiter),
-      current: current === undefined ? undefined : explainedLeaseView(context, current),
+      current: current === undefined ? undefined : explainedLeaseView(context, current, request),
       ...(slack > 0 && { slackMs: slack }),
     });
   }

@@ -68,7 +68,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     it("spares another domain's program, and warns that its own domain has no table", async () => {
       await pauseAfter(['begin', LOCK_ROW]);
       const { stderr } = await stage.start(['lock', 'other', '--fence', stage.url, '--', 'true']).success();
-      expect(stderr).toMatch(/No table of .* is protected for other, so .* --protect TABLE=other/);
+      expect(stderr).toMatch(/No table of .* is protected for other, so .* include jobs.* --protect TABLE=other/);
       await expect(stage.db.pool.query(`${LOCK_ROW} nowait`)).rejects.toMatchObject({ code: '55P03' });
     });
 
@@ -98,7 +98,9 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     it('finds a wrong address before it waits for the lease', FULL, async () => {
       await stage.start(['acquire', stage.domain, '--ttl', '10m']).success();
+      await stage.db.pool.query('create role stranger login');
       for (const [url, problem] of [
+        [stage.url.replace('app@', 'stranger@'), 'migrate --grant stranger'],
         [`postgres://app:hunter2@127.0.0.1:${await freePort()}/postgres`, 'cannot be reached'],
         [stage.url.replace(/postgres$/, 'template1'), 'run fencepost fence migrate'],
         [`${stage.url}?options=-e`, 'drops the connection option'],

@@ -579,7 +579,8 @@ begin
   end if;
   return jsonb_build_object('status', 'unraised', 'presented', presented, 'highest', highest, 'message', format(
     'this connection has token %s of %s, but the fence is below it. Commit fencing.advance with that token before the '
-    'first read. If that was done, the database has lost commits: check the data, and acquire a new lease', presented, domain));
+    'first read, or name this database in --fence. If that was done, the database has lost commits: check the data, and '
+    'acquire a new lease', presented, domain));
 end
 $$;
 
@@ -1567,7 +1568,8 @@ begin
     raise exception using errcode = fencing.error_code(claim ->> 'status'),
       detail = jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'),
       message = coalesce(claim ->> 'message', format('%s of %s is protected: call fencing.advance(%L, token) first in the '
-        'same transaction. With a guard, write through its transaction, under a lease on that domain',
+        'same transaction. With a guard, write through its transaction, under a lease on that domain. Start an '
+        'unchanged program with fencepost run --fence, without a pooler',
         operation, relation, coalesce(domain, 'the domain'))),
       hint = case when claim is not null then 'Roll the transaction back.'
         else 'In a migration, a test or a manual change, the table''s owner can run: set local fencing.maintenance = on' end;

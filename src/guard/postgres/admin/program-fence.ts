@@ -12,6 +12,9 @@ const TABLES = `
   select distinct t.relation, t.args[0] as mode from fencing.triggers() t
   where t.enabled in ('A', 'O') and (t.args[1] = 'column' or t.args[2] = $1)`;
 
+const OTHER_DOMAINS = `
+  select distinct t.args[2] as domain from fencing.triggers() t where t.args[1] = 'domain' and t.args[2] <> $1 order by 1 limit 5`;
+
 /** Lists the sessions with the mark `$1` that hold a lock. A session without one blocks nobody. */
 const MARKED_SESSIONS = `
   select a.pid, a.usename as role from pg_stat_activity a
@@ -48,6 +51,15 @@ export class ProgramFence {
     const [row] = await this.#connection.query("select set_config('fencing.lease', null, true) as leases");
     if (!String(row?.['leases']).startsWith(leaseText(PROBE))) throw this.#optionError('drops');
     await this.#connection.requireFunction('fencing.claim_for_write');
+    const [denied] = await this.#connection.query(
+      "select current_user as role where not has_function_privilege('fencing.start'::regproc, 'execute')",
+    );
+    if (denied === undefined) return;
+    const role = String(denied['role']);
+    throw new ResourceError(
+      'REFUSED',
+      `the role ${role} may not raise a fence: as the schema's owner, run fencepost fence migrate --grant ${role}`,
+    );
   }
 
   /**
@@ -104,9 +116,13 @@ export class ProgramFence {
     const tables = canProtect ? await this.#connection.query(TABLES, [domain]) : [];
     if (!tables.some(({ mode }) => mode === 'enforce')) {
       const observed = tables.length === 0 ? '' : ', except in observe mode';
+      // After a typo, the suggested command would take a table away from its real domain.
+      const others = canProtect ? await this.#connection.query(OTHER_DOMAINS, [domain]) : [];
+      const names = others.map((row) => String(row['domain'])).join(', ');
+      const spelling = names === '' ? '' : ` Check the spelling: the protected domains include ${names}.`;
       return [
         `No table of ${this.#connection.displayAddress} is protected for ${domain}${observed}, so a stale command can ` +
-          `still write. Run: fencepost fence migrate --protect TABLE=${domain}`,
+          `still write.${spelling} For a table without protection, run: fencepost fence migrate --protect TABLE=${domain}`,
       ];
     }
     // A holder whose lease has expired was silent for most of its TTL.
