@@ -23,7 +23,7 @@ type endpoint struct {
 	pipeline          pipeline
 	unary             [laneCount]*limiter
 	health            health
-	// silences counts the failures to reach the endpoint. Each makes new connections start at its next IP address.
+	// silences counts the failures to reach a node that serves. Each makes new connections start at its next IP address.
 	silences atomic.Uint32
 	// renewingSince is the start of the first overdue renewal since the last response to any renewal.
 	renewingSince atomic.Pointer[time.Time]

@@ -303,6 +303,7 @@ func (x *exchange) fail(failure *Error) *Error {
 	}
 	inARow := x.endpoints.failed(x.to, failure.Code)
 	if x.connected.Load() && x.needsNewConnection(failure, inARow) {
+		x.to.silences.CompareAndSwap(x.silences, x.silences+1)
 		x.reconnect(x.to, x.lane, x.pool)
 	}
 	return failure

@@ -32,7 +32,8 @@ export function connect(options: ConnectOptions = {}): Client {
   });
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   return createClient(resolved, runtime, {
-    open: (endpoint) => open(endpoint, security),
+    open: (endpoint, turn) => open(endpoint, security, turn),
+    canReroute: true,
     openWatch: realTimeStreams(grpcWatches(security)),
     openLifeline: realTimeStreams(grpcLifelines(security)),
     tokens,

@@ -11,6 +11,7 @@ const TIMEOUT_MS = 900_000;
 
 /** The tests that fail if grpc-js no longer behaves as a file of `src/grpc-internals` expects. */
 const TESTS_OF = {
+  'address-turn.ts': ['test/grpc-internals/address-turn.io.test.ts'],
   'connect-phase.ts': ['test/client/rpc/slow-connections.io.test.ts'],
   'credentials.ts': [
     'test/client/lifeline/exit.process.test.ts',

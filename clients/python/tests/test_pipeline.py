@@ -48,20 +48,11 @@ def test_a_real_node_takes_a_burst_of_large_requests_and_the_close_releases_all(
     assert not any(other.get(each).lease for each in domains[::-50])
 
 
-def test_a_crowded_name_does_not_queue_on_the_stream(node):
-    def silent(batches, _):
-        list(batches)
-        return iter(())
-
-    async def run():
-        async with fencepost.AsyncClient(node.address) as client:
-            acquires = await burst(client, ["a"] * 20)
-            await asyncio.to_thread(until, lambda: node.received["Acquire"])
-            node.pipeline = working
-            await asyncio.gather(*acquires)
-
-    working, node.pipeline = node.pipeline, silent
-    asyncio.run(run())
+def test_a_crowded_name_stays_on_the_stream_without_an_order(node):
+    acquire_all(node.address, ["a"] * 40)
+    unordered = [each.unordered for batch in node.batches for each in batch if each.HasField("acquire")]
+    assert len(unordered) >= 40
+    assert set(unordered) == {False, True}
 
 
 def test_a_full_stream_gets_a_sibling(node, monkeypatch):

@@ -89,3 +89,13 @@ def test_the_variable_of_grpc_replaces_the_public_cas(domain, monkeypatch):
     monkeypatch.setenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", str(CA.ca_file))
     with fencepost.Client(f"grpcs://{SERVERS['tls']}", bearer_token_file=HOME / "holder.token") as client:
         assert client.get(domain).lease is None
+
+
+@pytest.mark.parametrize("content", ["a CA", "no PEM", "no file"])
+def test_ssl_cert_file_only_adds_to_the_public_cas(content, monkeypatch, tmp_path):
+    for name in ("SSL_CERT_FILE", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"):
+        monkeypatch.delenv(name, raising=False)
+    public = len(context_for(fencepost.Tls(), "n1").get_ca_certs())
+    path = {"a CA": CA.ca_file, "no PEM": __file__, "no file": tmp_path / "missing"}[content]
+    monkeypatch.setenv("SSL_CERT_FILE", str(path))
+    assert len(context_for(fencepost.Tls(), "n1").get_ca_certs()) == public + (content == "a CA")

@@ -76,14 +76,14 @@ class Rig:
         self.server, self.engine, self.peers = server, engine, []
         self.host, self.channel, self.resolver = "127.0.0.1", None, resolver.Resolver()
 
-    def call(self, request=b"", timeout=LIMIT):
+    def call(self, request=b"", timeout=LIMIT, method="Get"):
         """Returns a function that waits for the result."""
         results = queue.SimpleQueue()
 
         def start():
             target = Target(f"{self.host}:{self.server.getsockname()[1]}", None)
             self.channel = self.channel or channel.Channel(target, self.resolver)
-            self.channel.start("Get", None, results.put, request, timeout)
+            self.channel.start(method, None, results.put, request, timeout)
 
         self.engine.post(start)
         return lambda: results.get(timeout=LIMIT)
@@ -132,6 +132,17 @@ def test_calls_wait_for_the_limit_of_streams(rig):
     for result in results:
         peer.respond(peer.request(), b"a")
         assert result() == b"a"
+
+
+def test_a_renewal_finds_a_stream_while_other_calls_wait_for_one(rig):
+    for _ in range(8):
+        rig.call()
+    peer = rig.accept(MAX_CONCURRENT_STREAMS=4)
+    for _ in range(3):
+        peer.request()
+    renewal = rig.call(method="Renew")
+    peer.respond(peer.request(), b"live")
+    assert renewal() == b"live"
 
 
 def test_goaway_lets_accepted_calls_finish_and_moves_waiting_ones(rig):

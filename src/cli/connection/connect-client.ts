@@ -17,7 +17,8 @@ export function connectClient(connection: ConnectionSettings, holder: string, sa
   });
   const notice = new SilenceNotice(endpoints, say);
   return createClient({ endpoints, callTimeoutMs, tls, ...bearer, holder, logger: SILENT_LOGGER }, systemRuntime(), {
-    open: (endpoint) => notice.watching(endpoint, openPipelineChannel(endpoint, security)),
+    open: (endpoint, turn) => notice.watching(endpoint, openPipelineChannel(endpoint, security, turn)),
+    canReroute: true,
     openWatch: grpcWatches(security),
     openLifeline: grpcLifelines(security),
     tokens,

@@ -37,7 +37,8 @@ export function connect(
     { endpoints, callTimeoutMs: timeoutMs },
     systemRuntime(),
     {
-      open: (endpoint) => notice.watching(endpoint, openGrpcChannel(endpoint, security)),
+      open: (endpoint, turn) => notice.watching(endpoint, openGrpcChannel(endpoint, security, turn)),
+      canReroute: true,
       openWatch: notice.watchingStreams(grpcWatches(security)),
       tokens,
       cluster: new OneCluster(),

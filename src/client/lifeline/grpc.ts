@@ -16,10 +16,13 @@ const NO_PINGS: ChannelOptions = { 'grpc.keepalive_time_ms': -1 };
 
 /** Creates the {@link OpenLifeline} of one client. */
 export function grpcLifelines(security: Security): OpenLifeline {
+  const turns = new Map<string, number>();
   return (endpoint, call, listener) => {
+    const turn = turns.get(endpoint) ?? 0;
+    turns.set(endpoint, turn + 1);
     const sockets: Socket[] = [];
     const revealing = Object.assign(() => revealSockets(security(endpoint), sockets), security);
-    const connection = new GrpcConnection(endpoint, revealing, NO_PINGS);
+    const connection = new GrpcConnection(endpoint, revealing, NO_PINGS, turn);
     const { path, requestSerialize, responseDeserialize } = METHOD_OF.lifeline;
     const link = connection.link();
     const stream = link.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, call);

@@ -70,5 +70,5 @@ export function timeoutReason(timeoutMs: number, phase?: Phase): string {
 /** A function with the contract of {@link Channel.send}. */
 export type Send = Channel['send'];
 
-/** Creates the channel for an endpoint, given as `host:port`. */
-export type OpenChannel = (endpoint: string) => Channel;
+/** Creates the channel for an endpoint, given as `host:port`. Each `turn` starts at the name's next IP address. */
+export type OpenChannel = (endpoint: string, turn?: number) => Channel;

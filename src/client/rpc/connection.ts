@@ -5,6 +5,7 @@
  */
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from '../../base/protocol-times.js';
+import { targetInTurn } from '../../grpc-internals/address-turn.js';
 import { furthest, type Phase } from '../../grpc-internals/connect-phase.js';
 import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { timeoutReason } from './channel.js';
@@ -132,11 +133,11 @@ export class Connection<L extends Link = Link> {
 
 /** A {@link Connection} over grpc-js. */
 export class GrpcConnection extends Connection<GrpcLink> {
-  /** `options` override the defaults. */
-  constructor(endpoint: string, security: Security, options: ChannelOptions = {}) {
+  /** `options` override the defaults. Each `turn` starts at the next IP address of the endpoint's name. */
+  constructor(endpoint: string, security: Security, options: ChannelOptions = {}, turn = 0) {
     // Load grpc-js now, so that the loading does not count towards the timeout of the first call.
     loadGrpc();
     const all: ClientOptions = { ...CHANNEL_OPTIONS, ...options, interceptors: security.interceptors ?? [] };
-    super(endpoint, SYSTEM_LOOP, () => new GrpcLink(endpoint, security(endpoint), all));
+    super(endpoint, SYSTEM_LOOP, () => new GrpcLink(targetInTurn(endpoint, turn), security(endpoint), all));
   }
 }

@@ -9,10 +9,12 @@
  * | An attempt times out.                        | The attempt fails, and its channel becomes `quiet`.             |
  * | A renewal is overdue.                        | The caller retries, and the attempt stays open.                 |
  * | A channel stays `quiet`.                     | A new one replaces it, which a load balancer may route better.  |
+ * | The only endpoint's node cannot serve.       | A new channel starts at the name's next IP address.             |
  * | `liveness.ts` finds a better endpoint.       | The open attempts fail, so that their retries go there.         |
  * | `connection.ts` cannot connect for a second. | The attempt fails unsent. The channel stays, and keeps dialing. |
  */
 import type { Call, Header } from '../../base/api.js';
+import type { Reason } from '../../base/errors.js';
 import type { Domain, NodeId } from '../../base/ids.js';
 import { CHECK_TOKEN } from '../../base/limits.js';
 import { CONNECTION_SILENCE_MS, LIVENESS_CHECK_MS, MAX_CONNECTION_SILENCE_MS } from '../../base/protocol-times.js';
@@ -28,6 +30,8 @@ import type { TokenCallback } from './token-callback.js';
 /** How the endpoints of one client reach their nodes. */
 export interface EndpointOptions {
   readonly open: OpenChannel;
+  /** Set if a new channel may reach another node, through a load balancer or another IP address of a name. */
+  readonly canReroute?: boolean;
   /** Set if the bearer tokens come from a callback, for which a call may have to wait. */
   readonly tokens?: TokenCallback | undefined;
   /** Tests that have only one cluster leave this out. */
@@ -53,9 +57,9 @@ type State =
   | { readonly type: 'responsive' }
   /** The node owes a response. Each field is the send time of the first such call since the last response. */
   | { readonly type: 'quiet'; timeoutSinceMs?: number; renewalSinceMs?: number }
-  /** The channel was quiet for too long, and is replaced. It may be merely slow, so its open renewals continue. */
-  | { readonly type: 'draining' }
-  /** The last of those renewals has ended, or the endpoint was closed. */
+  /** The channel is replaced. A quiet one may be merely slow, so its renewals continue. If it responds, all calls do. */
+  | { readonly type: 'draining'; readonly awaits: 'openRenewals' | 'openCalls' }
+  /** The last of those calls has ended, or the endpoint was closed. */
   | { readonly type: 'closed' };
 
 const RESPONSIVE: State = { type: 'responsive' };
@@ -64,6 +68,7 @@ interface TrackedChannel {
   readonly channel: Channel;
   state: State;
   openRenewals: number;
+  openCalls: number;
 }
 
 /** Asks for a call of `notify` if an attempt is still open after `afterMs`. */
@@ -80,6 +85,8 @@ type Wait = (end: (obstacle?: Reply) => void) => () => void;
 
 /** A timer may fire slightly early, in milliseconds. */
 const EARLY_TIMER_MS = 5;
+/** A node that is cut off from its peers keeps responding with these. */
+const CANNOT_SERVE = new Set<Reason>(['NO_LEADER', 'NOT_FORMED', 'NODE_BEHIND']);
 
 /** The timers of a lease or a call keep its endpoints reachable, so only those of an idle client are collected. */
 const dropped = new FinalizationRegistry<ReadonlySet<TrackedChannel>>((channels) => {
@@ -105,6 +112,9 @@ export class Endpoint {
   /** How long a channel may be quiet. Each replacement doubles it, so that a slow node is not redialled repeatedly. */
   #quietLimitMs = CONNECTION_SILENCE_MS;
   #hasSeenFakeTimers = false;
+  /** How many channels were replaced. */
+  #turn = 0;
+  #replacedAtMs = -Infinity;
 
   constructor(address: string, ports: EndpointPorts) {
     this.address = address;
@@ -202,10 +212,13 @@ export class Endpoint {
     const sentAtMs = this.#ports.nowMs();
     const endRenewal = call.type === 'renew' ? this.#beginRenewal(sentAtMs) : undefined;
     const tracked = this.#current;
+    const endCall = this.#count(tracked, 'openCalls');
     const cancel = tracked.channel.send(call, timeoutMs, (reply) => {
       endRenewal?.();
+      endCall();
       if (reply.type !== 'noResponse') this.#onResponse(tracked, sentAtMs);
       else if (reply.reached) this.#onNoResponse(tracked, sentAtMs, timeoutMs);
+      if (reply.type === 'failure' && CANNOT_SERVE.has(reply.failure.reason)) this.#leaveNode(tracked);
       const isChecked = reply.type === 'answer' && !isDiagnostic(call);
       const foreign = isChecked ? this.#ports.cluster?.learn(this.address, reply.header?.cluster) : undefined;
       done(foreign ?? reply);
@@ -213,6 +226,7 @@ export class Endpoint {
     return () => {
       const reached = cancel();
       endRenewal?.();
+      endCall();
       if (reached) this.#onNoResponse(tracked, sentAtMs, timeoutMs);
       return reached;
     };
@@ -249,36 +263,54 @@ export class Endpoint {
     const tracked = this.#current;
     if (tracked.state.type === 'responsive') tracked.state = { type: 'quiet' };
     if (tracked.state.type === 'quiet') tracked.state.renewalSinceMs ??= nowMs;
-    tracked.openRenewals++;
+    return this.#count(tracked, 'openRenewals');
+  }
+
+  /** Counts a call until the returned function records its end. */
+  #count(tracked: TrackedChannel, kind: 'openRenewals' | 'openCalls'): () => void {
+    tracked[kind]++;
     let isOpen = true;
     return () => {
       if (!isOpen) return;
       isOpen = false;
-      tracked.openRenewals--;
+      tracked[kind]--;
       this.#closeIfDrained(tracked);
     };
   }
 
   #replaceIfQuietSince(sinceMs: number): void {
     if (this.#ports.nowMs() - sinceMs < this.#quietLimitMs) return;
-    const silent = this.#current;
-    silent.state = { type: 'draining' };
-    this.#current = this.#openChannel();
     this.#quietLimitMs = Math.min(2 * this.#quietLimitMs, MAX_CONNECTION_SILENCE_MS.typescript);
-    this.#closeIfDrained(silent);
+    this.#replace('openRenewals');
+  }
+
+  /** An election fails the calls of a whole fleet, so the handshakes are spaced out. */
+  #leaveNode(tracked: TrackedChannel): void {
+    const isInUse = tracked === this.#current && tracked.state.type !== 'closed';
+    const isDue = this.#ports.nowMs() - this.#replacedAtMs >= CONNECTION_SILENCE_MS;
+    if (this.#ports.canReroute === true && isInUse && isDue) this.#replace('openCalls');
+  }
+
+  #replace(awaits: 'openRenewals' | 'openCalls'): void {
+    const old = this.#current;
+    old.state = { type: 'draining', awaits };
+    this.#turn++;
+    this.#replacedAtMs = this.#ports.nowMs();
+    this.#current = this.#openChannel();
+    this.#closeIfDrained(old);
   }
 
   #closeIfDrained(tracked: TrackedChannel): void {
-    if (tracked.state.type !== 'draining' || tracked.openRenewals > 0) return;
+    if (tracked.state.type !== 'draining' || tracked[tracked.state.awaits] > 0) return;
     tracked.state = { type: 'closed' };
     this.#channels.delete(tracked);
     tracked.channel.close();
   }
 
   #openChannel(): TrackedChannel {
-    const opened = this.#ports.open(this.address);
+    const opened = this.#ports.open(this.address, this.#turn);
     const channel = this.#hasSeenFakeTimers ? realTimeChannel(opened) : opened;
-    const tracked = { channel, state: RESPONSIVE, openRenewals: 0 };
+    const tracked = { channel, state: RESPONSIVE, openRenewals: 0, openCalls: 0 };
     this.#channels.add(tracked);
     return tracked;
   }

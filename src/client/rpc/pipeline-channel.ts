@@ -20,8 +20,8 @@ import { sendUnary } from './unary-channel.js';
 const UNARY_MS = 60_000;
 
 /** Opens the channel to `endpoint`, `host:port`. Connects with the first call. */
-export function openPipelineChannel(endpoint: string, security = PLAIN): Channel {
-  return new PipelineChannel(new GrpcConnection(endpoint, security));
+export function openPipelineChannel(endpoint: string, security = PLAIN, turn = 0): Channel {
+  return new PipelineChannel(new GrpcConnection(endpoint, security, {}, turn));
 }
 
 /** The channel over one connection, which it owns. */

@@ -60,7 +60,9 @@ export class Transport {
   constructor(addresses: readonly string[], ports: TransportPorts) {
     this.#ports = ports;
     this.liveness = new Liveness(addresses, ports.timers, this.#check.bind(this));
-    const endpointPorts = { ...ports, liveness: this.liveness, nowMs: () => this.#nowMs() };
+    // Another endpoint is a cheaper way to another node than a new connection.
+    const canReroute = ports.canReroute === true && addresses.length === 1;
+    const endpointPorts = { ...ports, canReroute, liveness: this.liveness, nowMs: () => this.#nowMs() };
     const endpoints = addresses.map((address) => new Endpoint(address, endpointPorts));
     this.#picker = new Picker(endpoints, Math.floor(ports.random() * endpoints.length));
   }

@@ -8,7 +8,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
  * while the program runs. While the files are invalid, the client keeps using the last valid ones.
  */
 export interface TlsOptions {
-  /** The CAs that sign the nodes' certificates. Default: the public CAs that Node.js trusts. */
+  /** The root or issuing CAs that sign the nodes' certificates. Default: the public CAs that Node.js trusts. */
   readonly caFile?: string | undefined;
   /**
    * The client certificate followed by any intermediate certificates, for nodes that require one. Leases belong to its
@@ -60,7 +60,15 @@ export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureCont
     problems.push(`${nameOf('certFile')} expired on ${cert.parsed.validTo}: renew it`);
   if (problems.length > 0) return problems;
   try {
-    return createSecureContext({ ca: ca?.pem, cert: cert?.pem, key: key?.pem, minVersion: 'TLSv1.2' });
+    // Without this, OpenSSL trusts an issuing CA only together with its root.
+    const allowPartialTrustChain = ca !== undefined;
+    return createSecureContext({
+      ca: ca?.pem,
+      allowPartialTrustChain,
+      cert: cert?.pem,
+      key: key?.pem,
+      minVersion: 'TLSv1.2',
+    });
   } catch (error) {
     return [`${nameOf('certFile')} was rejected by OpenSSL: ${(error as Error).message}`];
   }

@@ -9,8 +9,8 @@ import { replyFor } from './status.js';
 import { PLAIN } from './tls.js';
 
 /** Opens a unary channel to `endpoint`, given as `host:port`. Connects with the first call. */
-export function openGrpcChannel(endpoint: string, security = PLAIN): Channel {
-  const connection = new GrpcConnection(endpoint, security);
+export function openGrpcChannel(endpoint: string, security = PLAIN, turn = 0): Channel {
+  const connection = new GrpcConnection(endpoint, security, {}, turn);
   return {
     send: (call, timeoutMs, done) => sendUnary(connection, call, timeoutMs, done),
     connectingPhase: () => connection.connectingPhase(),

@@ -27,16 +27,20 @@ interface Spare {
  */
 export function grpcWatches(security = PLAIN): OpenWatch {
   const spares = new Map<string, Spare[]>();
+  // The end of a watch makes the next one start at another IP address of the name.
+  const turns = new Map<string, number>();
   return (endpoint, call, listener, closed) => {
+    const turn = turns.get(endpoint) ?? 0;
     const here = spares.get(endpoint) ?? [];
     spares.set(endpoint, here);
     const spare = here.shift();
     spare?.unsubscribe();
-    const connection = spare?.connection ?? new GrpcConnection(endpoint, security, PINGS);
+    const connection = spare?.connection ?? new GrpcConnection(endpoint, security, PINGS, turn);
     const close = (): void => {
       connection.close();
     };
     return watchOver(connection, call, listener, (stillConnecting) => {
+      turns.set(endpoint, turn + 1);
       if (stillConnecting) here.push({ connection, unsubscribe: onAbort(closed, close) });
       else close();
     });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Reply } from '../../../src/client/rpc/channel.js';
+import { errorReply } from '../world.js';
 import { loneEndpoint } from './lone-endpoint.js';
 
 const HEARD: Reply = { type: 'unexpected', why: 'any response shows that the connection lives' };
@@ -36,6 +37,22 @@ it('replaces a connection after a second of timeouts, however short each is', ()
   expect(closed()).toEqual([false]);
   timeOut(500);
   expect(closed()).toEqual([true, false]);
+});
+
+it('leaves a node without a leader at most once a second, and lets its other calls finish', () => {
+  const { state, send, closed } = setUp();
+  const fail = (): void => {
+    send(1_000);
+    state.respond(errorReply('NO_LEADER'));
+  };
+  const endOther = send(5_000);
+  fail();
+  fail();
+  expect(closed()).toEqual([false, false]);
+  endOther();
+  state.nowMs += 1_000;
+  fail();
+  expect(closed()).toEqual([true, true, false]);
 });
 
 it('counts a timeout that the connection reports itself', () => {

@@ -5,7 +5,13 @@ import { Liveness } from '../../../src/client/rpc/liveness.js';
 /** Returns an endpoint outside any client, as a channel that replaces its silent connections. */
 export function loneEndpoint(address: string, open: OpenChannel, nowMs = (): number => performance.now()): Channel {
   const timers = { set: onlyForAttempts };
-  return new Endpoint(address, { open, nowMs, timers, liveness: new Liveness([address], timers, onlyForAttempts) });
+  return new Endpoint(address, {
+    open,
+    canReroute: true,
+    nowMs,
+    timers,
+    liveness: new Liveness([address], timers, onlyForAttempts),
+  });
 }
 
 function onlyForAttempts(): never {

@@ -1,6 +1,7 @@
 """One address: its current connection, its health, and single attempts."""
 
 import asyncio
+import itertools
 import math
 from collections import Counter
 from collections.abc import Callable
@@ -54,6 +55,8 @@ class Endpoint:
         self._bearer_callback = bearer_callback
         self._has_met_node = has_met_node
         self._resolver = Resolver()
+        self._turns, self._lifeline_turns = itertools.count(), itertools.count()
+        """Each new channel starts at the name's next address, because the last one's node may be cut off."""
         self._channel: PipelineChannel | None = None
         self._calls: Counter[PipelineChannel] = Counter()
         """The number of calls in flight on each open channel, including replaced ones."""
@@ -113,7 +116,7 @@ class Endpoint:
         try:
             if self._bearer_callback:
                 await self._bearer_callback.ready(_STREAM_TOKEN_WAIT)
-            token, channel = self._bearer_token(), self._new_channel(pings=False)
+            token, channel = self._bearer_token(), self._new_channel(next(self._lifeline_turns), pings=False)
         except FencepostError as error:
             return Failure("UNAVAILABLE", str(error))
         inbox: asyncio.Queue[bytes | Failure | None] = asyncio.Queue()
@@ -179,16 +182,16 @@ class Endpoint:
             return self._bearer_callback.replace(denied)
         return self._bearer_token(reread=True) != denied
 
-    def _new_channel(self, pings: bool = True) -> Channel:
+    def _new_channel(self, turn: int, pings: bool = True) -> Channel:
         try:
             context = context_for(self._settings.tls, Target(self.address, None).host) if self._settings.tls else None
         except OSError as error:
             self.avoid(_times.AVOID_SILENT)
             raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
-        return Channel(Target(self.address, context, pings), self._resolver)
+        return Channel(Target(self.address, context, pings, turn), self._resolver)
 
     def _connect(self) -> PipelineChannel:
-        self._channel = PipelineChannel(self._new_channel())
+        self._channel = PipelineChannel(self._new_channel(next(self._turns)))
         self._connected_at = _clock.now()
         return self._channel
 

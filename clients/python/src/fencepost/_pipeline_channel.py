@@ -18,11 +18,8 @@ M = TypeVar("M", bound=Message)
 # A stream takes longer to open than a unary call. While none is open, this many operations a second are unary.
 _LONE_CALLS = 2
 # A node runs a stream's operations on one name one after another, each with its own disk write. Those beyond this
-# number become unary calls, which run concurrently.
+# number are unordered, and run concurrently. As unary calls, they would use up the streams that a proxy allows.
 _MAX_PER_NAME = 8
-# They stay on the stream while this many unary calls are open. A node limits the calls of a connection, and a renewal
-# must never wait for one of them to end.
-_MAX_UNARY = 2_048
 # Every release has Pipeline, but a proxy may forward only the methods on its list.
 _NOT_FORWARDED = {"UNIMPLEMENTED", "PERMISSION_DENIED"}
 
@@ -43,11 +40,11 @@ class PipelineChannel:
     ) -> M | Failure:
         if not unary and self._has_pipeline and type(request) in FIELDS and not self._take_lone_call():
             stream, name = self._stream_for(token), _name_of(request)
-            if name is None or stream.names.get(name, 0) < _MAX_PER_NAME or len(self._unary) >= _MAX_UNARY:
-                result: M | Failure = await stream.send(request, name, timeout)
-                if not isinstance(result, Failure) or result.reason or result.status not in _NOT_FORWARDED:
-                    return result
-                self._has_pipeline = False
+            is_crowded = stream.names.get(name, 0) >= _MAX_PER_NAME
+            result: M | Failure = await stream.send(request, None if is_crowded else name, timeout)
+            if not isinstance(result, Failure) or result.reason or result.status not in _NOT_FORWARDED:
+                return result
+            self._has_pipeline = False
         return await self._send_unary(request, kind, timeout, token)
 
     async def watch(
@@ -120,7 +117,8 @@ class PipelineChannel:
 def _name_of(request: Any) -> str | None:
     """Returns the domain or semaphore by which a node orders the operation, or None if it needs no order.
 
-    In order, each slot of a semaphore and each reader of a domain would cost a commit of its own.
+    In order, each slot of a semaphore and each reader of a domain would cost a commit of its own, and a renewal
+    would wait for the acquires of its domain.
     """
     if isinstance(request, pb.AcquireRequest):
         if request.wait_ms and (request.slots > 1 or request.shared):
@@ -130,5 +128,5 @@ def _name_of(request: Any) -> str | None:
         if "#" in request.domain:
             return None
     elif isinstance(request, pb.RenewRequest):
-        request = request.leases[0]
+        return None
     return str(request.domain).partition("#")[0]

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
 import { NO_KUBERNETES } from '../../../support/third-party/control-plane.js';
+import { haproxyMissing } from '../../../support/third-party/haproxy.js';
 import { filesIn, issuedIn, SERVER, writeCertificateFiles } from '../../../support/certificates.js';
 import { FULL_TAG } from '../../../support/gate.js';
 import { until } from '../../../support/until.js';
@@ -17,6 +18,7 @@ import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
 import { LIFELINE_FAULTS, outlast } from './lifelines.js';
 import { outcomes } from './outcomes.js';
+import { cutOffAddress, manyWaiters } from './one-address.js';
 import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
@@ -25,6 +27,7 @@ import { STOPPING } from './stopping.js';
 import { nodeRestart, oldCluster, secureSuccessor, TAKEOVER } from './takeover.js';
 import { tokenCallback } from './token-callback.js';
 import * as transport from './transport.js';
+import { companyCas } from './trust.js';
 
 // Most of the time goes into waiting for a renewal or an expiry.
 vi.setConfig({ maxConcurrency: 8 });
@@ -138,6 +141,23 @@ for (const [title, scenario] of [...Object.entries(transport), ...Object.entries
       });
     },
   );
+
+it("transport: every client trusts a company's CAs", { tags: [FULL_TAG] }, async (context) => {
+  context.skip(OTHERS.length > 0, "the scenario needs the settings of the client's runtime");
+  await withEveryClient(context, subjects, companyCas);
+});
+
+it('transport: every client leaves the address of a cut-off node', { tags: [FULL_TAG] }, async (context) => {
+  context.skip(OTHERS.length > 0, 'the scenario needs a fake resolver');
+  await withEveryClient(context, subjects, cutOffAddress);
+});
+
+describe('transport: waiters delay no renewal behind HAProxy', { tags: [FULL_TAG] }, () => {
+  it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
+    context.skip(haproxyMissing !== undefined, haproxyMissing);
+    await manyWaiters(cluster, completeSubjects.get(name) ?? context.skip(missing));
+  });
+});
 
 /** Starts a node that needs TLS and a bearer token. */
 async function startSecure() {

@@ -89,6 +89,7 @@ class Call:
         self.unsent = bytearray()
         self._is_unary = timeout is not None
         self.has_one_request = request is not None
+        self.may_renew = method in ("Renew", "Pipeline")
         self.on_change: Callable[[Call], object] = lambda _: None
         """Tells the channel or connection that has the call about a write or the end."""
         self.on_draining: Callable[[], object] = lambda: None

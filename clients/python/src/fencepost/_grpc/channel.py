@@ -10,7 +10,7 @@ from .._threads import Loop
 from .call import CANCELLED, Call, Cause, Failure, Receive
 from .connection import Connection
 from .link import Address, Target, failure_of
-from .resolver import Found, Resolver
+from .resolver import Found, Resolver, in_turn
 
 # All times are in seconds. The next address of a name is tried after this time, while earlier attempts continue.
 _STAGGER = 0.25
@@ -27,7 +27,7 @@ class Channel:
         self._target = target
         self._resolver = resolver
         self._waiting: OrderedDict[Call, None] = OrderedDict()
-        """The calls that wait for a connection, or for room under its limit of streams."""
+        """The calls that wait for a connection, or for room under its limit of streams. Renewals come first."""
         self._current: Connection | None = None
         self._established: set[Connection] = set()
         """The current connection, and those that finish their calls after a GOAWAY."""
@@ -52,6 +52,7 @@ class Channel:
         call = Call(self._loop, method, token, receive, request, timeout)
         call.on_change = self._on_call_change
         self._waiting[call] = None
+        self._waiting.move_to_end(call, last=not call.may_renew)
         self._dispatch()
         return call
 
@@ -66,7 +67,7 @@ class Channel:
             del self._waiting[call]
 
     def _dispatch(self) -> None:
-        while self._waiting and self._current and self._current.has_room():
+        while self._waiting and self._current and self._current.has_room(next(iter(self._waiting)).may_renew):
             self._current.start(self._waiting.popitem(last=False)[0])
         if self._current and self._current.failure:
             self._current = None
@@ -85,7 +86,7 @@ class Channel:
         if isinstance(found, Failure):
             self._problems.append(found)
         else:
-            self._untried = list(found)
+            self._untried = in_turn(found, self._target.turn)
         self._try_next()
 
     def _try_next(self) -> None:

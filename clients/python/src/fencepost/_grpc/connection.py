@@ -19,6 +19,7 @@ from .link import Address, Link, Target
 _CONNECT_TIMEOUT = 20.0
 _NO_CONNECTION = Failure("UNAVAILABLE", f"no connection within {_CONNECT_TIMEOUT:g} s")
 _ONLY_HTTP1 = Failure("UNAVAILABLE", "the peer speaks only HTTP/1", causes=Cause.HTTP1)
+_RENEWAL_STREAMS = 4
 _TLS_ALERT = b"\x15\x03"
 _RESETS: dict[int, str] = {
     ErrorCodes.REFUSED_STREAM: "UNAVAILABLE",
@@ -53,8 +54,10 @@ class Connection:
         self._reader = FrameReader(self._http)
         self._flush()
 
-    def has_room(self) -> bool:
-        return self.failure is None and len(self._calls) < self._max_calls
+    def has_room(self, may_renew: bool = False) -> bool:
+        """Long polls and watches could take all streams that a proxy allows, so a few are kept for renewals."""
+        reserved = 0 if may_renew else min(_RENEWAL_STREAMS, self._max_calls // 4)
+        return self.failure is None and len(self._calls) < self._max_calls - reserved
 
     def start(self, call: Call) -> None:
         call.stream_id, call.on_change = self._http.get_next_available_stream_id(), self._on_call_change

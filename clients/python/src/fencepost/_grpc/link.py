@@ -26,6 +26,8 @@ class Target:
     tls: ssl.SSLContext | None
     pings: bool = True
     """Whether a silent connection gets a ping, and is closed without a response to it."""
+    turn: int = 0
+    """How many addresses of the name a connection skips. Turn 0 keeps the system's order."""
 
     @property
     def host(self) -> str:

@@ -4,7 +4,8 @@ import _socket
 import encodings.idna  # noqa: F401 (A fork during a lazy import would leave that module locked in the child.)
 import ipaddress
 import itertools
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterable
 
 from .._threads import on_this_loop, start_thread
 from .call import Failure
@@ -40,6 +41,15 @@ class Resolver:
             done(found)
 
 
+def in_turn(addresses: list[Address], turn: int) -> list[Address]:
+    """Skips one address for each turn. It sorts first, because a name server may change the order at any time."""
+    if turn == 0:
+        return list(addresses)
+    rotated = deque(sorted(addresses))
+    rotated.rotate(-turn)
+    return _alternating(rotated)
+
+
 def _literal(target: Target) -> Address | None:
     try:
         family = _socket.AF_INET if ipaddress.ip_address(target.host).version == 4 else _socket.AF_INET6
@@ -54,11 +64,16 @@ def _failure(target: Target, error: Exception) -> Failure:
 
 
 def _addresses(target: Target) -> Found:
-    """Alternates between IPv6 and IPv4, because one of them may have no route (RFC 8305 §4)."""
-    families: dict[int, list[Address]] = {}
     try:
-        for family, *_, address in _socket.getaddrinfo(target.host, target.port, 0, _socket.SOCK_STREAM):
-            families.setdefault(family, []).append((family, address))
+        found = _socket.getaddrinfo(target.host, target.port, 0, _socket.SOCK_STREAM)
     except (OSError, ValueError) as error:
         return _failure(target, error)
+    return _alternating((family, address) for family, *_, address in found)
+
+
+def _alternating(addresses: Iterable[Address]) -> list[Address]:
+    """Alternates between IPv6 and IPv4, because one of them may have no route (RFC 8305 §4)."""
+    families: dict[int, list[Address]] = {}
+    for family, address in addresses:
+        families.setdefault(family, []).append((family, address))
     return [each for row in itertools.zip_longest(*families.values()) for each in row if each]

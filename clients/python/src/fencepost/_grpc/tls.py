@@ -22,11 +22,14 @@ class UntrustedError(OSError):
 
 def context_for(tls: Tls, host: str) -> ssl.SSLContext:
     """Returns a context with the current content of the files, or raises `OSError`."""
-    ca_file = tls.ca_file or _default_roots()
+    ca_file, extra_cas = (tls.ca_file, None) if tls.ca_file else _default_roots()
     paths = tuple(os.fspath(each) for each in (ca_file, tls.cert_file, tls.key_file) if each is not None)
     contents = b"".join(Path(path).read_bytes() for path in paths)
+    if extra_cas:
+        with contextlib.suppress(OSError):
+            contents += Path(extra_cas).read_bytes()
     with this_process().no_fork:
-        return _load(paths, hashlib.sha256(contents).digest(), _address_of(host) is None)
+        return _load(paths, extra_cas, hashlib.sha256(contents).digest(), _address_of(host) is None)
 
 
 @functools.cache
@@ -38,13 +41,14 @@ def public_roots() -> str:
         return certifi.where()
 
 
-def _default_roots() -> str:
+def _default_roots() -> tuple[str, str | None]:
+    """`SSL_CERT_FILE` may be meant for another library, so it only adds CAs, and an invalid file is no error."""
     path = os.environ.get("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", "")
-    return path if os.path.isfile(path) else public_roots()
+    return (path, None) if os.path.isfile(path) else (public_roots(), os.environ.get("SSL_CERT_FILE"))
 
 
 @functools.lru_cache(maxsize=16)
-def _load(paths: tuple[str, ...], _digest: bytes, is_name: bool) -> ssl.SSLContext:
+def _load(paths: tuple[str, ...], extra_cas: str | None, _digest: bytes, is_name: bool) -> ssl.SSLContext:
     """The public CAs take too long to parse for each connection."""
     # truststore replaces the class with a subclass that also trusts the system's CAs.
     original = next(each for each in ssl.SSLContext.__mro__ if each.__module__ == "ssl")
@@ -52,7 +56,13 @@ def _load(paths: tuple[str, ...], _digest: bytes, is_name: bool) -> ssl.SSLConte
     # `TlsSession` compares an IP address itself. The chain is verified in either case.
     context.check_hostname = is_name
     context.set_alpn_protocols(["h2"])
+    # An issuing CA counts without its root. The class's own setter recurses for ever once a library has replaced it.
+    flags = context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN
+    vars(original.__base__)["verify_flags"].__set__(context, flags)
     context.load_verify_locations(paths[0])
+    if extra_cas:
+        with contextlib.suppress(OSError):
+            context.load_verify_locations(extra_cas)
     if len(paths) > 1:
         context.load_cert_chain(paths[1], paths[2], password="")
     return context

@@ -20,8 +20,8 @@ final class Endpoint {
   private final Endpoints owner;
   /** Whether a connection has stayed silent. gRPC never gets past a silent IP address to the name's next one. */
   private volatile boolean hasSilentAddress;
-  /** Whether a connection has failed, so that the name may have a new IP address. */
-  private volatile boolean hasFailed;
+  /** After a failure, a connection looks the name up afresh, and starts at its next IP address. */
+  private volatile int turn;
   private Link link;
   private long avoidMs = Times.AVOID_SILENT_MS;
   /** The time that a new connection gets for its first response. It doubles, so that a slow link succeeds at last. */
@@ -86,16 +86,19 @@ final class Endpoint {
   }
 
   Link newLink() {
-    return new Link(address, settings, hasSilentAddress, hasFailed);
+    return new Link(address, settings, hasSilentAddress, turn);
   }
 
-  /** The link sends no pings, because a close after their timeout would look like a death. */
+  /**
+   * The link sends no pings, because a close after their timeout would look like a death. It has one connection,
+   * because others would hide its GOAWAY.
+   */
   Link newLifelineLink() {
-    return new Link(address, settings, hasSilentAddress, hasFailed, /* pings= */ false);
+    return new Link(address, settings, /* allAddresses= */ false, turn, /* pings= */ false);
   }
 
   void noteFailure(Link used) {
-    hasFailed = true;
+    turn = used.turn + 1;
     if (used.respondedAt < 0 && Clock.ms() - used.openedAt >= HANDSHAKE_MS) hasSilentAddress = true;
   }
 
@@ -145,7 +148,10 @@ final class Endpoint {
     }
     if (used != link) return;
     // A single address may be a load balancer, where only a new connection can reach a node that has a leader.
-    if (cannotServe && settings.addresses.size() == 1) disconnect();
+    if (cannotServe && settings.addresses.size() == 1) {
+      turn = used.turn + 1;
+      disconnect();
+    }
     if (unresponsive) replaceIfSilent(used, sentAt, timedOut);
   }
 

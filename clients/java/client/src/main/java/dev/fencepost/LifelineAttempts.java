@@ -273,9 +273,9 @@ final class LifelineAttempts {
       tried.complete(null);
       // A node does not report a stream that it has ended itself.
       boolean wasRejected = !end.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
-      if (!wasRejected && !link.unimplemented) endpoint.noteFailure(link);
       if (!wasRejected && isConfirmed) noteBreak();
       if (!isNewest()) return;
+      if (!link.unimplemented) endpoint.noteFailure(link);
       if (link.unimplemented && !wasEverConfirmed) {
         warn.accept(OLD_NODE);
         schedule(Clock.jitter(Times.LIFELINE_REJECTED_MS), openNext);

@@ -20,6 +20,8 @@ import java.util.function.Consumer;
 /** One gRPC connection. Its callbacks run on the network thread, so they never block or call the user's code. */
 final class Link {
   final String address;
+  /** How many IP addresses of the name the connection skips. */
+  final int turn;
   final long openedAt = Clock.ms();
   /** The time of the last message from the node, or -1. */
   volatile long respondedAt = -1;
@@ -37,14 +39,15 @@ final class Link {
     GrpcLogs.install();
   }
 
-  Link(String address, Settings settings, boolean allAddresses, boolean hasFailed) {
-    this(address, settings, allAddresses, hasFailed, /* pings= */ true);
+  Link(String address, Settings settings, boolean allAddresses, int turn) {
+    this(address, settings, allAddresses, turn, /* pings= */ true);
   }
 
-  Link(String address, Settings settings, boolean allAddresses, boolean hasFailed, boolean pings) {
+  Link(String address, Settings settings, boolean allAddresses, int turn, boolean pings) {
     this.address = address;
+    this.turn = turn;
     try {
-      channel = settings.channel(address, allAddresses, hasFailed, pings);
+      channel = settings.channel(address, allAddresses, turn, pings);
     } catch (IllegalArgumentException error) {
       // The TLS files were valid at the start, so they may be half replaced.
       throw FencepostException.unreachable(error.getMessage());

@@ -6,8 +6,12 @@ import io.grpc.NameResolverProvider;
 import io.grpc.NameResolverRegistry;
 import io.grpc.Status;
 import io.grpc.StatusOr;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
 
 /** Gives a channel the {@link Addresses} of its endpoint. gRPC's own resolver would add a second cache to the JVM's. */
 final class Resolver extends NameResolver {
@@ -19,17 +23,20 @@ final class Resolver extends NameResolver {
   }
 
   private final URI endpoint;
+  private final int turn;
   private volatile Listener2 listener;
 
-  private Resolver(String address) {
+  private Resolver(String address, int turn) {
+    this.turn = turn;
     endpoint = URI.create("//" + address);
     Checks.require(endpoint.getHost() != null, "Invalid DNS name: %s", address);
   }
 
-  /** Returns the target of a channel to {@code host:port}. Until it has failed, gRPC resolves it as usual. */
-  static String target(String address, boolean hasFailed) {
+  /** Returns the target for {@code host:port} that skips one address for each turn. gRPC resolves turn 0 as usual. */
+  static String target(String address, int turn) {
+    String prefix = turn == 0 ? "dns:///" : SCHEME + ":///" + turn + "/";
     // The address is the path of a URI, where the brackets of IPv6 need escapes.
-    return (hasFailed ? SCHEME : "dns") + ":///" + address.replace("[", "%5B").replace("]", "%5D");
+    return prefix + address.replace("[", "%5B").replace("]", "%5D");
   }
 
   @Override
@@ -53,7 +60,11 @@ final class Resolver extends NameResolver {
         channel.onError(Status.UNAVAILABLE.withDescription(problem).withCause(error.getCause()));
         return;
       }
-      var groups = addresses.stream()
+      // A name server may change the order with each response.
+      var inTurn = new ArrayList<>(addresses);
+      inTurn.sort(Comparator.comparing(InetAddress::getHostAddress));
+      Collections.rotate(inTurn, -turn);
+      var groups = inTurn.stream()
           .map(address -> new EquivalentAddressGroup(new InetSocketAddress(address, endpoint.getPort())))
           .toList();
       channel.onResult(ResolutionResult.newBuilder().setAddressesOrError(StatusOr.fromValue(groups)).build());
@@ -68,7 +79,8 @@ final class Resolver extends NameResolver {
   private static final class Provider extends NameResolverProvider {
     @Override
     public NameResolver newNameResolver(URI target, Args args) {
-      return new Resolver(target.getPath().substring(1));
+      String[] turnAndAddress = target.getPath().substring(1).split("/", 2);
+      return new Resolver(turnAndAddress[1], Integer.parseInt(turnAndAddress[0]));
     }
 
     @Override

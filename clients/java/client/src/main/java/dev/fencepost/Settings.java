@@ -81,7 +81,7 @@ final class Settings {
     Checks.range("The number of endpoints", addresses.size(), 1, 100);
     // An unused channel does not connect, but it validates the host name and the TLS files.
     for (String address : addresses) {
-      channel(address, /* allAddresses= */ false, /* hasFailed= */ false, /* pings= */ false).shutdownNow();
+      channel(address, /* allAddresses= */ false, /* turn= */ 0, /* pings= */ false).shutdownNow();
     }
   }
 
@@ -113,10 +113,10 @@ final class Settings {
   }
 
   /** With {@code allAddresses}, the channel connects to every IP address of the name, and uses those that respond. */
-  ManagedChannel channel(String address, boolean allAddresses, boolean hasFailed, boolean pings) {
+  ManagedChannel channel(String address, boolean allAddresses, int turn, boolean pings) {
     var credentials = credentials();
     try {
-      return Grpc.newChannelBuilder(Resolver.target(address, hasFailed), credentials)
+      return Grpc.newChannelBuilder(Resolver.target(address, turn), credentials)
           .defaultLoadBalancingPolicy(allAddresses ? "round_robin" : "pick_first")
           .directExecutor()
           .disableRetry()

@@ -108,7 +108,7 @@ final class TlsTest {
 
   /** Makes a single attempt, because a client would retry until its time limit. */
   private static void assertRejected(String text, ClientBuilder builder) {
-    var link = new Link(builder.endpoints, new Settings(builder, Map.of()), false, false);
+    var link = new Link(builder.endpoints, new Settings(builder, Map.of()), false, 0);
     var request = GetRequest.getDefaultInstance();
     assertFails(ExecutionException.class, text, link.send(Rpc.GET, request, 90_000, null)::get);
     link.release();
