@@ -119,11 +119,11 @@ func TestClusterGrantsACrashGraceUnlessItIsOld(t *testing.T) {
 func TestClusterConfirmsALifelineOverTLS(t *testing.T) {
 	nodes := cluster(t)
 	client := realClient(t, nodes.TLS, Config{CAFile: nodes.CAFile, BearerTokenFile: nodes.BearerTokenFile})
-	run := &lifelineRun{lifeline: client.lifeline}
 	open, confirmed := context.WithCancel(context.Background())
 	defer confirmed()
 	until(t, "a message", func() bool {
-		run.attempt(open, client.transport.endpoints.all[0], pb.LifelineRequest{ID: newRequestID(), Number: 1, Route: "r"}, confirmed)
+		request := pb.LifelineRequest{ID: newRequestID(), Number: 1, Route: "r"}
+		client.transport.readLifeline(open, client.transport.endpoints.all[0], request, func(time.Duration) { confirmed() })
 		return open.Err() != nil
 	})
 }
