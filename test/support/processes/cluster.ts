@@ -129,9 +129,9 @@ export class ProcessCluster extends NodeProcesses {
   }
 
   /** Waits until every node is running and knows the current leader, so that any node can serve any call. */
-  async untilAllServe(): Promise<void> {
+  async untilAllServe(polling?: Polling): Promise<void> {
     const allFollow = (): Promise<unknown> => this.leader(this.nodes, this.nodes.length);
-    await until('every node to know the leader', allFollow, { more: () => this.logs() });
+    await until('every node to know the leader', allFollow, { ...polling, more: () => this.logs() });
   }
 
   /** Returns the node with this index. */

@@ -9,18 +9,14 @@ import { LAST_RELEASE } from '../../compat/releases.js';
 import { Child } from '../../../support/processes/child.js';
 import { bundle } from '../../../support/processes/ipc-child.js';
 import { ROOT } from '../../../support/processes/package.js';
+import { seedsFrom } from '../../../support/seeds.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
 import { installStandIns } from '../host.js';
 import { writePrograms } from './programs.js';
 import type { Programs } from './year.js';
 
 /** The default seeds have most events between them. */
-const SEEDS = (process.env['FENCEPOST_YEAR_SEEDS'] ?? '137,339').split(',').flatMap((range) => {
-  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
-  const length = Number(last) - Number(first) + 1;
-  if (!(length > 0)) throw new Error(`FENCEPOST_YEAR_SEEDS takes seeds and ranges, such as 7,11-20, not "${range}"`);
-  return Array.from({ length }, (_, at) => Number(first) + at);
-});
+const SEEDS = seedsFrom('FENCEPOST_YEAR_SEEDS', '137,339');
 /** No packet leaves these namespaces, and every process in them ends with the first. */
 const ISOLATION = ['--net', '--pid', '--mount-proc', '--kill-child'];
 const TRANSCRIPTS = join(ROOT, '.cache/year');

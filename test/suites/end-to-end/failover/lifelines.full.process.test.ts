@@ -1,6 +1,6 @@
 /**
- * Plays the table of docs/guides/takeover.md with real processes, one event after another. TypeScript uses the client
- * port, and Go the API port. The TTL is an hour, so only a lifeline can end a lease.
+ * Plays the table of docs/guides/takeover.md on direct connections and behind a sidecar. test/suites/end-to-end/proxies
+ * has the shared proxies. TypeScript uses the client port, and Go the API port. Only a lifeline can end these leases.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
@@ -113,19 +113,22 @@ class Pair {
   }
 }
 
+function pairOfSuite(isApi: boolean, proxied: boolean): Pair {
+  const pair = new Pair();
+  beforeAll(() => pair.start(isApi, proxied));
+  afterAll(async () => {
+    for (const each of pair.owned) await each[Symbol.asyncDispose]();
+  });
+  return pair;
+}
+
 describe.concurrent.each([
-  { name: 'gRPC', isApi: false, proxied: false },
-  { name: 'gRPC behind nginx', isApi: false, proxied: true },
-  { name: 'HTTP', isApi: true, proxied: false },
-  { name: 'HTTP behind nginx', isApi: true, proxied: true },
-])('$name', ({ isApi, proxied }) => {
-  const missing = (isApi ? goMissing : undefined) ?? (proxied ? nginxMissing : undefined);
+  { name: 'gRPC', isApi: false },
+  { name: 'HTTP', isApi: true },
+])('$name', ({ isApi }) => {
+  const missing = isApi ? goMissing : undefined;
   describe.skipIf(missing)(missing ?? 'the lease', { concurrent: false }, () => {
-    const pair = new Pair();
-    beforeAll(() => pair.start(isApi, proxied));
-    afterAll(async () => {
-      for (const each of pair.owned) await each[Symbol.asyncDispose]();
-    });
+    const pair = pairOfSuite(isApi, false);
 
     it.each(['SIGKILL', 'SIGTERM'] as const)('stays through %s of each node, also in a pause', async (signal) => {
       const restartAll = async () => {
@@ -147,36 +150,6 @@ describe.concurrent.each([
     it("stays through a pause that outlasts the node's keepalive", () =>
       pair.expectKeptWhilePaused(() => sleep(20_000)));
 
-    if (proxied) {
-      it.each([0, 3_000, 10_000])('stays while nginx is down for %i ms', async (ms) => {
-        await pair.untilLifelines(2);
-        await pair.nginx?.kill();
-        await sleep(ms);
-        await pair.nginx?.restart();
-        await pair.expectKept();
-      });
-
-      it('stays if nginx restarts during a pause', () => pair.expectKeptWhilePaused(async () => pair.nginx?.restart()));
-
-      it("ends while the holder's own sidecar is down, and the holder then learns that", async () => {
-        // A worker on another host would have the same endpoints, and a sidecar of its own.
-        const route = createHash('sha256').update(pair.endpoints.toSorted().join()).digest('hex');
-        const neighbour = await fetch(`http://${pair.cluster.node().apiAddress}/fencepost.v1.LeaseService/Lifeline`, {
-          method: 'POST',
-          headers: { 'content-type': 'application/json' },
-          body: JSON.stringify({ id: randomUUID(), number: 1, route }),
-        });
-        await pair.nginx?.kill();
-        await until('the expiry', async () => (await pair.token()) !== pair.lease.token);
-        await neighbour.body?.cancel();
-        await pair.nginx?.restart();
-        await until('the loss', () => pair.holder.reportedLoss(pair.lease));
-        await pair.holder.kill();
-        await pair.expectHandoff();
-        await pair.expectKept();
-      });
-    }
-
     it('passes on if the holder is killed together with the leader', async () => {
       const used = await pair.untilLifelines(2);
       const leader = pair.cluster.nodes.find((node) => !used.includes(node)) ?? expect.unreachable();
@@ -195,5 +168,27 @@ describe.concurrent.each([
       await pair.holder.kill();
       await pair.expectKept();
     });
+  });
+});
+
+describe.skipIf(nginxMissing).concurrent(nginxMissing ?? 'the lease', () => {
+  const pair = pairOfSuite(false, true);
+
+  it("ends while the holder's own sidecar is down, and the holder then learns that", async () => {
+    // A worker on another host would have the same endpoints, and a sidecar of its own.
+    const route = createHash('sha256').update(pair.endpoints.toSorted().join()).digest('hex');
+    const neighbour = await fetch(`http://${pair.cluster.node().apiAddress}/fencepost.v1.LeaseService/Lifeline`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ id: randomUUID(), number: 1, route }),
+    });
+    await pair.nginx?.kill();
+    await until('the expiry', async () => (await pair.token()) !== pair.lease.token);
+    await neighbour.body?.cancel();
+    await pair.nginx?.restart();
+    await until('the loss', () => pair.holder.reportedLoss(pair.lease));
+    await pair.holder.kill();
+    await pair.expectHandoff();
+    await pair.expectKept();
   });
 });
