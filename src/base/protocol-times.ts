@@ -159,7 +159,7 @@ assert(LIFELINE_SLOW_MS < LIFELINE_OPEN_MS, 'a client backs off after an attempt
 export const NODE_SUCCESSOR_WITNESS_MS = 4_000;
 /** The leader delays its denial by at most this long, over all attempts. */
 export const NODE_SUCCESSOR_DELAY_MS = 6_000;
-/** The leader asks for a retry this long before an attempt's long poll would end. */
+/** The leader asks for a retry at least this long before an attempt's long poll would end. */
 export const NODE_SUCCESSOR_RETRY_MS = 350;
 
 assert(MAX_LEASE_ATTEMPT_MS + MAX_RENEW_BACKOFF_MS < NODE_SUCCESSOR_WITNESS_MS, 'a live holder renews in that time');

@@ -129,6 +129,19 @@ describe('a successor', () => {
     expect(await afterCrash(situation)).toEqual([outcome, seconds]);
   });
 
+  it.each([0, 200, 400, 500])('is not denied by a leader that stalls after %i ms', async (afterMs) => {
+    const { cluster, leader } = await started();
+    await granted(cluster, leader, acquireOf('a', OPTIONS));
+    cluster.call(leader, CLOSED);
+    await cluster.run(2_000);
+    const attempt = cluster.call(leader, acquireOf('a', { ...OPTIONS, lifelineId: newRequestId(), waitMs: 0 }), 1_000);
+    await cluster.run(afterMs);
+    cluster.pause(leader);
+    await cluster.run(300);
+    cluster.resume(leader);
+    expect(await cluster.answered(attempt)).toMatchObject({ failure: { reason: 'OVERLOADED' } });
+  });
+
   it.each([200, 480, 700, 1_000, 1_600, 3_000])('with a call timeout of %i ms gets no error', async (limitMs) => {
     const [outcome] = await afterCrash({ crashGraceMs: 5_000, deadForMs: 5_000, limitMs });
     expect(outcome).toBe('notGranted');

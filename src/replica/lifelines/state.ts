@@ -38,6 +38,8 @@ interface Successor {
   readonly lease: Lease;
   readonly denyAt: number;
   readonly retryAt: number;
+  /** After this time, the client may have no time left for a retry. */
+  readonly retryBy: number;
   readonly resume: () => void;
 }
 

@@ -18,6 +18,10 @@ import { graceLeftMs, KEEP_MS, lifelineOf, type LifelinesLeaderState, suspicionO
 const EXPIRY_MS = 500;
 /** A leader that is later than this has used up the client's time for a retry. */
 const LATE_MS = 50;
+/** The leader asks for a retry this much earlier than it must, so that a stall does not turn the retry into a denial. */
+const STALL_MS = 500;
+/** An attempt is still delayed for this long, which limits the rate of retries. */
+const MIN_DELAY_MS = 100;
 const RETRY = "the holder's crash grace is about to end; retry to get its lease";
 
 /** Returns whether the new request is delayed. `resume` then starts it again, unless its client is told to retry. */
@@ -36,10 +40,12 @@ export function delaySuccessor(
   const denyAt = state.denyAt.get(call.requestId) ?? nowMs + NODE_SUCCESSOR_DELAY_MS;
   // The leader does not know the client's own time limit, but the deadline of this attempt is a lower bound. So a client
   // that is told to retry has the time for it, and its last, shorter attempt gets the denial.
-  const retryAt = request.longPollUntil - NODE_SUCCESSOR_RETRY_MS;
-  if (nowMs + next.leftMs >= denyAt || nowMs >= retryAt) return false;
+  const retryBy = request.longPollUntil - NODE_SUCCESSOR_RETRY_MS;
+  if (nowMs + next.leftMs >= denyAt || nowMs >= retryBy) return false;
+  const earlyAt = Math.max(nowMs + MIN_DELAY_MS, retryBy - STALL_MS);
+  const retryAt = Math.min(earlyAt, retryBy);
   state.denyAt.set(call.requestId, denyAt);
-  state.successors.push({ request, lease: next.lease, denyAt, retryAt, resume });
+  state.successors.push({ request, lease: next.lease, denyAt, retryAt, retryBy, resume });
   return true;
 }
 
@@ -74,11 +80,11 @@ function outlasts({ waitMs }: AcquireCall, leftMs: number): boolean {
 export function releaseSuccessors(context: Context, { lifelines: state }: Leadership): void {
   const { nowMs } = context.time;
   for (const successor of state.successors.splice(0)) {
-    const { request, lease, denyAt, retryAt, resume } = successor;
+    const { request, lease, denyAt, retryAt, retryBy, resume } = successor;
     if (request.done) continue;
     const isSuspect = suspicionOf(lifelineOf(state, lease)) !== undefined;
     const isDecided = !isSuspect || liveLease(context.lease, lease) === undefined;
-    if (isDecided || nowMs >= Math.min(denyAt, retryAt + LATE_MS)) resume();
+    if (isDecided || nowMs >= Math.min(denyAt, retryBy + LATE_MS)) resume();
     // Released clients retry this reason promptly, and do not blame the node.
     else if (nowMs >= retryAt) reject(context, request, 'OVERLOADED', RETRY);
     else state.successors.push(successor);
