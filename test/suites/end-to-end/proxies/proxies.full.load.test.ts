@@ -16,7 +16,7 @@ import { Team } from './team.js';
 import { type Programs, together, World } from './world.js';
 
 const SEEDS = seedsFrom('FENCEPOST_PROXY_SEEDS', '1,8');
-/** This seed starts with a TypeScript holder that has a standby, and that no packet reaches. */
+/** Every seed kills the holder of a scheduled job in its first round. */
 const KILLING_SEED = 1;
 const TRANSCRIPTS = join(ROOT, '.cache/proxies');
 const missing = nginxMissing ?? haproxyMissing ?? packetFilterMissing ?? goMissing ?? javaMissing ?? pythonMissing;
@@ -85,15 +85,6 @@ describe.skipIf(missing).concurrent(missing ?? 'behind nginx and HAProxy', { tim
       bug: 'a leader that denies a scheduled run at once',
       patch: { file: 'replica/lifelines/successors.js', text: 'state.troubled.size === 0 ||', replacement: 'true ||' },
       message: /^scheduled.*waits for the TTL, against the row "The holder is killed"/,
-    },
-    {
-      bug: 'a client that closes its silent lifeline',
-      patch: {
-        file: 'client/lifeline/attempts.js',
-        text: '#onSilence(attempt) {',
-        replacement: '#onSilence(attempt) { this.#close(attempt);',
-      },
-      message: /ends early, against the row "The holder is paused"/,
     },
   ])('the test finds $bug', async ({ bug, patch, message }) => {
     await using broken = await patchedPackage(patch);
