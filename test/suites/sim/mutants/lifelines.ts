@@ -142,6 +142,7 @@ export const LIFELINE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'successor-shortens-grace',
+    code: 'GRACE',
     file: STATE,
     text: 'crashGraceMs - creditedMs',
     replacement: 'creditedMs > 0 ? 0 : crashGraceMs',
@@ -150,6 +151,7 @@ export const LIFELINE_MUTANTS: readonly Mutant[] = [
   {
     ...COMMON,
     name: 'successor-needs-no-witness',
+    code: 'GRACE',
     file: STATE,
     text: 'Math.max(leastMs, ',
     replacement: 'Math.max(0 * leastMs, ',
