@@ -15,7 +15,9 @@ import type { Subject } from './stage.js';
 
 const TTL_MS = 15_000;
 /** HAProxy allows 100 streams on a connection. */
-const WAITERS = 250;
+const WAITERS = 800;
+/** A longer lease would outlast the long polls in front of its renewal. */
+const SHORT_TTL_MS = 6_000;
 
 /** The first address of a name leads to a node that responds, but is cut off from its peers. */
 export async function cutOffAddress(subjects: readonly Subject[]): Promise<void> {
@@ -79,10 +81,10 @@ export async function manyWaiters(cluster: ProcessCluster, { command, port }: Su
     await using adapter = await Adapter.start(command, [address], {});
     const domain = `conformance/${randomUUID()}`;
     const queueLength = async (): Promise<number> => (await observer.get(domain)).queueLength;
-    const lease = await adapter.hold(domain, TTL_MS);
+    const lease = await adapter.hold(domain, SHORT_TTL_MS);
     const waiters = Array.from({ length: WAITERS }, () => adapter.send('acquire', { domain, ...HOUR }));
     await until('all waiters', async () => (await queueLength()) === WAITERS);
-    await adapter.untilRenewed(lease, TTL_MS);
+    for (let renewals = 0; renewals < 4; renewals++) await adapter.untilRenewed(lease, SHORT_TTL_MS);
     expect(await queueLength()).toBe(WAITERS);
     await adapter.release(lease);
     await granted(await adapter.until('the next holder', () => waiters.find((each) => each.response() !== undefined)));
