@@ -12,7 +12,7 @@ import type { AcquireCall, Call } from '../../src/base/api.js';
 import type { Failure } from '../../src/base/errors.js';
 import type { Domain, NodeId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
-import type { Channel, OpenChannel, Reply } from '../../src/client/rpc/channel.js';
+import type { Channel, Reply } from '../../src/client/rpc/channel.js';
 import { UNARY_METHODS } from '../../src/wire/public/methods.js';
 import {
   type OperationOutcome,
@@ -148,7 +148,7 @@ export function blockEventLoop(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-export function open(address: string, opener: OpenChannel): Channel {
+export function open(address: string, opener: (address: string) => Channel): Channel {
   const channel = opener(address);
   cleanUp.push(() => {
     channel.close();

@@ -382,7 +382,7 @@ export const OPENAPI: object = {
         operationId: 'Lifeline',
         tags: ['LeaseService'],
         description:
-          "An idle stream whose end shows that the client has died; see AcquireRequest.crash_grace_ms. Keep it open on a\nconnection of its own, without a deadline, while you hold or await such a lease. The node sends a message when\nthe leader knows the lifeline, and then every 10 s.\n\nAny close from the client's side looks like a death. After such a break, open the next lifeline within the grace,\nwith `resumed`. A Renew also saves the leases, from 100 ms after the break on. An error with a fencepost-reason\nendangers no lease. A node of an older release returns UNIMPLEMENTED, and the leases then rely on their TTL.",
+          "An idle stream whose end shows that the client has died; see AcquireRequest.crash_grace_ms. Keep it open on a\nconnection of its own, without a deadline, while you hold or await such a lease. The node sends a message when\nthe leader knows the lifeline, and then every 10 s.\n\nAny close from the client's side looks like a death. After such a break, open the next lifeline within the grace,\nwith `resumed`. A Renew also saves the leases, from 100 ms after the break on. An error with a fencepost-reason\nendangers no lease. A node of an older release returns UNIMPLEMENTED, and the leases then rely on their TTL.\n\nNever close a silent stream. Open the next one beside it, and do the same at a GOAWAY. Close the old stream after\nthe first message of the new one.",
         parameters: [{ $ref: '#/components/parameters/Timeout' }],
         requestBody: {
           required: true,
@@ -1171,7 +1171,7 @@ export const OPENAPI: object = {
           },
           resumed: {
             description:
-              "Whether an attempt has ended without a node's error since this id's last message. It saves the route's leases.",
+              "Whether an attempt has ended without a node's error, fallen silent or got a GOAWAY since this id's last message.\nIt saves the route's leases.",
             type: 'boolean',
           },
         },
