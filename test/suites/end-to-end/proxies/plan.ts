@@ -50,6 +50,8 @@ export interface Round {
 export interface Plan {
   readonly teams: readonly TeamPlan[];
   readonly rounds: readonly Round[];
+  /** The holder that spends the first round behind a proxy that buffers. */
+  readonly buffered: Language;
 }
 
 /** The first round disturbs only the holders, because any reconnection could pardon a holder that was wrongly suspected. */
@@ -72,7 +74,8 @@ export function drawPlan(seed: number): Plan {
     atMs: pick(random, [PROXY_FAULT_AT_MS, nextInt(random, 0, SHUTDOWN_LIMIT_MS)]),
     transfersAfterDeaths: pick(random, [false, false, true]),
   };
-  return { teams, rounds: pick(random, [true, false]) ? [calm, rough, calm] : [calm, calm, rough] };
+  const buffered = LANGUAGES.at((seed - 1) % LANGUAGES.length) ?? 'Go';
+  return { teams, buffered, rounds: pick(random, [true, false]) ? [calm, rough, calm] : [calm, calm, rough] };
 }
 
 function drawTurn(random: Random, language: Language): Turn {

@@ -10,13 +10,14 @@ import { nginxMissing } from '../../../support/third-party/nginx.js';
 import { buildAdapter, goMissing } from '../../clients/go/toolchain.js';
 import { javaAdapter, javaMissing } from '../../clients/java/toolchain.js';
 import { installedWheel, pythonMissing } from '../../clients/python/environment.js';
+import { holdBehindBuffer } from './buffering.js';
 import { packetFilterMissing } from './packets.js';
 import { drawPlan, type Round, ROUND_MS } from './plan.js';
 import { Team } from './team.js';
 import { type Programs, together, World } from './world.js';
 
 const SEEDS = seedsFrom('FENCEPOST_PROXY_SEEDS', '1,8');
-/** Every seed kills the holder of a scheduled job in its first round. */
+/** Every seed kills the holder of a scheduled job. This one also has a TypeScript holder behind the buffer. */
 const KILLING_SEED = 1;
 const TRANSCRIPTS = join(ROOT, '.cache/proxies');
 const missing = nginxMissing ?? haproxyMissing ?? packetFilterMissing ?? goMissing ?? javaMissing ?? pythonMissing;
@@ -30,7 +31,8 @@ async function play(name: string, seed: number, programs: Programs): Promise<voi
     await together(teams.map((team) => team.start()));
     for (const [index, round] of plan.rounds.entries()) {
       await together(teams.map((team) => team.prepare(index)));
-      await playRound(world, teams, round);
+      const beside = index === 0 ? [holdBehindBuffer(world, plan.buffered)] : [];
+      await together([playRound(world, teams, round), ...beside]);
     }
   } catch (error) {
     world.note(`FAILED: ${String(error)}\n${world.cluster.logs()}`);
@@ -85,6 +87,15 @@ describe.skipIf(missing).concurrent(missing ?? 'behind nginx and HAProxy', { tim
       bug: 'a leader that denies a scheduled run at once',
       patch: { file: 'replica/lifelines/successors.js', text: 'state.troubled.size === 0 ||', replacement: 'true ||' },
       message: /^scheduled.*waits for the TTL, against the row "The holder is killed"/,
+    },
+    {
+      bug: 'a client that closes its silent lifeline',
+      patch: {
+        file: 'client/lifeline/attempts.js',
+        text: '#onSilence(attempt) {',
+        replacement: '#onSilence(attempt) { this.#close(attempt);',
+      },
+      message: /a live holder behind a buffer must keep its lease/,
     },
   ])('the test finds $bug', async ({ bug, patch, message }) => {
     await using broken = await patchedPackage(patch);
