@@ -98,7 +98,7 @@ describe('the cluster version in status', () => {
   const at = (current: number, max: number) => ({ clusterVersion: { current, max } });
 
   it.each([
-    [through([up('n2', at(7, 7)), up('n3', at(7, 1))], status('n1', at(7, 7))), '7'],
+    [through([up('n2', at(8, 8)), up('n3', at(8, 1))], status('n1', at(8, 8))), '8'],
     [
       through([up('n2', at(1, 1)), OLDER], status('n1', at(1, 2))),
       '1, held back by n2 (maxClusterVersion), n3 (older release)',
