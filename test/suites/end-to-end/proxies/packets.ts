@@ -63,3 +63,9 @@ export class PacketFilter implements AsyncDisposable {
 async function nft(script: string): Promise<void> {
   await execute('nft', [script]);
 }
+
+/** Returns the local address of each socket that is repeating a lost packet to `endpoint`. */
+export async function retransmittingTo(endpoint: string): Promise<string[]> {
+  const { stdout } = await execute('ss', ['--tcp', '--numeric', '--options', '--no-header', 'dst', endpoint]);
+  return [...stdout.matchAll(/(\S+) +\S+ +timer:\(on,[^,]*,[1-9]/g)].map(([, local = '']) => local);
+}

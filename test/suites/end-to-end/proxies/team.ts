@@ -10,7 +10,7 @@ import { Nginx } from '../../../support/third-party/nginx.js';
 import { type Condition, until } from '../../../support/until.js';
 import { Adapter, granted, type HeldLease, type Pending } from '../../clients/conformance/adapter.js';
 import { configOf, type Outcome, outcomesOf, type Row, rowOf } from './manual.js';
-import { PacketFilter } from './packets.js';
+import { PacketFilter, retransmittingTo } from './packets.js';
 import { GRACE_MS, type Language, PROXY_FAULT_AT_MS, SPANS, type TeamPlan, type Turn } from './plan.js';
 import { together, type World } from './world.js';
 
@@ -47,6 +47,8 @@ export class Team {
   #lease!: HeldLease;
   #standby: Standby | undefined;
   #diedAt = 0;
+  /** The sockets of the hosts that have failed in earlier rounds. */
+  #deadSockets: string[] = [];
 
   constructor(world: World, plan: TeamPlan, index: number) {
     this.#world = world;
@@ -72,10 +74,12 @@ export class Team {
 
   async disturb(): Promise<void> {
     this.#note(JSON.stringify(this.#turn));
+    this.#deadSockets = await retransmittingTo(this.#endpoint);
     await together([this.#disturbHolder(), this.#disturbProxy()]);
   }
 
   async checkSurvival(nodeFaultAtMs: number): Promise<void> {
+    await this.#untilDelivered();
     await this.#untilConnected();
     await sleep(this.#graceMs + MARGIN_MS);
     await this.#untilConnected();
@@ -197,6 +201,13 @@ export class Team {
   async #heldLease(): Promise<LeaseView | undefined> {
     const lease = await this.#world.leaseOf(this.#domain);
     return String(lease?.token) === String(this.#lease.token) ? lease : undefined;
+  }
+
+  /** TCP repeats a lost packet up to a minute later. A late close must end no lease, and a late call would pardon a dead holder. */
+  async #untilDelivered(): Promise<void> {
+    const isDead = (socket: string): boolean => this.#deadSockets.includes(socket);
+    await this.#until('the lost packets', async () => (await retransmittingTo(this.#endpoint)).every(isDead));
+    this.#note('has no packet left to repeat');
   }
 
   async #untilConnected(): Promise<void> {
