@@ -49,10 +49,11 @@ function productionChannels(ports: ChannelPorts, node: NodeId): () => Channel {
     after: process.after.bind(process),
     afterIo: process.soon.bind(process),
   };
-  const recorder = new Recorder(ports, node);
   let opened = 0;
   return () => {
-    if (++opened > 1) recorder.reconnected();
+    if (++opened > 1) ports.runtime.coverage.count('silent connection replaced');
+    // A call may overtake an equal one that is still unwritten on the replaced channel, so the two share no recorder.
+    const recorder = new Recorder(ports, node);
     const channel = new PipelineChannel(
       new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder)),
     );

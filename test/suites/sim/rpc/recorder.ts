@@ -10,13 +10,13 @@ import type { ChannelPorts } from '../clients/client-ports.js';
 import { type Carried, UNARY_ID } from './frames.js';
 
 /**
- * Records the attempts of one production endpoint, and recognises them in the bytes that it writes. The checkers need
+ * Records the attempts of one production channel, and recognises them in the bytes that it writes. The checkers need
  * the revision of each response, which only the node knows.
  */
 export class Recorder {
   readonly #ports: ChannelPorts;
   readonly #node: NodeId;
-  #order: PipelineOrderChecker;
+  readonly #order: PipelineOrderChecker;
   /** The open attempts that the channel has not written yet, oldest first. */
   readonly #unwritten = new Map<Attempt, Buffer>();
 
@@ -24,13 +24,6 @@ export class Recorder {
     this.#ports = ports;
     this.#node = node;
     this.#order = new PipelineOrderChecker(ports.report, ports.runtime.coverage);
-  }
-
-  /** The endpoint has replaced its channel. Later calls may overtake those that are still open on the old one. */
-  reconnected(): void {
-    const { report, runtime } = this.#ports;
-    runtime.coverage.count('silent connection replaced');
-    this.#order = new PipelineOrderChecker(report, runtime.coverage);
   }
 
   /** Works like `channel.send`. */
