@@ -46,6 +46,7 @@ export interface Mutant extends Patch {
     | 'ADVANCE'
     | 'VERSION'
     | 'TAKEOVER'
+    | 'GRACE'
     | `WATCH_${string}`;
   /** Part of `--quick`, which `npm run test:all` runs. */
   readonly quick?: true;
