@@ -10,6 +10,7 @@
 /* eslint-disable @typescript-eslint/no-unnecessary-condition -- The assertions exist for the day that a value changes. */
 import { assert } from './assert.js';
 import { MIN_CRASH_GRACE_MS } from './lifeline.js';
+import { POLL_SHARE } from './limits.js';
 
 // Calls and retries
 
@@ -46,6 +47,8 @@ export const AVOID_WRONG_CLUSTER_MS = 60_000;
 export const CONNECTION_SILENCE_MS = 900;
 /** That limit doubles up to this with each replacement, so that a slow link can complete its handshake. */
 export const MAX_CONNECTION_SILENCE_MS = { typescript: 8_000, python: 8_000 } as const;
+/** That limit in a large fleet, where silence usually means a busy node. It also covers a handshake, but no renewal. */
+export const CROWDED_SILENCE_MS = 6_000;
 /** The interval of a client's HTTP/2 pings. The Go client does not use gRPC. */
 export const KEEPALIVE_MS = { typescript: 20_000, python: 20_000, java: 20_000 } as const;
 /** The timeout of such a ping. The Java client keeps the default of its gRPC library. */
@@ -88,6 +91,10 @@ export const FIRST_WARNING_MS = 3_000;
 export const WITHDRAW_MS = { typescript: 30_000, python: 30_000, go: 30_000 } as const;
 
 assert(POLL_TIMEOUT_MS + ACQUIRE_PAUSE_MS < WAITER_GRACE_MS, 'a waiter at a silent node has time to try another');
+assert(
+  POLL_TIMEOUT_MS < CROWDED_SILENCE_MS && CROWDED_SILENCE_MS < POLL_SHARE * POLL_TIMEOUT_MS + WAITER_GRACE_MS,
+  'a waiter in a large fleet keeps its connection after one late poll, and its position after a dead connection',
+);
 assert(POLL_ROUND_MS.go < WAITER_GRACE_MS, 'a waiter keeps its position until its next turn');
 assert(FIRST_WARNING_MS < CALL_TIMEOUT_MS, 'a wrong endpoint is reported before the call timeout has passed');
 

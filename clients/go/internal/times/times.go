@@ -17,6 +17,7 @@ const MaxAvoidSilent = 10000 * time.Millisecond
 const AvoidUnavailable = 100 * time.Millisecond
 const AvoidWrongCluster = 60000 * time.Millisecond
 const ConnectionSilence = 900 * time.Millisecond
+const CrowdedSilence = 6000 * time.Millisecond
 const HTTPIdle = 20000 * time.Millisecond
 const MinPace = 250 * time.Millisecond
 const LivenessCheck = 4000 * time.Millisecond
