@@ -18,6 +18,7 @@ import (
 
 type endpoint struct {
 	address string
+	dial    dialFunc
 	// Renewals have their own connections, because a busy node is slow to accept a new one.
 	pool, renewalPool atomic.Pointer[http.Transport]
 	pipeline          pipeline
@@ -27,6 +28,8 @@ type endpoint struct {
 	silences atomic.Uint32
 	// renewingSince is the start of the first overdue renewal since the last response to any renewal.
 	renewingSince atomic.Pointer[time.Time]
+	// identifying is the probe in flight that learns the endpoint's cluster.
+	identifying atomic.Pointer[identification]
 
 	// The mutex of [endpoints] guards the other fields.
 	node       string
@@ -64,11 +67,11 @@ func newEndpoints(t *transport) *endpoints {
 	for _, address := range t.addresses {
 		each := &endpoint{address: address, pipeline: pipeline{transport: t, address: address}}
 		each.health.open = map[*context.CancelCauseFunc]any{}
-		each.pipeline.dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		each.dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return t.dialInTurn(ctx, address, each.silences.Load())
 		}
-		each.pool.Store(newPool(t.settings, each.pipeline.dial))
-		each.renewalPool.Store(newPool(t.settings, each.pipeline.dial))
+		each.pool.Store(newPool(t.settings, each.dial))
+		each.renewalPool.Store(newPool(t.settings, each.dial))
 		for l, limit := range limits {
 			each.unary[l] = newLimiter(limit)
 		}

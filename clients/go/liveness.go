@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,11 +22,6 @@ const (
 	silentFactor = 3
 	// Each tick that the other endpoint took adds slowFactor ticks, because the client's own link may be slow.
 	slowFactor = 4
-	// After outageTicks, the pace is at least outagePace ticks, so that a long outage stays cheap.
-	outageTicks = 20
-	outagePace  = 4
-	// A check that fails after timeoutTicks doubles the pace, because an overloaded node cannot state it.
-	timeoutTicks = 3
 	// From crowdedPace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
 	// follower, because a fleet that followed each new leader would flood it with handshakes.
 	crowdedPace = 8
@@ -44,9 +40,10 @@ type liveness struct {
 	ticking   sync.WaitGroup
 
 	// mu also guards the health of each endpoint.
-	mu      sync.Mutex
-	ticks   int
-	running bool
+	mu         sync.Mutex
+	ticks      int
+	running    bool
+	hasMetNode bool
 	// pace is the number of ticks between two checks.
 	pace int
 }
@@ -72,11 +69,7 @@ func (l *liveness) track(ctx context.Context, at *endpoint, request any) (_ cont
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	at.health.open[&cancel] = request
-	if !l.running && l.connected.Err() == nil {
-		l.running = true
-		l.ticking.Add(1)
-		go l.run()
-	}
+	l.startTicking()
 	return ctx, func() {
 		cancel(nil)
 		l.mu.Lock()
@@ -93,6 +86,23 @@ func (l *liveness) heard(at *endpoint, h pb.ResponseHeader) {
 		// The pace falls gradually, because a node that has few clients may be about to get all of them.
 		statedTicks := int((fromMillis(h.PaceMs) + livenessTick - 1) / livenessTick)
 		l.pace = max(statedTicks, (l.pace+1)/2)
+	}
+	l.hasMetNode = true
+	l.startTicking()
+}
+
+// needsTicks needs the mutex. A check costs a connection, so it waits until a header has told the size of the fleet.
+func (l *liveness) needsTicks() bool {
+	hasOpenCalls := slices.ContainsFunc(l.transport.endpoints.all, func(at *endpoint) bool { return len(at.health.open) > 0 })
+	return hasOpenCalls && l.hasMetNode && l.pace < crowdedPace && l.connected.Err() == nil
+}
+
+// startTicking needs the mutex.
+func (l *liveness) startTicking() {
+	if !l.running && l.needsTicks() {
+		l.running = true
+		l.ticking.Add(1)
+		go l.run()
 	}
 }
 
@@ -131,32 +141,23 @@ func (l *liveness) awaitStop() {
 	}
 }
 
-// tick reports whether any call of a connected client is open.
+// tick reports whether another tick must follow.
 func (l *liveness) tick(ctx context.Context) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ticks++
-	l.running = false
-	if ctx.Err() != nil {
-		return false
-	}
+	l.running = l.needsTicks()
 	all := l.transport.endpoints.all
 	for index, at := range all {
 		h := &at.health
-		if len(h.open) == 0 {
+		if !l.running || len(h.open) == 0 {
 			h.quiet = 0
 			continue
 		}
-		l.running = true
 		h.quiet++
 		overdue := h.quiet - l.checkTicks()
 		candidates := len(all)
-		interval := l.pace
-		if h.quiet > outageTicks {
-			interval = max(interval, outagePace)
-		}
-		isDue := overdue >= 0 && overdue%interval == 0
-		if l.pace >= crowdedPace || !isDue {
+		if isDue := overdue >= 0 && overdue%l.pace == 0; !isDue {
 			continue
 		}
 		if overdue == 0 {
@@ -181,9 +182,6 @@ func (l *liveness) check(ctx context.Context, at *endpoint, domain string, sentA
 	defer l.mu.Unlock()
 	at.health.checking = false
 	if leader == "" {
-		if l.ticks-sentAt >= timeoutTicks && l.pace < crowdedPace {
-			l.pace *= 2
-		}
 		return
 	}
 	for _, each := range l.transport.endpoints.all {

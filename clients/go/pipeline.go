@@ -3,6 +3,7 @@ package fencepost
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -24,7 +25,6 @@ var errNoStream = errors.New("the endpoint has no stream")
 type pipeline struct {
 	transport *transport
 	address   string
-	dial      dialFunc
 
 	// mu also guards the streams.
 	mu sync.Mutex
@@ -38,13 +38,13 @@ type pipeline struct {
 	pause     time.Duration
 }
 
-// roundTrip sends an operation and waits for its outcome.
-func (p *pipeline) roundTrip(ctx context.Context, r *rpc) outcome {
+// roundTrip sends an operation and waits for its outcome. A new stream takes its connection from pool.
+func (p *pipeline) roundTrip(ctx context.Context, r *rpc, pool *http.Transport) outcome {
 	timeout, bearer := r.timeLeft(), p.transport.bearerToken()
 	op := &operation{timeout: timeout, deadline: time.Now().Add(timeout), done: make(chan struct{})}
 	op.message = operationOf(r.request)
 	p.mu.Lock()
-	s := p.choose(r.lane, bearer)
+	s := p.choose(r.lane, bearer, pool)
 	if s == nil {
 		p.mu.Unlock()
 		return outcome{err: errNoStream}
@@ -61,7 +61,7 @@ func (p *pipeline) roundTrip(ctx context.Context, r *rpc) outcome {
 }
 
 // choose returns the stream for an operation, or nil for a unary call. It needs the mutex.
-func (p *pipeline) choose(l lane, bearer string) *stream {
+func (p *pipeline) choose(l lane, bearer string, pool *http.Transport) *stream {
 	// A stream keeps the identity of its handshake.
 	if len(p.streams) > 0 && p.streams[0].bearer != bearer {
 		p.retireStreams()
@@ -82,9 +82,9 @@ func (p *pipeline) choose(l lane, bearer string) *stream {
 	case empty != nil:
 		return empty
 	case !p.fallback:
-		return p.openStream(bearer)
+		return p.openStream(bearer, pool)
 	case !upgrading && time.Now().After(p.upgradeAt):
-		p.openStream(bearer)
+		p.openStream(bearer, pool)
 	}
 	return nil
 }

@@ -163,7 +163,7 @@ func offlineStream(p *pipeline) *stream {
 func TestBatchesAreFullButWithinTheLimitsOfANode(t *testing.T) {
 	largest := &pb.RenewRequest{Leases: slices.Repeat([]pb.LeaseRef{{Domain: strings.Repeat("a", 255), Token: 1 << 52}}, 1000)}
 	for renew, sizes := range map[*pb.RenewRequest][]int{{}: {1000, 1000, 1}, largest: {2, 2, 1}} {
-		s := offlineStream(&pipeline{})
+		s := offlineStream(&pipeline{transport: &transport{}})
 		for range 1 + sizes[0] + sizes[1] + sizes[2] {
 			s.add(&operation{message: pb.Operation{Renew: renew}, done: make(chan struct{})}, renewals)
 		}
@@ -180,7 +180,7 @@ func TestBatchesAreFullButWithinTheLimitsOfANode(t *testing.T) {
 }
 
 func TestEachOperationOfAStreamTimesOutByItself(t *testing.T) {
-	s := offlineStream(&pipeline{})
+	s := offlineStream(&pipeline{transport: &transport{}})
 	var ops []*operation
 	s.locked(func() {
 		s.expiry = s.after(Forever, s.expire)
@@ -197,12 +197,12 @@ func TestEachOperationOfAStreamTimesOutByItself(t *testing.T) {
 }
 
 func TestALaneTakesAnotherStreamOnlyWhenItsOwnIsFull(t *testing.T) {
-	p := &pipeline{}
+	p := &pipeline{transport: &transport{}}
 	for range 3 {
 		offlineStream(p)
 	}
 	for range 12_000 {
-		p.choose(polls, "").add(&operation{}, polls)
+		p.choose(polls, "", nil).add(&operation{}, polls)
 	}
 	var sizes []int
 	for _, each := range slices.Backward(p.streams) {
@@ -343,4 +343,10 @@ func TestTheFirstAcquiresShareTheirProbes(t *testing.T) {
 		return err
 	})()
 	equal(t, len(node.received("Get")), maxUnary[probes])
+}
+
+func TestAStreamTakesTheConnectionOfTheFirstProbe(t *testing.T) {
+	node := newFakeNode(t)
+	connect(t, Config{}, node).cycle(t)
+	equal(t, len(connectionsOf(slices.Concat(node.received("Get"), node.received("Pipeline")))), 1)
 }

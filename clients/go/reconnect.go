@@ -12,17 +12,37 @@ import (
 
 // needsNewConnection takes the number of the endpoint's silences in a row.
 func (x *exchange) needsNewConnection(failure *Error, inARow int) bool {
+	// In a large fleet, silence usually means a busy node. Only a renewal cannot afford to wait for it.
+	isPatient := x.lane != renewals && x.liveness.isCrowded()
 	switch failure.Code {
 	case CodeUnreachable:
 		waited, timedOut := failure.cause.(silence)
+		if timedOut && isPatient {
+			return max(time.Duration(waited), x.streamSilence) >= times.CrowdedSilence
+		}
 		return !timedOut || time.Duration(waited) >= times.ConnectionSilence || inARow > 1
-	case codeTimedOut, "NO_LEADER", "TOO_MANY_HELD_CALLS", "NODE_BEHIND":
+	case codeTimedOut:
+		// An isolated node soon says NO_LEADER instead.
+		if isPatient {
+			return false
+		}
+		fallthrough
+	case "NO_LEADER", "TOO_MANY_HELD_CALLS", "NODE_BEHIND":
 		// An election gives these errors to a whole fleet at once.
 		return len(x.addresses) == 1 || x.liveness.spread() == 0
 	case "SHUTTING_DOWN", "NOT_FORMED", "KEYS_UNAVAILABLE":
 		return true
 	}
 	return false
+}
+
+// upgradePatience returns how long calls wait for an endpoint's first upgrade before they become unary.
+func (t *transport) upgradePatience() time.Duration {
+	patience := t.minTimeout/2 + t.liveness.spread()
+	if t.liveness.isCrowded() {
+		patience = max(patience, times.CrowdedSilence)
+	}
+	return min(patience, t.callTimeout/4)
 }
 
 // whenOverdue calls then and r.overdue when the attempt is overdue, unless stop is called first.
@@ -53,7 +73,7 @@ func (t *transport) leaveSilentRenewals(at *endpoint) {
 
 // reconnect does nothing if the pool has been replaced already. The attempts in flight keep their connections.
 func (t *transport) reconnect(at *endpoint, l lane, pool *http.Transport) {
-	if at.poolOf(l).CompareAndSwap(pool, newPool(t.settings, at.pipeline.dial)) {
+	if at.poolOf(l).CompareAndSwap(pool, newPool(t.settings, at.dial)) {
 		pool.CloseIdleConnections()
 		at.pipeline.retire()
 	}

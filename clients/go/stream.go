@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
+	"net/http/httptrace"
 	"runtime"
 	"slices"
 	"time"
@@ -41,10 +41,12 @@ type outcome struct {
 	err error
 	// connected is false if the operation cannot have reached the node.
 	connected bool
+	// silence is how long the stream had owed a result when the operation timed out.
+	silence time.Duration
 }
 
 // stream is one WebSocket of the Pipeline method. The mutex of its [pipeline] guards it. The methods add, finish,
-// failAll, retire, abandon, expireBy and expire need that mutex. The others take it.
+// failAll, retire, abandon, expireBy, expire and timeOut need that mutex. The others take it.
 type stream struct {
 	owner  *pipeline
 	bearer string
@@ -55,6 +57,8 @@ type stream struct {
 	// expiry is the timer of all operations. It runs at expiresAt, unless that is zero.
 	expiry    *time.Timer
 	expiresAt time.Time
+	// silentSince is the start of the first operation that has timed out since the last message, if any.
+	silentSince time.Time
 
 	lane   lane
 	lastID uint32
@@ -69,7 +73,7 @@ type stream struct {
 }
 
 // openStream starts to connect. It needs the mutex.
-func (p *pipeline) openStream(bearer string) *stream {
+func (p *pipeline) openStream(bearer string, pool *http.Transport) *stream {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &stream{
 		owner:  p,
@@ -85,7 +89,7 @@ func (p *pipeline) openStream(bearer string) *stream {
 	})
 	s.expiry = s.after(Forever, s.expire)
 	p.streams = append(p.streams, s)
-	go s.run(ctx)
+	go s.run(ctx, pool)
 	return s
 }
 
@@ -118,12 +122,15 @@ func (s *stream) finish(op *operation, body any, err error) {
 	if op.finished {
 		return
 	}
-	op.finished, op.outcome = true, outcome{body: body, err: err, connected: s.upgraded}
+	op.finished = true
+	op.outcome.body, op.outcome.err, op.outcome.connected = body, err, s.upgraded
 	close(op.done)
 	if s.callers--; s.callers == 0 && s.retired {
 		s.close()
 	} else if s.callers == 0 {
 		s.idle.Reset(times.HTTPIdle)
+		s.expiry.Stop()
+		s.expiresAt = time.Time{}
 	}
 }
 
@@ -168,24 +175,30 @@ func (s *stream) expire() {
 		case op.deadline.After(now):
 			s.expireBy(op.deadline)
 		default:
-			// A proxy may accept the upgrade and then forward nothing.
-			if s.dialed && s.lastResults == 0 {
-				s.owner.upgradeFailed()
-			}
-			s.abandon(op, silence(op.timeout))
+			s.timeOut(op, now)
 		}
 	}
 }
 
-// run is the life of the stream.
-func (s *stream) run(ctx context.Context) {
-	conn, err := s.owner.dial(ctx, "tcp", s.owner.address)
-	if err == nil {
-		err = s.serve(ctx, conn)
+func (s *stream) timeOut(op *operation, now time.Time) {
+	if s.silentSince.IsZero() {
+		s.silentSince = op.deadline.Add(-op.timeout)
 	}
+	op.outcome.silence = now.Sub(s.silentSince)
+	isNodeBusy := op.outcome.silence < times.CrowdedSilence && s.owner.transport.liveness.isCrowded()
+	// A proxy may accept the upgrade and then forward nothing.
+	if s.dialed && s.lastResults == 0 && !isNodeBusy {
+		s.owner.upgradeFailed()
+	}
+	s.abandon(op, silence(op.timeout))
+}
+
+// run is the life of the stream.
+func (s *stream) run(ctx context.Context, pool *http.Transport) {
+	err := s.serve(ctx, pool)
 	s.locked(func() {
 		// A failed dial says nothing about upgrades, and neither does the client's own close.
-		if conn != nil && ctx.Err() == nil && s.lastResults == 0 {
+		if s.dialed && ctx.Err() == nil && s.lastResults == 0 {
 			s.owner.upgradeFailed()
 		}
 		s.retire()
@@ -195,23 +208,16 @@ func (s *stream) run(ctx context.Context) {
 }
 
 // serve returns the error for the operations that are open when the connection ends.
-func (s *stream) serve(ctx context.Context, conn net.Conn) error {
-	t := s.owner.transport
-	s.locked(func() { s.dialed = true })
-	// A proxy may never respond to an upgrade. The handshake then continues without its callers. Where upgrades
-	// work, or in a large fleet, a slow one means a busy node, which many unary calls would only make busier.
-	slow := s.after(min(t.minTimeout/2+t.liveness.spread(), t.callTimeout/4), func() {
-		if !s.upgraded && !s.owner.proven {
-			s.owner.fallback = true
-			s.failAll(errNoStream)
-		}
-	})
-	defer slow.Stop()
-	socket, err := s.upgrade(ctx, conn)
+func (s *stream) serve(ctx context.Context, pool *http.Transport) error {
+	socket, err := s.upgrade(ctx, pool)
 	if err != nil {
-		conn.Close()
-		// If the cause also affects unary calls, they diagnose it.
-		return errNoStream
+		s.locked(func() {
+			// If the cause also affects unary calls, they diagnose it.
+			if s.dialed {
+				err = errNoStream
+			}
+		})
+		return err
 	}
 	context.AfterFunc(ctx, socket.Close)
 	s.locked(func() { s.upgraded, s.owner.fallback = true, false })
@@ -219,17 +225,37 @@ func (s *stream) serve(ctx context.Context, conn net.Conn) error {
 	return s.read(socket)
 }
 
-func (s *stream) upgrade(ctx context.Context, conn net.Conn) (*websocket.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+// upgrade prefers an idle connection of the pool, such as that of the probe before the first acquire.
+func (s *stream) upgrade(ctx context.Context, pool *http.Transport) (*websocket.Conn, error) {
+	t := s.owner.transport
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	defer stop()
-	request, err := http.NewRequest(http.MethodGet, s.owner.transport.url(s.owner.address, "Pipeline"), nil)
+	giveUp := time.AfterFunc(Forever, cancel)
+	defer giveUp.Stop()
+	// A proxy may never respond to an upgrade. The handshake then continues without its callers. Where upgrades
+	// work, or in a large fleet, a slow one means a busy node, which many unary calls would only make busier.
+	slow := s.after(Forever, func() {
+		if !s.upgraded && !s.owner.proven {
+			s.owner.fallback = true
+			s.failAll(errNoStream)
+		}
+	})
+	defer slow.Stop()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		// The pool starts again if an idle connection turns out to be closed.
+		GetConn: func(string) { s.locked(func() { s.dialed = false }) },
+		GotConn: func(httptrace.GotConnInfo) {
+			s.locked(func() { s.dialed = true })
+			slow.Reset(t.upgradePatience())
+			giveUp.Reset(dialTimeout)
+		},
+	})
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.url(s.owner.address, "Pipeline"), nil)
 	if err != nil {
 		return nil, err
 	}
 	authorize(request, s.bearer)
-	return websocket.Upgrade(conn, request)
+	return websocket.Upgrade(pool, request)
 }
 
 func (s *stream) write(ctx context.Context, socket *websocket.Conn) {
@@ -300,7 +326,7 @@ func (s *stream) read(socket *websocket.Conn) error {
 func (s *stream) deliver(message *pb.PipelineResponse) {
 	s.owner.mu.Lock()
 	defer s.owner.mu.Unlock()
-	s.lastResults = len(message.Results)
+	s.lastResults, s.silentSince = len(message.Results), time.Time{}
 	s.owner.proven, s.owner.pause = true, 0
 	for _, result := range message.Results {
 		if op := s.open[result.ID]; op != nil {

@@ -136,9 +136,10 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 	x := t.newExchange(ctx, to, r.lane)
 	result := reply[R]{sentAt: t.now()}
 	stop := x.whenOverdue(r, func() {})
-	got := to.pipeline.roundTrip(ctx, r)
+	got := to.pipeline.roundTrip(ctx, r, x.pool)
 	stop()
 	x.connected.Store(got.connected)
+	x.streamSilence = got.silence
 	switch got.err {
 	case nil:
 		result.body, _ = got.body.(*R)
@@ -198,48 +199,6 @@ func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) 
 	return result, failure
 }
 
-// identify learns the cluster of an endpoint.
-func (t *transport) identify(ctx context.Context, at *endpoint, domain string, timeout time.Duration) *Error {
-	r := probe(domain)
-	r.timeout, r.deadline = timeout, time.Now().Add(timeout)
-	_, failure := unary[pb.GetResponse](ctx, t, at, &r)
-	if failure != nil && failure != errChooseAgain {
-		failure.OutcomeUnknown = false
-	}
-	return failure
-}
-
-// requireOneCluster compares the endpoints until they have agreed once. Clients that each picked one of two clusters
-// would not exclude each other.
-func (t *transport) requireOneCluster(ctx context.Context, domain string) error {
-	if t.agreed.Load() {
-		return nil
-	}
-	select {
-	case t.surveying <- struct{}{}:
-		defer func() { <-t.surveying }()
-	case <-ctx.Done():
-		return contextError(ctx)
-	}
-	if t.agreed.Load() {
-		return nil
-	}
-	var probes sync.WaitGroup
-	for _, each := range t.endpoints.all {
-		if !t.endpoints.isOwn(each) {
-			probes.Add(1)
-			go func() {
-				defer probes.Done()
-				t.identify(ctx, each, domain, min(max(times.Survey, t.minTimeout), t.callTimeout/4))
-			}()
-		}
-	}
-	probes.Wait()
-	err := t.endpoints.conflict()
-	t.agreed.Store(err == nil && ctx.Err() == nil)
-	return err
-}
-
 // silence is the error of a request that got no response in this time.
 type silence time.Duration
 
@@ -255,6 +214,8 @@ type exchange struct {
 	lane      lane
 	pool      *http.Transport
 	connected atomic.Bool
+	// streamSilence is how long the stream had owed a result when this request timed out on it.
+	streamSilence time.Duration
 	// hurried is true for the first shortened long poll of a call.
 	hurried bool
 	// keepsEndpoint is true for a liveness check and a lifeline, whose failures must not move other calls.

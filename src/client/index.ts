@@ -32,7 +32,7 @@ export function connect(options: ConnectOptions = {}): Client {
   });
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   return createClient(resolved, runtime, {
-    open: (endpoint, turn) => open(endpoint, security, turn),
+    open: (endpoint, dialing) => open(endpoint, security, dialing),
     canReroute: true,
     openWatch: realTimeStreams(grpcWatches(security)),
     openLifeline: realTimeStreams(grpcLifelines(security)),

@@ -37,7 +37,7 @@ export function connect(
     { endpoints, callTimeoutMs: timeoutMs },
     systemRuntime(),
     {
-      open: (endpoint, turn) => notice.watching(endpoint, openGrpcChannel(endpoint, security, turn)),
+      open: (endpoint, dialing) => notice.watching(endpoint, openGrpcChannel(endpoint, security, dialing)),
       canReroute: true,
       openWatch: notice.watchingStreams(grpcWatches(security)),
       tokens,

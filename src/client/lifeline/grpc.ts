@@ -22,7 +22,7 @@ export function grpcLifelines(security: Security): OpenLifeline {
     turns.set(endpoint, turn + 1);
     const sockets: Socket[] = [];
     const revealing = Object.assign(() => revealSockets(security(endpoint), sockets), security);
-    const connection = new GrpcConnection(endpoint, revealing, NO_PINGS, turn);
+    const connection = new GrpcConnection(endpoint, revealing, NO_PINGS, { turn });
     const { path, requestSerialize, responseDeserialize } = METHOD_OF.lifeline;
     const link = connection.link();
     const stream = link.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, call);

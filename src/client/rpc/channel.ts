@@ -70,5 +70,13 @@ export function timeoutReason(timeoutMs: number, phase?: Phase): string {
 /** A function with the contract of {@link Channel.send}. */
 export type Send = Channel['send'];
 
-/** Creates the channel for an endpoint, given as `host:port`. Each `turn` starts at the name's next IP address. */
-export type OpenChannel = (endpoint: string, turn?: number) => Channel;
+/** How a channel connects. */
+export interface Dialing {
+  /** Each turn starts at the next IP address of the endpoint's name. */
+  readonly turn: number;
+  /** Whether a slow handshake probably means a busy node, which another handshake would only make busier. */
+  readonly isPatient?: () => boolean;
+}
+
+/** Creates the channel for an endpoint, given as `host:port`. */
+export type OpenChannel = (endpoint: string, dialing?: Dialing) => Channel;

@@ -4,11 +4,11 @@
  * watchdog once that is fixed; `test/client/rpc/unary-channel.io.test.ts` fails without it until then.
  */
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
-import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from '../../base/protocol-times.js';
+import { CROWDED_SILENCE_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from '../../base/protocol-times.js';
 import { targetInTurn } from '../../grpc-internals/address-turn.js';
 import { furthest, type Phase } from '../../grpc-internals/connect-phase.js';
 import loadGrpc from '../../grpc-internals/load-grpc.cjs';
-import { timeoutReason } from './channel.js';
+import { type Dialing, timeoutReason } from './channel.js';
 import { type EventLoop, SYSTEM_LOOP } from './event-loop.js';
 import { GrpcLink, type Link } from './link.js';
 import type { Security } from './tls.js';
@@ -43,7 +43,10 @@ export class Connection<L extends Link = Link> {
   readonly loop: EventLoop;
   readonly #endpoint: string;
   readonly #newLink: () => L;
+  readonly #isPatient: Dialing['isPatient'];
   #link: L | undefined;
+  /** Set if a call has given up on the current link. It no longer counts once that link has connected. */
+  #stall: { readonly sinceMs: number; readonly hasConnected: () => boolean } | undefined;
   /**
    * The attempts that no call waits for any more, with the functions that cancel their timers. A slow attempt looks the
    * same as a hung one, so each call makes a new attempt until one of these succeeds.
@@ -52,7 +55,8 @@ export class Connection<L extends Link = Link> {
   #closed = false;
 
   /** `endpoint` is `host:port`. Connects with the first call. */
-  constructor(endpoint: string, loop: EventLoop, newLink: () => L) {
+  constructor(endpoint: string, loop: EventLoop, newLink: () => L, isPatient?: Dialing['isPatient']) {
+    this.#isPatient = isPatient;
     this.#endpoint = endpoint;
     this.loop = loop;
     this.#newLink = newLink;
@@ -84,8 +88,8 @@ export class Connection<L extends Link = Link> {
   }
 
   /**
-   * Drops `link` if it is not connected, and returns true if it did. Call this after cancelling a call, so that the
-   * next call does not wait for the same connection attempt.
+   * Returns true if `link` is not connected. Call this after cancelling a call. Except in a large fleet, the next call
+   * then does not wait for the same connection attempt.
    */
   dropUnlessReady(link: L): boolean {
     if (this.#closed || link.isReady()) return false;
@@ -103,8 +107,9 @@ export class Connection<L extends Link = Link> {
 
   /** Stops using a link that has not connected. The caller cancels its call, which is therefore never sent. */
   #drop(link: L): void {
-    if (this.#link !== link) return;
+    if (this.#link !== link || this.#keepsWaitingFor(link)) return;
     this.#link = undefined;
+    this.#stall = undefined;
     if (this.#slow.size >= MAX_SLOW_ATTEMPTS) {
       link.close();
       return;
@@ -113,6 +118,14 @@ export class Connection<L extends Link = Link> {
       this.#endAttempt(link);
     });
     this.#slow.set(link, cancelTimer);
+  }
+
+  /** In a large fleet, the next calls wait for the same handshake, until it has stalled for too long. */
+  #keepsWaitingFor(link: L): boolean {
+    if (this.#isPatient?.() !== true) return false;
+    const nowMs = this.loop.nowMs();
+    if (this.#stall?.hasConnected() !== false) this.#stall = { sinceMs: nowMs, hasConnected: link.mayHaveSent() };
+    return nowMs - this.#stall.sinceMs < CROWDED_SILENCE_MS - CONNECT_MS;
   }
 
   #takeFinishedAttempt(): L | undefined {
@@ -133,11 +146,12 @@ export class Connection<L extends Link = Link> {
 
 /** A {@link Connection} over grpc-js. */
 export class GrpcConnection extends Connection<GrpcLink> {
-  /** `options` override the defaults. Each `turn` starts at the next IP address of the endpoint's name. */
-  constructor(endpoint: string, security: Security, options: ChannelOptions = {}, turn = 0) {
+  /** `options` override the defaults. */
+  constructor(endpoint: string, security: Security, options: ChannelOptions = {}, dialing?: Dialing) {
     // Load grpc-js now, so that the loading does not count towards the timeout of the first call.
     loadGrpc();
     const all: ClientOptions = { ...CHANNEL_OPTIONS, ...options, interceptors: security.interceptors ?? [] };
-    super(endpoint, SYSTEM_LOOP, () => new GrpcLink(targetInTurn(endpoint, turn), security(endpoint), all));
+    const newLink = (): GrpcLink => new GrpcLink(targetInTurn(endpoint, dialing?.turn ?? 0), security(endpoint), all);
+    super(endpoint, SYSTEM_LOOP, newLink, dialing?.isPatient);
   }
 }

@@ -12,12 +12,19 @@
  * | The only endpoint's node cannot serve.       | A new channel starts at the name's next IP address.             |
  * | `liveness.ts` finds a better endpoint.       | The open attempts fail, so that their retries go there.         |
  * | `connection.ts` cannot connect for a second. | The attempt fails unsent. The channel stays, and keeps dialing. |
+ *
+ * In a large fleet, silence usually means a busy node. Only a renewal then replaces a channel within a few seconds.
  */
 import type { Call, Header } from '../../base/api.js';
 import type { Reason } from '../../base/errors.js';
 import type { Domain, NodeId } from '../../base/ids.js';
 import { CHECK_TOKEN } from '../../base/limits.js';
-import { CONNECTION_SILENCE_MS, LIVENESS_CHECK_MS, MAX_CONNECTION_SILENCE_MS } from '../../base/protocol-times.js';
+import {
+  CONNECTION_SILENCE_MS,
+  CROWDED_SILENCE_MS,
+  LIVENESS_CHECK_MS,
+  MAX_CONNECTION_SILENCE_MS,
+} from '../../base/protocol-times.js';
 import type { Revision } from '../../base/revision.js';
 import { timersAreFaked } from '../real-time.js';
 import type { Timers } from '../runtime.js';
@@ -122,6 +129,12 @@ export class Endpoint {
     this.#current = this.#openChannel();
     ports.cluster?.add(address, this.#transmit.bind(this));
     if (ports.isLibrary === true) dropped.register(this, this.#channels, this);
+  }
+
+  /** Whether a slow handshake continues alone. With only one endpoint, a renewal needs a new one to leave a frozen node. */
+  get isPatient(): boolean {
+    const mustReroute = this.#ports.canReroute === true && this.#current.openRenewals > 0;
+    return this.#ports.liveness.isCrowded && !mustReroute;
   }
 
   /** Makes one attempt, which ends early if another endpoint proves to be better. The returned function cancels it. */
@@ -247,7 +260,9 @@ export class Endpoint {
     if (tracked.state.type === 'responsive') tracked.state = { type: 'quiet' };
     if (tracked.state.type !== 'quiet') return;
     tracked.state.timeoutSinceMs ??= Math.max(sentAtMs, this.#lastResponseAtMs);
-    this.#replaceIfQuietSince(tracked.state.timeoutSinceMs);
+    const silenceMs = this.#ports.nowMs() - tracked.state.timeoutSinceMs;
+    const isNodeBusy = this.#ports.liveness.isCrowded && silenceMs < CROWDED_SILENCE_MS;
+    if (!isNodeBusy) this.#replaceIfQuietSince(tracked.state.timeoutSinceMs);
   }
 
   /** An overdue renewal has not timed out, so its retry checks the silence. The returned function records the end. */
@@ -308,7 +323,10 @@ export class Endpoint {
   }
 
   #openChannel(): TrackedChannel {
-    const opened = this.#ports.open(this.address, this.#turn);
+    // An open socket keeps its channel reachable, which must not keep the endpoint of a dropped client alive.
+    const self = new WeakRef(this);
+    const isPatient = (): boolean => self.deref()?.isPatient === true;
+    const opened = this.#ports.open(this.address, { turn: this.#turn, isPatient });
     const channel = this.#hasSeenFakeTimers ? realTimeChannel(opened) : opened;
     const tracked = { channel, state: RESPONSIVE, openRenewals: 0, openCalls: 0 };
     this.#channels.add(tracked);

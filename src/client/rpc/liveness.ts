@@ -15,11 +15,6 @@ const CHECK_TICKS = 2;
 const SILENT_FACTOR = 3;
 /** Each tick that the other endpoint took adds this many, because the client's own link may be slow. */
 const SLOW_FACTOR = 4;
-/** After this many quiet ticks, the pace is at least `OUTAGE_PACE` ticks, so that a long outage stays cheap. */
-const OUTAGE_TICKS = 20;
-const OUTAGE_PACE = 4;
-/** A check that fails after this many ticks doubles the pace, because an overloaded node cannot state it. */
-const TIMEOUT_TICKS = 3;
 /**
  * From this pace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
  * follower, because a fleet that followed each new leader would flood it with handshakes.
@@ -82,7 +77,7 @@ export class Liveness {
     if (open === undefined || subject === undefined || this.#health.size === 1) return () => undefined;
     const entry = { subject, move };
     open.add(entry);
-    this.#cancelTick ??= this.#timers.set(TICK_MS, this.#tick);
+    this.#startTicking();
     return () => {
       open.delete(entry);
       // A pending check outlasts the gap before a retry, because its timeout replaces a dead connection.
@@ -98,8 +93,10 @@ export class Liveness {
     health.quiet = 0;
     health.header = header;
     const statedPace = Math.ceil((header.paceMs ?? 0) / TICK_MS);
+    const wasCrowded = this.isCrowded;
     // The pace falls gradually, because a node that has few clients may be about to get all of them.
     this.#pace = Math.max(statedPace, Math.ceil(this.#pace / 2));
+    if (wasCrowded && this.#hasOpenCalls()) this.#startTicking();
   }
 
   /** Cancels the timer and the checks, which would keep the process alive. */
@@ -113,23 +110,33 @@ export class Liveness {
     }
   }
 
+  #hasOpenCalls(): boolean {
+    return [...this.#health.values()].some(({ open }) => open.size > 0);
+  }
+
+  #startTicking(): void {
+    if (!this.isCrowded) this.#cancelTick ??= this.#timers.set(TICK_MS, this.#tick);
+  }
+
   readonly #tick = (): void => {
+    if (this.isCrowded || !this.#hasOpenCalls()) {
+      this.stop();
+      return;
+    }
     this.#ticks++;
     const all = [...this.#health.values()];
     for (const [index, health] of all.entries()) {
       const [oldest] = health.open;
       health.quiet = oldest === undefined ? 0 : health.quiet + 1;
       const ticksSinceFirstCheck = health.quiet - this.#checkTicks;
-      const pace = health.quiet > OUTAGE_TICKS ? Math.max(this.#pace, OUTAGE_PACE) : this.#pace;
-      const isCheckDue = ticksSinceFirstCheck >= 0 && ticksSinceFirstCheck % pace === 0;
-      if (oldest === undefined || this.isCrowded || !isCheckDue) continue;
+      const isCheckDue = ticksSinceFirstCheck >= 0 && ticksSinceFirstCheck % this.#pace === 0;
+      if (oldest === undefined || !isCheckDue) continue;
       const candidates = ticksSinceFirstCheck === 0 ? [health] : [...all.slice(health.turn), ...all];
       const next = candidates.find(({ cancelCheck }) => cancelCheck === undefined);
       health.turn = (next === undefined ? index : all.indexOf(next)) + 1;
       if (next !== undefined) this.#check(next, oldest.subject);
     }
-    if (all.every(({ open }) => open.size === 0)) this.stop();
-    else this.#cancelTick = this.#timers.set(TICK_MS, this.#tick);
+    this.#cancelTick = this.#timers.set(TICK_MS, this.#tick);
   };
 
   get #checkTicks(): number {
@@ -141,13 +148,9 @@ export class Liveness {
     const sentAt = this.#ticks;
     health.cancelCheck = this.#send(address, readableDomain(subject), (header) => {
       health.cancelCheck = undefined;
-      const tookTicks = this.#ticks - sentAt;
-      if (header?.leader === undefined) {
-        if (tookTicks >= TIMEOUT_TICKS && !this.isCrowded) this.#pace *= 2;
-        return;
-      }
+      if (header?.leader === undefined) return;
       this.heard(address, header);
-      this.#moveSuspects(header.leader, tookTicks);
+      this.#moveSuspects(header.leader, this.#ticks - sentAt);
     });
   }
 

@@ -9,7 +9,7 @@ import type { Phase } from '../../grpc-internals/connect-phase.js';
 import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { PIPELINE_CALLS, type PipelineCall } from '../../wire/public/pipeline.js';
 import { ReleaseOrder } from '../lease/release-order.js';
-import type { Channel, Reply } from './channel.js';
+import type { Channel, Dialing, Reply } from './channel.js';
 import { type Connection, GrpcConnection } from './connection.js';
 import { type OpenOperation, PipelineStream } from './pipeline-stream.js';
 import { replyFor } from './status.js';
@@ -20,8 +20,8 @@ import { sendUnary } from './unary-channel.js';
 const UNARY_MS = 60_000;
 
 /** Opens the channel to `endpoint`, `host:port`. Connects with the first call. */
-export function openPipelineChannel(endpoint: string, security = PLAIN, turn = 0): Channel {
-  return new PipelineChannel(new GrpcConnection(endpoint, security, {}, turn));
+export function openPipelineChannel(endpoint: string, security = PLAIN, dialing?: Dialing): Channel {
+  return new PipelineChannel(new GrpcConnection(endpoint, security, {}, dialing));
 }
 
 /** The channel over one connection, which it owns. */

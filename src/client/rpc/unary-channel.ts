@@ -3,14 +3,14 @@ import type { Call } from '../../base/api.js';
 import { errorMessage } from '../../base/error-message.js';
 import loadGrpc from '../../grpc-internals/load-grpc.cjs';
 import { METHOD_OF, encodeCall } from '../../wire/public/methods.js';
-import { type Channel, type Reply, timeoutReason } from './channel.js';
+import { type Channel, type Dialing, type Reply, timeoutReason } from './channel.js';
 import { type Connection, GrpcConnection } from './connection.js';
 import { replyFor } from './status.js';
 import { PLAIN } from './tls.js';
 
 /** Opens a unary channel to `endpoint`, given as `host:port`. Connects with the first call. */
-export function openGrpcChannel(endpoint: string, security = PLAIN, turn = 0): Channel {
-  const connection = new GrpcConnection(endpoint, security, {}, turn);
+export function openGrpcChannel(endpoint: string, security = PLAIN, dialing?: Dialing): Channel {
+  const connection = new GrpcConnection(endpoint, security, {}, dialing);
   return {
     send: (call, timeoutMs, done) => sendUnary(connection, call, timeoutMs, done),
     connectingPhase: () => connection.connectingPhase(),

@@ -35,7 +35,7 @@ export function grpcWatches(security = PLAIN): OpenWatch {
     spares.set(endpoint, here);
     const spare = here.shift();
     spare?.unsubscribe();
-    const connection = spare?.connection ?? new GrpcConnection(endpoint, security, PINGS, turn);
+    const connection = spare?.connection ?? new GrpcConnection(endpoint, security, PINGS, { turn });
     const close = (): void => {
       connection.close();
     };

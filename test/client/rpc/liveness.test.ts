@@ -75,19 +75,11 @@ it.for<[string, Nodes]>([
   expect(seen.checks).toHaveLength(10);
 });
 
-it('the checks end in a large fleet, and resume when it has shrunk', async () => {
+it('the checks and their timer end in a large fleet, and resume when it has shrunk', async () => {
   const { time, seen, liveness } = waiting({ a: {} }, undefined, undefined, 2_000);
   await time.run(10_000);
-  expect(seen.checks).toEqual([]);
+  expect([seen.checks, time.timers]).toEqual([[], 0]);
   liveness.heard('a', header());
   await time.run(1_000);
   expect(seen.checks).toHaveLength(1);
-});
-
-it('the checks end once all nodes are too slow for them', async () => {
-  const { time, seen } = waiting({}, ['a', 'b', 'c']);
-  await time.run(10_000);
-  expect(seen.checks.splice(0)).not.toEqual([]);
-  await time.run(60_000);
-  expect(seen.checks).toEqual([]);
 });

@@ -35,6 +35,11 @@ func (r *replay) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
+func (r *replay) RoundTrip(*http.Request) (*http.Response, error) {
+	r.from = strings.NewReader(r.frames)
+	return &http.Response{StatusCode: http.StatusSwitchingProtocols, Header: http.Header{"Upgrade": {"websocket"}}, Body: r}, nil
+}
+
 func (r *replay) Read(into []byte) (int, error)  { return r.from.Read(into) }
 func (*replay) SetDeadline(time.Time) error      { return nil }
 func (*replay) SetWriteDeadline(time.Time) error { return nil }

@@ -11,7 +11,6 @@ import (
 	"io"
 	"math"
 	mathrand "math/rand/v2"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -44,7 +43,7 @@ const (
 
 // Conn is an open WebSocket. Only one goroutine may read, but any may write or close.
 type Conn struct {
-	conn    net.Conn
+	conn    io.WriteCloser
 	from    *bufio.Reader
 	message []byte
 }
@@ -53,27 +52,27 @@ type Conn struct {
 //
 // It does not compute Sec-WebSocket-Accept, because SHA-1 panics under GODEBUG=fips140=only. That value protects other
 // services from the scripts in a browser, whereas the status 101 already shows that the server has switched.
-func Upgrade(conn net.Conn, request *http.Request) (*Conn, error) {
+func Upgrade(transport http.RoundTripper, request *http.Request) (*Conn, error) {
 	var key [16]byte
 	if _, err := rand.Read(key[:]); err != nil {
 		return nil, err
 	}
-	request.Header.Set("Connection", "Upgrade")
+	// Under the canonical spelling, net/http would keep this request away from the idle connections of its pool.
+	request.Header["connection"] = []string{"Upgrade"}
 	request.Header.Set("Upgrade", "websocket")
 	request.Header.Set("Sec-WebSocket-Version", "13")
 	request.Header.Set("Sec-WebSocket-Key", base64.StdEncoding.EncodeToString(key[:]))
-	if err := request.Write(conn); err != nil {
-		return nil, err
-	}
-	from := bufio.NewReader(conn)
-	got, err := http.ReadResponse(from, request)
+	got, err := transport.RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}
-	if got.StatusCode != http.StatusSwitchingProtocols || !strings.EqualFold(got.Header.Get("Upgrade"), "websocket") {
+	// Only the body of a response with the status 101 is writable.
+	conn, hasSwitched := got.Body.(io.ReadWriteCloser)
+	if !hasSwitched || !strings.EqualFold(got.Header.Get("Upgrade"), "websocket") {
+		got.Body.Close()
 		return nil, fmt.Errorf("the upgrade got the HTTP status %d", got.StatusCode)
 	}
-	return &Conn{conn: conn, from: from}, nil
+	return &Conn{conn: conn, from: bufio.NewReader(conn)}, nil
 }
 
 // Read returns the next message, which is valid until the next call. It responds to pings. A close frame is [io.EOF].
@@ -173,7 +172,8 @@ func (c *Conn) writeFrame(op byte, payload []byte) error {
 
 // Close sends a close frame if it can, and closes the connection without waiting for the peer's.
 func (c *Conn) Close() {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(closeTimeout))
+	limit := time.AfterFunc(closeTimeout, func() { _ = c.conn.Close() })
+	defer limit.Stop()
 	_ = c.writeFrame(opClose, binary.BigEndian.AppendUint16(nil, normalClosure))
 	_ = c.conn.Close()
 }

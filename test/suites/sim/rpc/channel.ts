@@ -1,6 +1,6 @@
 /** Chooses and assembles the channels of library clients and raw sessions. */
 import type { NodeId } from '../../../../src/base/ids.js';
-import type { Channel, OpenChannel } from '../../../../src/client/rpc/channel.js';
+import type { Channel, Dialing, OpenChannel } from '../../../../src/client/rpc/channel.js';
 import { Connection } from '../../../../src/client/rpc/connection.js';
 import type { EventLoop } from '../../../../src/client/rpc/event-loop.js';
 import { PipelineChannel } from '../../../../src/client/rpc/pipeline-channel.js';
@@ -13,12 +13,12 @@ import { Recorder } from './recorder.js';
 /** Returns the channel factory of one client, for the kind of channel that the run's parameters name. */
 export function simChannels(ports: ChannelPorts): OpenChannel {
   const channelsTo = ports.parameters.pipeline ? productionChannels : directChannels;
-  const factories = new Map<string, () => Channel>();
-  return (endpoint) => {
+  const factories = new Map<string, (dialing?: Dialing) => Channel>();
+  return (endpoint, dialing) => {
     const node = endpoint.slice(0, endpoint.lastIndexOf(':')) as NodeId;
-    const open = factories.get(endpoint) ?? channelsTo(ports, node);
+    const open: (dialing?: Dialing) => Channel = factories.get(endpoint) ?? channelsTo(ports, node);
     factories.set(endpoint, open);
-    return open();
+    return open(dialing);
   };
 }
 
@@ -42,7 +42,7 @@ function directChannels(ports: ChannelPorts, node: NodeId): () => Channel {
   };
 }
 
-function productionChannels(ports: ChannelPorts, node: NodeId): () => Channel {
+function productionChannels(ports: ChannelPorts, node: NodeId): (dialing?: Dialing) => Channel {
   const { process } = ports;
   const loop: EventLoop = {
     nowMs: () => process.machine.monotonicMs,
@@ -50,12 +50,12 @@ function productionChannels(ports: ChannelPorts, node: NodeId): () => Channel {
     afterIo: process.soon.bind(process),
   };
   let opened = 0;
-  return () => {
+  return (dialing) => {
     if (++opened > 1) ports.runtime.coverage.count('silent connection replaced');
     // A call may overtake an equal one that is still unwritten on the replaced channel, so the two share no recorder.
     const recorder = new Recorder(ports, node);
     const channel = new PipelineChannel(
-      new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder)),
+      new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder), dialing?.isPatient),
     );
     return {
       send: recorder.send.bind(recorder, channel),
