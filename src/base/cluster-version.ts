@@ -27,5 +27,7 @@ export const LIFELINE_VERSION = 7;
 export const FORGETTABLE_SEMAPHORE_VERSION = 8;
 /** From this version on, a release records the outcome of its work. */
 export const WORK_OUTCOME_VERSION = 8;
+/** From this version on, a waiter's slack may reach its whole TTL. An earlier leader would allow only for half of it. */
+export const LONG_SLACK_VERSION = 8;
 /** The highest version that this build supports. */
 export const LATEST_CLUSTER_VERSION = 8;

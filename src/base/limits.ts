@@ -40,7 +40,7 @@ export const MAX_PARKED_MS = 2 * ELECTION_MAX_MS;
 /** A node responds to a waiting call this long before its deadline, so that the response arrives in time. */
 export const RESPOND_BEFORE_DEADLINE_MS = 250;
 
-/** The longest long poll of a queued Acquire. The poll also ends after half the TTL, or shortly before the deadline. */
+/** The longest long poll of a queued Acquire. Most polls end sooner: after half the TTL, or before their deadline. */
 export const MAX_LONG_POLL_MS = 20_000;
 /** A poll that will be repeated ends after this share of its timeout, so that a slow node or link does not fail it. */
 export const POLL_SHARE = 3 / 4;

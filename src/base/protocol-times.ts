@@ -27,12 +27,9 @@ export const MIN_ATTEMPT_MS = 150;
 export const ROUND_PAUSE_MS = 100;
 /** A client's first change waits at most this long for the cluster names behind all endpoints. */
 export const SURVEY_MS = 500;
-/** A node closes a connection unread that has waited this long to be accepted. */
-export const NODE_ACCEPT_WAIT_MS = 8_000;
 
 assert(MIN_ATTEMPT_MS < FIRST_ATTEMPT_MS && FIRST_ATTEMPT_MS <= MAX_ATTEMPT_MS, 'the timeout of an attempt only grows');
 assert(3 * MAX_ATTEMPT_MS <= CALL_TIMEOUT_MS, 'a call has time to try three silent nodes');
-assert(MAX_ATTEMPT_MS <= NODE_ACCEPT_WAIT_MS, 'a node drops a waiting connection only after its attempt has ended');
 
 // Endpoints and connections
 

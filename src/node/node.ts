@@ -12,6 +12,7 @@ import { lastPosition } from '../raft/log.js';
 import { outranks } from '../raft/replacement.js';
 import { RolledBack } from '../raft/rollback.js';
 import { limitsAlarm } from '../replica/limits.js';
+import { currentConfiguration } from '../replica/membership/current.js';
 import type { Store } from '../replica/ports.js';
 import { createReplica, type Replica } from '../replica/replica.js';
 import { failed, headerOf } from '../replica/state.js';
@@ -237,7 +238,10 @@ export class Node {
     this.#log.info('read the certificates and the access file again; a change of the configuration needs a restart');
   }
 
-  /** Keeps serving for `drainMs`, transfers leadership, responds to the open calls, and ends with `stopped`. */
+  /**
+   * Keeps serving for `drainMs`, transfers leadership, sends a large fleet away over a few seconds, responds to the open
+   * calls, and ends with `stopped`.
+   */
   stop(): void {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -247,9 +251,19 @@ export class Node {
       if (this.#executor === undefined || this.#failed) this.#close();
       else this.#executor.dispatch({ type: 'stop' });
     };
+    const leave = (): void => {
+      const hasPeers = this.#replica !== undefined && currentConfiguration(this.#replica.context).voters.length > 1;
+      if (!hasPeers || !this.#server.isCrowded()) {
+        shutDown();
+        return;
+      }
+      this.#log.info('sending the clients to the other nodes, which takes a few seconds');
+      this.#dispatch({ type: 'resign' });
+      this.#server.dismissClients(shutDown);
+    };
     // A node that was never ready is not in any load balancer, so it need not drain.
-    if (this.#config.drainMs === 0 || this.#executor === undefined) shutDown();
-    else setTimeout(shutDown, this.#config.drainMs);
+    if (this.#config.drainMs === 0 || this.#executor === undefined) leave();
+    else setTimeout(leave, this.#config.drainMs);
   }
 
   async #listen(): Promise<void> {

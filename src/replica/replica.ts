@@ -9,7 +9,7 @@ import { applyUpTo, restore } from './apply.js';
 import { createContext } from './create-context.js';
 import { alarmRolledBack } from './health/alarms.js';
 import { recordDiskFree } from './health/disk-space.js';
-import { reportServing, startStopping, stopWhenIdle } from './health/serving.js';
+import { reportServing, resign, startStopping, stopWhenIdle } from './health/serving.js';
 import { watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
 import { serveWaiting } from './leader/dispatch.js';
@@ -188,6 +188,9 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       return;
     case 'diskFree':
       recordDiskFree(context, event.bytes);
+      return;
+    case 'resign':
+      resign(context);
       return;
     case 'stop':
       startStopping(context);

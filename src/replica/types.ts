@@ -121,6 +121,8 @@ export type Event =
       readonly principal: Principal;
       readonly timeoutMs: number;
       readonly call: Call;
+      /** Set for a waiter's call on a stream, at a node with many clients. See `routing/extended-poll.ts`. */
+      readonly fromFleet?: boolean;
     }
   /** The client cancelled the call, which then gets no response. */
   | { readonly type: 'cancel'; readonly id: CallId }
@@ -175,6 +177,8 @@ export type Event =
   | { readonly type: 'snapshotSent'; readonly to: Member; readonly index: number; readonly ok: boolean }
   /** Free bytes on the file system of the data directory. */
   | { readonly type: 'diskFree'; readonly bytes: number }
+  /** The process will soon shut down. The replica transfers leadership, and keeps forwarding calls. */
+  | { readonly type: 'resign' }
   /** The process is shutting down. The replica transfers leadership, rejects new calls and then emits `stopped`. */
   | { readonly type: 'stop' };
 

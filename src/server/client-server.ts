@@ -26,6 +26,10 @@ export interface ClientServer {
   listen(): Promise<number>;
   /** Sets the status that `grpc.health.v1` reports for the node and the lease service. */
   setServing(serving: boolean): void;
+  /** Whether the clients are too many to move to other nodes at once. */
+  isCrowded(): boolean;
+  /** Refuses new connections, sends the clients away within a few seconds, and then calls `done`. */
+  dismissClients(done: () => void): void;
   /** Stops accepting connections, gives open calls and streams `graceMs` to finish, then ends them. Call it once. */
   close(graceMs: number): Promise<void>;
 }
@@ -68,6 +72,12 @@ export function createClientServer(
       return apiListener;
     },
     listen: () => listener.listen(),
+    isCrowded: () => admission.fleetPace.isCrowded,
+    dismissClients: (done) => {
+      listener.stopAccepting();
+      apiListener?.stopAccepting();
+      admission.dismissAll(done);
+    },
     close: async (graceMs) => {
       pipelines.close();
       await Promise.all([listener.close(graceMs), apiListener?.close(graceMs)]);

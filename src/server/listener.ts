@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { parseAddress } from '../base/address.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
-import { AcceptQueue } from './accept-queue.js';
 import type { Connection } from './admission/account.js';
 import type { Admission } from './admission/admission.js';
 
@@ -45,6 +44,7 @@ export class Listener {
   readonly #options: ListenerOptions;
   readonly #listener = createServer({ noDelay: true, pauseOnConnect: true });
   #bound: Promise<unknown> | undefined;
+  #closed: Promise<unknown> | undefined;
 
   /** `address` is `host:port`. */
   constructor(port: Port, address: string, options: ListenerOptions) {
@@ -61,11 +61,6 @@ export class Listener {
       else port.accept(socket, watchingHangUp(socket, admission.connect(tcp)));
     };
     const accept = tls?.acceptor(inject, port.protocol) ?? inject;
-    const start: SocketHandler = (socket) => {
-      accept(socket);
-      socket.resume();
-    };
-    const queue = new AcceptQueue(start, () => admission.clock.nowMs());
     this.#listener.on('connection', (socket) => {
       if (!pool.admit(socket)) return;
       const key = addressesOf(socket);
@@ -73,7 +68,8 @@ export class Listener {
       socket.once('close', () => {
         if (accepted.get(key) === socket) accepted.delete(key);
       });
-      queue.add(socket);
+      accept(socket);
+      socket.resume();
     });
   }
 
@@ -99,16 +95,21 @@ export class Listener {
     return (this.#listener.address() as AddressInfo).port;
   }
 
+  /** Refuses new connections, and keeps serving the open ones. Call it only after `listen` has settled. */
+  stopAccepting(): void {
+    // The callback runs when the last connection has closed, or at once with an error if the server never listened.
+    this.#closed ??= new Promise((resolve) => this.#listener.close(resolve));
+  }
+
   /** Stops accepting connections, and drains the port. Destroys the pool's connections that are left after `graceMs`. */
   async close(graceMs: number): Promise<void> {
     await Promise.allSettled([this.#bound]);
-    // The callback runs when the last connection has closed, or at once with an error if the server never listened.
-    const closed = new Promise((resolve) => this.#listener.close(resolve));
+    this.stopAccepting();
     this.#port.drain();
     const force = setTimeout(() => {
       this.#options.pool.destroyAll();
     }, graceMs);
-    await closed;
+    await this.#closed;
     clearTimeout(force);
   }
 }

@@ -21,6 +21,7 @@ import { revisionOf } from '../revisions/mapping.js';
 import { type Context, failed, type Leadership, sendResult } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
 import type { CallId, CallResult, Event } from '../types.js';
+import { isExtendedPoll, withoutOldGrant } from './extended-poll.js';
 import { clientDeadline, type ClientRequest, giveUpAt, longPollUntil, respondBy } from './state.js';
 
 /** The delay before a call is forwarded again after `notLeader` or a lost forwarding stream, in milliseconds. */
@@ -59,6 +60,7 @@ export function acceptCall(context: Context, event: Extract<Event, { type: 'call
     acceptedAt: context.time.nowMs,
     timeoutMs,
     footprint,
+    isExtended: isExtendedPoll(context, event),
     attempted: false,
     at: NEW,
     dueAt: Infinity,
@@ -299,7 +301,7 @@ function conclude(context: Context, clientRequest: ClientRequest, result: CallRe
   finish(context, clientRequest);
   if (result.type === 'failure' && clientRequest.attempted)
     sendResult(context, clientRequest.id, failed({ ...result.failure, outcome: 'unknown' }));
-  else sendResult(context, clientRequest.id, result);
+  else sendResult(context, clientRequest.id, withoutOldGrant(context, clientRequest, result));
 }
 
 function finish(context: Context, clientRequest: ClientRequest): void {

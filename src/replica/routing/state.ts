@@ -23,6 +23,8 @@ export interface ClientRequest extends Scheduled {
   readonly timeoutMs: number;
   /** The heap that the call takes, in bytes. */
   readonly footprint: number;
+  /** Whether this poll may outlast half the TTL. See `extended-poll.ts`. */
+  readonly isExtended: boolean;
   /** True once an earlier attempt may have reached a log. Every later failure then has the outcome `unknown`. */
   attempted: boolean;
   /** Where the call is. It is `new` only until it is first routed, in the step that accepts it. */
@@ -91,7 +93,8 @@ export function longPollUntil(request: ClientRequest): number {
   if (call.type !== 'acquire') return acceptedAt;
   // A wait that fits into its call may have a client that calls only once.
   const latest = call.waitMs > timeoutMs ? acceptedAt + timeoutMs * POLL_SHARE : respondBy(request);
-  return Math.min(acceptedAt + call.ttlMs / 2, acceptedAt + MAX_LONG_POLL_MS, latest);
+  const longestMs = request.isExtended ? MAX_LONG_POLL_MS : Math.min(call.ttlMs / 2, MAX_LONG_POLL_MS);
+  return Math.min(acceptedAt + longestMs, latest);
 }
 
 function marginMs({ timeoutMs }: ClientRequest): number {

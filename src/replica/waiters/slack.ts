@@ -2,6 +2,7 @@
  * Keeps the polls of all waiters within a budget. The slack follows from the replicated state, so a new leader allows
  * for the slack that its predecessor gave.
  */
+import { LONG_SLACK_VERSION } from '../../base/cluster-version.js';
 import { MAX_LONG_POLL_MS, POLL_SHARE } from '../../base/limits.js';
 import { POLL_TIMEOUT_MS } from '../../base/protocol-times.js';
 import type { Waiter } from '../../lease/types.js';
@@ -13,12 +14,14 @@ import type { TrackedWaiter } from './state.js';
 const POLL_BATCH_MS = 200;
 
 /**
- * Returns the extra time for a waiter's next poll and for its reconnection, in whole milliseconds. No poll outlasts half
- * the TTL, because the safe deadline of its grant counts from its start.
+ * Returns the extra time for a waiter's next poll and for its reconnection, in whole milliseconds. A waiter can be absent
+ * for this long after a fault, so the TTL is the limit: the program has accepted that delay for a takeover.
  */
 export function slackMs({ lease, options }: Context, { ttlMs }: Waiter): number {
   const pollMs = (1_000 * lease.counts.waiters) / options.pollsPerSecond;
-  return Math.floor(Math.max(0, Math.min(pollMs / POLL_SHARE - POLL_TIMEOUT_MS, ttlMs / 2, MAX_LONG_POLL_MS)));
+  const neededMs = pollMs / POLL_SHARE - POLL_TIMEOUT_MS;
+  const acceptedMs = lease.clusterVersion < LONG_SLACK_VERSION ? ttlMs / 2 : ttlMs;
+  return Math.floor(Math.max(0, Math.min(neededMs, acceptedMs, MAX_LONG_POLL_MS)));
 }
 
 /** Returns when the waiter's poll gets `queued`. */

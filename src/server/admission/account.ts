@@ -23,6 +23,10 @@ export interface Connection {
   openCall(): CallAccount;
   /** Closes the connection because it holds too much. */
   shed(): void;
+  /** Tells the port and the long calls of this connection that its client must move to another node. */
+  dismiss(): void;
+  /** Calls `listener` at the dismissal, unless the returned function is called first. */
+  onDismissal(listener: () => void): () => void;
 }
 
 /** Keeps the account of a connection until its socket closes. */
@@ -37,11 +41,26 @@ export function openConnection(tcp: Socket, pool: ConnectionPool, backlog: Backl
   const hangUp = (): void => {
     HUNG_UP.add(tcp);
   };
-  return { tcp, shed, hangUp, openCall: () => new CallAccount(tcp, pool, backlog, account) };
+  const listeners = new Set<() => void>();
+  const connection: Connection = {
+    tcp,
+    shed,
+    hangUp,
+    openCall: () => new CallAccount(connection, pool, backlog, account),
+    dismiss() {
+      for (const listener of listeners) listener();
+    },
+    onDismissal(listener) {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
+    },
+  };
+  return connection;
 }
 
 /** The bytes that one call holds. */
 export class CallAccount {
+  readonly connection: Connection;
   readonly #tcp: Socket;
   readonly #pool: ConnectionPool;
   readonly #backlog: Backlog;
@@ -52,18 +71,14 @@ export class CallAccount {
   #closed = false;
   #cancelled = false;
 
-  constructor(tcp: Socket, pool: ConnectionPool, backlog: Backlog, account: ConnectionAccount) {
-    this.#tcp = tcp;
+  constructor(connection: Connection, pool: ConnectionPool, backlog: Backlog, account: ConnectionAccount) {
+    this.connection = connection;
+    this.#tcp = connection.tcp;
     this.#pool = pool;
     this.#backlog = backlog;
     this.#account = account;
-    pool.callOpened(tcp);
+    pool.callOpened(connection.tcp);
     backlog.addCall(account, 1);
-  }
-
-  /** Identifies the call's connection. */
-  get connection(): object {
-    return this.#account;
   }
 
   get closed(): boolean {

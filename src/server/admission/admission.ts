@@ -7,6 +7,7 @@ import { type Connection, openConnection } from './account.js';
 import type { Backlog } from './backlog.js';
 import { type IncomingCall, type StreamingCall, UNEXPECTED } from './call.js';
 import { type Clock, SYSTEM_CLOCK } from './clock.js';
+import { dismissGradually } from './dismissal.js';
 import { FleetPace } from './fleet-pace.js';
 import { Intake } from './intake.js';
 import type { CallMeter } from './meter.js';
@@ -40,6 +41,7 @@ export class Admission {
   readonly report: AdmissionOptions['report'];
   readonly #context: HandlerContext;
   readonly #options: AdmissionOptions;
+  readonly #connections = new Set<Connection>();
 
   constructor(context: HandlerContext, options: AdmissionOptions, clock = SYSTEM_CLOCK) {
     this.clock = clock;
@@ -54,7 +56,15 @@ export class Admission {
 
   /** Opens the account of a connection that the pool has accepted. */
   connect(tcp: Socket): Connection {
-    return openConnection(tcp, this.#options.pool, this.#options.backlog);
+    const connection = openConnection(tcp, this.#options.pool, this.#options.backlog);
+    this.#connections.add(connection);
+    tcp.once('close', () => this.#connections.delete(connection));
+    return connection;
+  }
+
+  /** Dismisses all connections within a few seconds, and then calls `done`. The ports must accept no further ones. */
+  dismissAll(done: () => void): void {
+    dismissGradually([...this.#connections], this.fleetPace.ms, this.clock, done);
   }
 
   /**

@@ -38,6 +38,7 @@ export class CallTable implements ClientPort {
     call: Call,
     receiver: ResultReceiver,
     defer?: (timeoutMs: number, start: (leftMs: number) => void) => void,
+    fromFleet = false,
   ): CallId {
     assert(this.#dispatch !== undefined, 'a call was opened before the replica started');
     this.#last++;
@@ -50,7 +51,8 @@ export class CallTable implements ClientPort {
       return id;
     }
     try {
-      this.#dispatch({ type: 'call', id, principal, timeoutMs, call });
+      const event = { type: 'call', id, principal, timeoutMs, call } as const;
+      this.#dispatch(fromFleet ? { ...event, fromFleet } : event);
     } catch (error) {
       this.#open.delete(id);
       throw error;

@@ -11,8 +11,8 @@ const HEADROOM = 4;
 const BURST_MS = 500;
 /** Delayed checks are served together at this interval, in milliseconds. */
 const BATCH_MS = 20;
-/** From this pace on, renewals wait for each other, because a ReadIndex round costs more than a renewal. */
-const GATHER_FROM_PACE_MS = 2_000;
+/** From this pace on, the fleet is large. Its renewals wait for each other, because a ReadIndex round costs more than one. */
+const CROWDED_PACE_MS = 2_000;
 /** A renewal waits for at most this share of its timeout, and well below the alert for slow calls. */
 const GATHER_SHARE = 1 / 50;
 const MAX_GATHER_MS = 180;
@@ -44,6 +44,11 @@ export class FleetPace {
     return ms <= MIN_PACE_MS ? 0 : Math.min(ms, MAX_LONG_POLL_MS);
   }
 
+  /** Whether this node's clients are too many to move at once. */
+  get isCrowded(): boolean {
+    return this.ms >= CROWDED_PACE_MS;
+  }
+
   /** Returns the header with the current pace. */
   stamp(plain: Header): Header {
     const paceMs = this.ms;
@@ -68,7 +73,7 @@ export class FleetPace {
 
   /** Records a call of `connection`, and returns whether it should start through {@link gather}. */
   gathers({ type }: Call, connection: object | undefined): boolean {
-    if (type !== 'renew' || connection === undefined || this.ms < GATHER_FROM_PACE_MS) return false;
+    if (type !== 'renew' || connection === undefined || !this.isCrowded) return false;
     const nowMs = this.#clock.nowMs();
     const lastMs = this.#renewedAtMs.get(connection) ?? -Infinity;
     this.#renewedAtMs.set(connection, nowMs);

@@ -11,6 +11,7 @@ import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { Admission } from './admission.js';
 import type { StreamCall, StreamMethod } from './call.js';
 import type { Clock } from './clock.js';
+import { whenDismissed } from './dismissal.js';
 import type { Session } from './session.js';
 
 /** The longest timeout that can be forwarded. After these 49 days, the client opens another stream. */
@@ -84,6 +85,7 @@ class OpenLifeline {
     this.#session.whenDenied(this.#stream, this.#call, this.#fail, () => {
       if (this.#session.routeFor(this.#call.route) !== this.#route) this.#fail(NEW_ROLE);
     });
+    whenDismissed(this.#stream, this.#fail);
     this.#stream.onClose(() => {
       const isEvidence = this.#stream.account?.closedByClient === true && this.#isOnTime?.() === true;
       this.#stop();

@@ -9,7 +9,7 @@ import type { CallId, CallResult, Principal } from '../../replica/types.js';
 import { parseRequest, type TtlLimits } from '../../wire/public/request-parse.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
-import type { AccessControl } from '../access/access-control.js';
+import { type AccessControl, isLongPoll } from '../access/access-control.js';
 import type { Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';
 import { filterWarnings } from '../access/status.js';
@@ -67,6 +67,11 @@ export class Session {
     return this.#identity.principal;
   }
 
+  /** Whether this caller is told a pace and a slack. */
+  get #hasPace(): boolean {
+    return this.#pace !== undefined && this.#pace.ms > 0;
+  }
+
   /** Validates a request and checks its role. An Acquire without a request id gets one, which its response returns. */
   admit(request: WireRequest): Call | Failure {
     const parsed = parseRequest(request, this.#context.limits);
@@ -110,7 +115,9 @@ export class Session {
     const { calls } = this.#context;
     if (!calls.attached) return notFormed(this.#context);
     const defer = this.#pace?.gathers(call, this.#account?.connection) === true ? this.#pace.gather : undefined;
-    return calls.open(this.principal, timeoutMs, call, receiver, defer);
+    // A proxy limits the duration of a unary call, so only the polls on a stream may be extended.
+    const fromFleet = isLongPoll(call) && this.#account?.isBidirectional === true && this.#hasPace;
+    return calls.open(this.principal, timeoutMs, call, receiver, defer, fromFleet);
   }
 
   /** See {@link AccessControl.routeFor}. */
@@ -134,8 +141,7 @@ export class Session {
     // Routing handles this result between nodes, so it should never reach a client.
     if (result.type === 'notLeader')
       return { type: 'failure', failure: failure('INTERNAL', 'the response came from a node that is not the leader') };
-    const hasLargeFleet = this.#pace !== undefined && this.#pace.ms > 0;
-    const answer = hasLargeFleet ? result.answer : withoutSlack(result.answer);
+    const answer = this.#hasPace ? result.answer : withoutSlack(result.answer);
     const shown = answer === result.answer ? result : { ...result, answer };
     if (answer.type !== call.type) throw violation`expected a response to ${call.type}, got ${answer.type}`;
     if (!isBulk(answer)) return shown;

@@ -8,6 +8,7 @@ import type { WireRequest } from '../../wire/public/messages.js';
 import { isLongPoll } from '../access/access-control.js';
 import type { Admission } from './admission.js';
 import { type Codec, type UnaryCall, type UnaryMethod, UNEXPECTED } from './call.js';
+import { whenDismissed } from './dismissal.js';
 import { type CallError, CANCELLED, type MethodMeter } from './meter.js';
 import type { Session } from './session.js';
 
@@ -47,6 +48,7 @@ class OpenCall {
   /** Undefined once the call has been counted. */
   #meter: MethodMeter | undefined;
   #mayWait = false;
+  #hasEnded = false;
   #session: Session | undefined;
   #id: CallId | undefined;
   #cancelPause: (() => void) | undefined;
@@ -81,10 +83,13 @@ class OpenCall {
     }
     if (isLongPoll(call)) {
       this.#incoming.account?.polls();
-      this.#unsubscribe = session.whenDenied(this.#incoming, call, (denial) => {
+      const end = (error: Failure): void => {
+        if (this.#hasEnded) return;
         this.#cancel();
-        this.fail({ ...denial, outcome: 'unknown' });
-      });
+        this.fail({ ...error, outcome: 'unknown' });
+      };
+      this.#unsubscribe = session.whenDenied(this.#incoming, call, end);
+      whenDismissed(this.#incoming, end);
     }
     const delayMs = this.#admission.fleetPace.delayMs(call);
     if (delayMs === 0) this.#dispatch(session, call);
@@ -133,6 +138,7 @@ class OpenCall {
   }
 
   #ended(error: CallError | undefined): void {
+    this.#hasEnded = true;
     this.#unsubscribe?.();
     this.#meter?.ended(error);
     if (error !== CANCELLED) this.#meter?.took(this.#admission.clock.nowMs() - this.#startedAt, this.#mayWait);

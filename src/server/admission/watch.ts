@@ -8,6 +8,7 @@ import type { WatchMessage } from '../../base/watch.js';
 import type { Action } from '../access/policy.js';
 import type { Admission } from './admission.js';
 import { type StreamCall, type StreamMethod, UNEXPECTED } from './call.js';
+import { whenDismissed } from './dismissal.js';
 import { type HandlerContext, notFormed, type Session } from './session.js';
 
 /** Creates `Watch`. Its handler never throws: unexpected errors are reported and end the stream as INTERNAL. */
@@ -52,10 +53,12 @@ function open(
       else call.fail(error);
     },
   });
-  session.whenDenied(call, action, (error) => {
+  const end = (error: Failure): void => {
     context.watches.close(id);
     call.fail(error);
-  });
+  };
+  session.whenDenied(call, action, end);
+  whenDismissed(call, end);
   call.onClose(() => {
     context.watches.close(id);
   });

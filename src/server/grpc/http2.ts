@@ -39,6 +39,10 @@ export class CallAccounts {
       // Over TLS, a session with a write in flight does not always notice that its socket is gone.
       session.destroy();
     });
+    connection.onDismissal(() => {
+      // This sends a GOAWAY, and lets the open streams finish.
+      session.close();
+    });
     beforeEachStream(session, (stream, headers) => {
       const id = String(++this.#last);
       const account = connection.openCall();

@@ -17,6 +17,8 @@ export interface ApiConnection extends Connection {
   readonly exchanges: Set<Exchange>;
   /** Whether the connection has become a WebSocket. */
   upgraded: boolean;
+  /** Whether the connection closes after its last response. */
+  draining: boolean;
 }
 
 /** The sender of a request. */

@@ -13,11 +13,9 @@ import { hostProblem, originProblem } from './origin.js';
 import { type ApiPage, healthPage, OPENAPI_PAGE, servePage } from './pages.js';
 import { Rpc } from './rpc.js';
 import { requestsThatUpgrade } from './upgrade.js';
-import { closeVanished } from './vanished.js';
+import { closeVanished, VANISHED_CHECK_MS } from './vanished.js';
 import { serveWebSocket } from './websocket.js';
 
-/** The interval of the checks for clients that vanished without closing their connections. */
-const VANISHED_CHECK_MS = 10_000;
 /** A client may send requests without reading the responses, and each of them would keep a response in memory. */
 const MAX_OPEN_REQUESTS = 16;
 
@@ -46,7 +44,6 @@ export class ApiServer implements Port {
     keepAliveTimeout: NODE_HTTP_IDLE_MS,
     IncomingMessage: requestsThatUpgrade((request) => this.#duplexOf(request) !== undefined),
   });
-  #closing = false;
 
   /** `serving` returns the node's health. */
   constructor(methods: readonly Method[], admission: Admission, options: ApiOptions, serving: () => boolean) {
@@ -69,9 +66,7 @@ export class ApiServer implements Port {
 
   drain(): void {
     clearInterval(this.#vanishedCheck);
-    this.#closing = true;
-    for (const [socket, { exchanges, upgraded }] of this.#connections)
-      if (exchanges.size === 0 && !upgraded) socket.destroySoon();
+    for (const [socket, connection] of this.#connections) closeWhenIdle(socket, connection);
   }
 
   accept(socket: Socket, connection: Connection): void {
@@ -80,7 +75,11 @@ export class ApiServer implements Port {
     tcp.setKeepAlive(true, VANISHED_CHECK_MS);
     const exchanges = new Set<Exchange>();
     const peer = `${tcp.remoteAddress ?? 'unknown'}:${tcp.remotePort ?? 0}`;
-    this.#connections.set(socket, { ...connection, peer, exchanges, upgraded: false });
+    const accepted = { ...connection, peer, exchanges, upgraded: false, draining: false };
+    this.#connections.set(socket, accepted);
+    connection.onDismissal(() => {
+      closeWhenIdle(socket, accepted);
+    });
     tcp.once('close', () => {
       this.#connections.delete(socket);
       // Node.js emits no event for a pipelined response that never got its turn.
@@ -128,7 +127,7 @@ export class ApiServer implements Port {
     response.once('close', () => {
       exchanges.delete(exchange);
       exchange.close();
-      if (this.#closing && exchanges.size === 0) socket.destroySoon();
+      if (connection.draining && exchanges.size === 0) socket.destroySoon();
     });
     response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
     try {
@@ -165,4 +164,10 @@ export class ApiServer implements Port {
     } else if (target instanceof Rpc) target.serve(exchange);
     else servePage(exchange, target, this.#admission).catch(this.#admission.report);
   }
+}
+
+/** A WebSocket closes by itself when its call ends. */
+function closeWhenIdle(socket: Socket, connection: ApiConnection): void {
+  connection.draining = true;
+  if (connection.exchanges.size === 0 && !connection.upgraded) socket.destroySoon();
 }

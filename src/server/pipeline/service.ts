@@ -7,9 +7,11 @@ import {
   type PipelineCall,
   UnreadablePipeline,
 } from '../../wire/public/pipeline.js';
+import { isLongPoll } from '../access/access-control.js';
 import type { CallAccount } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
 import { type DuplexMethod, type Messages, type StreamingCall, UNEXPECTED } from '../admission/call.js';
+import { whenDismissed } from '../admission/dismissal.js';
 import type { Session } from '../admission/session.js';
 import { type PipelineDuplex, PipelineStream, type StreamPorts } from './stream.js';
 
@@ -76,6 +78,10 @@ export class Pipelines {
         // The token has expired since the stream's check, and the next check ends the stream.
         return error?.reason === 'UNAUTHENTICATED' ? undefined : error;
       });
+    });
+    whenDismissed(call, (error) => {
+      stream.failDenied((operation) => (isLongPoll(operation) ? error : undefined));
+      stream.finish();
     });
     const drop = (): void => {
       unsubscribe();

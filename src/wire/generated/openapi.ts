@@ -214,7 +214,7 @@ export const OPENAPI: object = {
         operationId: 'Acquire',
         tags: ['LeaseService'],
         description:
-          "Requests a lease. A request_id takes effect once, however often and on whichever nodes it is retried.\n\nWaiting is a long poll. One call waits for at most min(ttl_ms / 2, 20 s, the call's deadline minus 250 ms)\nand then returns `queued`. Call again with the same request_id until the lease is granted or wait_ms has\npassed (WAIT_OVER). A request that has had no open call for 5 s leaves the queue and is never granted.\nAmong hundreds of waiters it gets more time; see Queued.slack_ms.\n\nA request with a lifeline may take up to 6 s beyond its wait_ms, if the holder's crash grace ends in that time.\nIf the call's deadline is shorter, it gets OVERLOADED early enough for a retry.\n\nThe leader confirms the lease for every `granted` response, including a repeated one, so rule 1 applies.",
+          "Requests a lease. A request_id takes effect once, however often and on whichever nodes it is retried.\n\nWaiting is a long poll. One call waits for at most min(ttl_ms / 2, 20 s, the call's deadline minus 250 ms)\nand then returns `queued`. Call again with the same request_id until the lease is granted or wait_ms has\npassed (WAIT_OVER). A request that has had no open call for 5 s leaves the queue and is never granted.\nAmong hundreds of waiters it gets more time; see Queued.slack_ms. A repeated call on a Pipeline stream may then\nalso wait beyond ttl_ms / 2. If its grant comes that late, it returns `queued`, and the next call gets the grant.\n\nA request with a lifeline may take up to 6 s beyond its wait_ms, if the holder's crash grace ends in that time.\nIf the call's deadline is shorter, it gets OVERLOADED early enough for a retry.\n\nThe leader confirms the lease for every `granted` response, including a repeated one, so rule 1 applies.",
         parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Wait' }],
         requestBody: {
           required: true,
@@ -1618,12 +1618,13 @@ export const OPENAPI: object = {
             maximum: 4294967295,
           },
           current: {
-            description: 'The lease that holds the domain. Unset during a cool-down.',
+            description:
+              'The lease that holds the domain. Unset during a cool-down, and if the next call will get the grant.',
             allOf: [{ $ref: '#/components/schemas/Lease' }],
           },
           slackMs: {
             description:
-              'Nonzero only among hundreds of waiters, and at most min(ttl_ms / 2, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for a random part of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it needs the request header "Fencepost-Pace: true".',
+              'Nonzero only among hundreds of waiters, and at most min(ttl_ms, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for a random part of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it needs the request header "Fencepost-Pace: true".',
             type: 'integer',
             format: 'int64',
             minimum: 0,

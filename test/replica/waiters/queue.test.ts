@@ -185,8 +185,8 @@ describe('a waiter whose call has ended', () => {
   it('gets slack above the budget for polls, and keeps its position for that much longer', async () => {
     const { cluster, leader, followers } = await heldScene({ options: { waiterGraceMs: 2_000, pollsPerSecond: 0.01 } });
     const { call } = await wait(cluster, followers[0], 'w', { ttlMs: 6_000 });
-    expect(await outcomeOf(cluster, call)).toMatchObject({ type: 'queued', slackMs: 3_000 });
-    await cluster.run(4_900);
+    expect(await outcomeOf(cluster, call)).toMatchObject({ type: 'queued', slackMs: 6_000 });
+    await cluster.run(7_900);
     expect(waiters(cluster)).toEqual(['w']);
     await cluster.run(200);
     expect(waiters(cluster)).toEqual([]);
