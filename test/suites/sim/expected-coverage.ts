@@ -259,6 +259,8 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'client work queued',
   'told a pace',
   'told a slack',
+  'poll extended',
+  'clients dismissed',
   // Lifelines.
   'lifeline suspected',
   'lifeline pardoned',

@@ -77,6 +77,8 @@ export class SimMember implements Server {
   freeBytes = PLENTY_BYTES;
   /** The cost of everything that clients have sent over connections to this machine, in milliseconds. */
   trafficMs = 0;
+  /** The `client:port` of each connection to this machine so far. */
+  readonly handshakes: string[] = [];
   readonly #ports: MemberPorts;
   #upgraded = false;
   #state: ProcessState | undefined;
@@ -195,7 +197,17 @@ export class SimMember implements Server {
     const state = this.#state;
     if (state?.running === undefined) return;
     this.#ports.trace(`stop ${this.node}`);
-    this.dispatch({ type: 'stop' });
+    const shutDown = (): void => {
+      this.dispatch({ type: 'stop' });
+    };
+    const { server } = state.running.listener;
+    if (state.paused || !server.isCrowded) {
+      shutDown();
+      return;
+    }
+    this.#ports.coverage.count('clients dismissed');
+    this.dispatch({ type: 'resign' });
+    server.dismissClients(shutDown);
   }
 
   /** Pauses the process like SIGSTOP. Incoming events are buffered. */
@@ -232,7 +244,10 @@ export class SimMember implements Server {
     });
   }
 
-  readonly accept: Server['accept'] = (...connection) => this.#listener().server.accept(...connection);
+  readonly accept: Server['accept'] = (peer, send) => {
+    this.handshakes.push(peer);
+    return this.#listener().server.accept(peer, send);
+  };
 
   readonly call: Server['call'] = (...call) => this.#listener().call(...call);
 

@@ -119,6 +119,7 @@ function eventText(event: Event): string {
     case 'watch':
     case 'watchReady':
     case 'watchClosed':
+    case 'resign':
     case 'stop':
       return JSON.stringify(event);
   }

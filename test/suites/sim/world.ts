@@ -5,6 +5,7 @@ import type { Entry, Member } from '../../../src/raft/types.js';
 import { lastIndex } from '../../../src/raft/view.js';
 import { revisionOf } from '../../../src/replica/revisions/mapping.js';
 import { CallChecker } from './checkers/calls.js';
+import { PollChecker } from './checkers/polls.js';
 import { DeferralChecker } from './checkers/deferral.js';
 import { IdleChecker } from './checkers/idle.js';
 import { LeaderTimingChecker } from './checkers/leader-timing.js';
@@ -86,6 +87,7 @@ export class World {
   readonly #paths = new PathCounter(this.coverage);
   readonly #memberPaths = new MemberPathCounter(this.coverage);
   readonly #queues: QueueChecker;
+  readonly #polls: PollChecker;
   readonly #patience = new LeaderTimingChecker(this.report);
   readonly #watches: WatchChecker;
   readonly #revisions = new RevisionChecker(this.report, this.coverage);
@@ -108,6 +110,7 @@ export class World {
     this.#checkers = checkers;
     const { nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
     this.#watches = new WatchChecker(this.report, this.coverage);
+    this.#polls = new PollChecker(this.report, this.coverage);
     this.#queues = new QueueChecker(this.report, this.coverage);
     this.network = new SimNetwork(this.runtimeFor('network'), parameters.network);
     const names = Array.from({ length: nodes + spares }, (_, at) => `n${at + 1}` as NodeId);
@@ -312,6 +315,7 @@ export class World {
     const all = (): readonly Observer[] =>
       (observers ??= [
         new CallChecker(this.#deviated),
+        this.#polls,
         this.#watches,
         this.#queues,
         this.#patience,

@@ -150,6 +150,8 @@ function acquired(requestId: RequestId, { outcome }: AcquireAnswer): ResponseFac
     case 'granted':
       return { grantedTo: requestId, confirms: true, ...live(outcome.lease) };
     case 'queued':
+      // The response that precedes the grant of an old poll names no lease, whether or not the domain was free.
+      if (outcome.position === 1 && outcome.current === undefined) return { notGranted: requestId, waits: true };
       return { ...currentLease(outcome.current), notGranted: requestId, waits: true };
     case 'notGranted':
       if (outcome.reason === 'recovering') return { recovering: true, notGranted: requestId };

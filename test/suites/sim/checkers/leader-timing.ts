@@ -208,12 +208,13 @@ function checkOverdue({ time, context }: Step, { leadership, waits, mostWaiters 
   const nowMs = time.nowMs - LATE_MS;
   for (const { waiter, from, open, called } of waits.values()) {
     if (open && nowMs > from + waiter.waitMs) fail('WAIT', `${waiter.requestId} waits beyond its ${waiter.waitMs} ms`);
-    if (nowMs > (called?.at ?? from) + waiterGraceMs + Math.min(slackMs, waiter.ttlMs / 2))
+    if (nowMs > (called?.at ?? from) + waiterGraceMs + Math.min(slackMs, waiter.ttlMs))
       fail('WAIT', `${waiter.requestId} is still queued although it made no call within the grace period`);
   }
-  for (const { call, arrivedAt } of leadership.requests.values()) {
-    if (call.type === 'acquire' && nowMs > arrivedAt + call.ttlMs / 2)
-      fail('WAIT', `a call for ${call.requestId} is held beyond half its TTL`);
+  for (const { call, arrivedAt, longPollUntil } of leadership.requests.values()) {
+    // `polls.ts` checks which polls may outlast half their TTL.
+    if (call.type === 'acquire' && nowMs > Math.max(arrivedAt + call.ttlMs / 2, longPollUntil))
+      fail('WAIT', `a call for ${call.requestId} is held beyond the end of its poll`);
   }
 }
 

@@ -259,6 +259,7 @@ function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
     case 'probed':
     case 'snapshotSent':
     case 'staged':
+    case 'resign':
     case 'stop':
     case 'streamEnded':
     case 'tick':

@@ -92,6 +92,8 @@ function checkAcquired(
     }
     case 'queued': {
       const position = model.queue(domain).findIndex((waiter) => waiter === known) + 1;
+      // An old poll gets this in place of the grant that the next entry makes, perhaps past skipped waiters.
+      if (position > 0 && isDeepStrictEqual(outcome, { type: 'queued', position: 1, current: undefined })) return;
       if (outcome.position !== position || position === 0) {
         fail(`says that ${requestId} is number ${outcome.position} in the queue, not ${position}`);
       }

@@ -36,6 +36,7 @@ interface Accepted {
   readonly calls: Map<number, SimCall>;
   /** Undefined until the handshake. */
   connection?: Connection;
+  isDismissed?: boolean;
 }
 
 /** Takes the place of a node's gRPC server, in front of the production admission layer and pipeline. */
@@ -47,6 +48,7 @@ export class SimServer {
   readonly #lifeline: StreamMethod;
   readonly #methods: ReadonlyMap<string, UnaryMethod>;
   readonly #accepted = new Set<Accepted>();
+  #isAccepting = true;
 
   constructor(context: HandlerContext, ports: ServerPorts) {
     const { clock, report, checksPerSecond } = ports;
@@ -72,6 +74,10 @@ export class SimServer {
 
   readonly accept: Accept = (peer, send) => {
     const accepted: Accepted = { peer, send, calls: new Map() };
+    if (!this.#isAccepting) {
+      send({ type: 'close' });
+      return () => undefined;
+    }
     this.#accepted.add(accepted);
     return (frame) => {
       this.#ports.work(costOf(frame, this.#ports.costs), () => {
@@ -79,6 +85,16 @@ export class SimServer {
       });
     };
   };
+
+  get isCrowded(): boolean {
+    return this.#admission.fleetPace.isCrowded;
+  }
+
+  /** Works like `ClientServer.dismissClients`. */
+  dismissClients(done: () => void): void {
+    this.#isAccepting = false;
+    this.#admission.dismissAll(done);
+  }
 
   /** Ends each stream after its last result, because the node is stopping. */
   drain(): void {
@@ -98,6 +114,10 @@ export class SimServer {
         const tcp = new Socket();
         this.#pool.admit(tcp);
         accepted.connection = this.#admission.connect(tcp);
+        accepted.connection.onDismissal(() => {
+          accepted.isDismissed = true;
+          this.#closeIfDrained(accepted);
+        });
         accepted.send({ type: 'ready' });
         return;
       }
@@ -135,6 +155,13 @@ export class SimServer {
     }
   }
 
+  /** Stands for a GOAWAY. */
+  #closeIfDrained(accepted: Accepted): void {
+    if (accepted.isDismissed !== true || accepted.calls.size > 0 || !this.#accepted.delete(accepted)) return;
+    accepted.send({ type: 'close' });
+    accepted.connection?.tcp.destroy();
+  }
+
   #serveUnary(accepted: Accepted, { id, path, timeoutMs, bytes, carried }: UnaryFrame): void {
     const { clock } = this.#ports;
     const method = this.#methods.get(path);
@@ -146,16 +173,16 @@ export class SimServer {
     method.serve(call, method.codec.requestDeserialize(bytes));
   }
 
-  #open<C extends SimCall>(
-    { peer, send, calls, connection }: Accepted,
-    id: number,
-    create: (ports: CallPorts) => C,
-  ): C {
+  #open<C extends SimCall>(accepted: Accepted, id: number, create: (ports: CallPorts) => C): C {
+    const { peer, send, calls, connection } = accepted;
     if (connection === undefined) throw new Error(`${peer} sent a call before its handshake`);
     const soon = (task: () => void): unknown => this.#ports.clock.after(0, task);
     const call = create({ id, peer, send, soon, account: connection.openCall() });
     calls.set(id, call);
-    call.onClose(() => calls.delete(id));
+    call.onClose(() => {
+      calls.delete(id);
+      this.#closeIfDrained(accepted);
+    });
     return call;
   }
 }

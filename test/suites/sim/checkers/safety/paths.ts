@@ -135,6 +135,7 @@ export class PathCounter implements Observer {
       case 'watchReady':
       case 'watchClosed':
       case 'identified':
+      case 'resign':
       case 'stop':
     }
   }

@@ -31,6 +31,16 @@ const OUTAGE_MS = 2_000;
 /** Longer than any of these scenarios. */
 const DURATION_MS = 12 * TTL_MS;
 
+/** All nodes stall for this long, which is more than two attempts of a call take. */
+const STALL_MS = 3_200;
+const CALLERS = ['caller1', 'caller2', 'caller3'];
+
+interface Fleet {
+  readonly leases: readonly (Lease | undefined)[];
+  /** Gets the lease of a waiter when it is granted. */
+  readonly successors: ReadonlyMap<Domain, Lease | undefined>;
+}
+
 /** Scenarios in which a brief fault must neither cost a lease nor leave the cluster overloaded. */
 export const FLEET_SCENARIOS: readonly Scenario[] = [
   fleetScenario('idle fleet, leader paused', async (stage, leader) => {
@@ -51,6 +61,7 @@ export const FLEET_SCENARIOS: readonly Scenario[] = [
       await stage.wait(OUTAGE_MS);
     }
   }),
+  fleetScenario('idle fleet, calls time out', timeOutCalls),
 ];
 
 function fleetScenario(name: string, fault: (stage: Stage, leader: SimMember) => Promise<void>): Scenario {
@@ -59,15 +70,43 @@ function fleetScenario(name: string, fault: (stage: Stage, leader: SimMember) =>
     overrides,
     async run(stage) {
       const { report } = stage.world;
-      const leases = await startFleet(stage);
+      const { leases, successors } = await startFleet(stage);
       await checkTraffic(
         () => measureTraffic(stage),
         async () => fault(stage, await stage.leader()),
         report,
       );
       checkKept(leases, report);
+
+      // The waiters' polls have all ages by now, and each must yield a lease that its holder can renew.
+      await Promise.all(leases.map(async (lease) => lease?.release()));
+      await stage.wait(TTL_MS / 3);
+      checkKept(
+        DOMAINS.map((domain) => successors.get(domain)),
+        report,
+      );
     },
   };
+}
+
+/** A few clients make a call while all nodes stall. Their timeouts must cost no node a second handshake. */
+async function timeOutCalls(stage: Stage): Promise<void> {
+  const { members, clients, report } = stage.world;
+  const callers = CALLERS.map((name) => clients.join(name, (ports) => new Actor(ports)));
+  const call = (caller: Actor): Promise<unknown> => caller.hold('fleet1' as Domain, TTL_MS);
+  // The first response tells each caller the pace.
+  for (const caller of callers) await call(caller);
+  for (const member of members) member.pause();
+  const calls = callers.map(call);
+  await stage.wait(STALL_MS);
+  for (const member of members) member.resume();
+  await Promise.all(calls);
+  for (const { node, handshakes } of members) {
+    for (const name of CALLERS) {
+      const count = handshakes.filter((peer) => peer.startsWith(`${name}:`)).length;
+      if (count > 1) report({ code: 'STORM', text: `${name} made ${count} handshakes with ${node}` });
+    }
+  }
 }
 
 /** The fleet is the only workload, and its nodes have the production limits on calls. */
@@ -91,20 +130,23 @@ function overrides({ clients, replica }: Parameters): Partial<Parameters> {
   };
 }
 
-/** Starts the clients one by one, and returns the holders' leases once the traffic of the start is over. */
-async function startFleet(stage: Stage): Promise<(Lease | undefined)[]> {
+/** Starts the clients one by one, and returns once the traffic of the start is over. */
+async function startFleet(stage: Stage): Promise<Fleet> {
   const join = async (name: string): Promise<Actor> => {
     await stage.wait(between(stage.random, 0.5, 1.5) * JOIN_MS);
     return stage.world.clients.join(name, (ports) => new Actor(ports));
   };
   const leases = [];
+  const successors = new Map<Domain, Lease | undefined>();
+  const succeed = async (waiter: Actor, domain: Domain): Promise<void> => {
+    successors.set(domain, await waiter.hold(domain, TTL_MS, DURATION_MS));
+  };
   for (const domain of DOMAINS) {
     leases.push(await (await join(`${domain}-holder`)).hold(domain, TTL_MS));
-    for (let at = 1; at <= WAITERS_PER_DOMAIN; at++)
-      stage.begin((await join(`${domain}-waiter${at}`)).hold(domain, TTL_MS, DURATION_MS));
+    for (let at = 1; at <= WAITERS_PER_DOMAIN; at++) stage.begin(succeed(await join(`${domain}-waiter${at}`), domain));
   }
   await stage.wait(TTL_MS / 3);
-  return leases;
+  return { leases, successors };
 }
 
 /** Returns what all clients send during the next TTL, as a share of one node's capacity. */
