@@ -34,6 +34,8 @@ type ListedOptions = keyof LeaseOptions extends (typeof LEASE_OPTIONS)[number]['
 
 /** Returns `record` with the options that `source` sets. As in protobuf, a default value counts as unset. */
 export function withOptions<const T extends object>(record: T, source: ListedOptions): T & LeaseOptions {
+  // Most leases have no option, and the loop's lookups by a computed name are much slower than these.
+  if (!source.minHoldMs && !source.shared && !source.crashGraceMs && !source.lifelineId) return record;
   let result = record;
   for (const { name } of LEASE_OPTIONS) if (source[name]) result = { ...result, [name]: source[name] };
   return result;

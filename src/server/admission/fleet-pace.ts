@@ -19,6 +19,14 @@ const MAX_GATHER_MS = 180;
 /** A renewal this soon after its connection's last one never waits. A program may renew many leases one after another. */
 const SERIES_MS = 500;
 
+/**
+ * Names each field, because V8 can give every result of `{ ...header, paceMs }` a hidden class of its own. That slows
+ * the copy and all code that reads a header.
+ */
+function withPace({ cluster, incarnation, revision, node, leader }: Header, paceMs: number): Required<Header> {
+  return { cluster, incarnation, revision, node, leader, paceMs };
+}
+
 /** The pace of one node's clients. */
 export class FleetPace {
   readonly #backlog: Pick<Backlog, 'clients'>;
@@ -53,7 +61,7 @@ export class FleetPace {
   stamp(plain: Header): Header {
     const paceMs = this.ms;
     if (paceMs === 0) return plain;
-    if (this.#last?.plain !== plain) this.#last = { plain, paced: { ...plain, paceMs } };
+    if (this.#last?.plain !== plain) this.#last = { plain, paced: withPace(plain, paceMs) };
     return this.#last.paced;
   }
 
