@@ -32,6 +32,9 @@ export const MAX_OPERATION_ID = 0xffff_ffff;
 const BATCH_BYTES = 256 * 1024;
 /** The size of a batch's first buffer. Larger ones follow as needed. */
 const FIRST_BUFFER_BYTES = 1_024;
+/** Batches of responses reuse these empty writers, because a new buffer costs more than encoding a result. */
+const spareWriters: FieldWriter[] = [];
+const MAX_SPARE_WRITERS = 256;
 
 const OPERATIONS_FIELD = fieldId(v1.PipelineRequest, 'operations');
 const ID_FIELD = fieldId(v1.Operation, 'id');
@@ -194,20 +197,33 @@ export class ResponseBatch {
 
   /** Adds the result of one operation. */
   add(id: number, outcome: OperationOutcome): void {
-    const to = (this.#writer ??= new FieldWriter(FIRST_BUFFER_BYTES));
+    const to = (this.#writer ??= borrowWriter());
     this.#count++;
     v1.PipelineResponse.write(to, { results: [wireResult(id, outcome)] });
   }
 
   /** Returns the encoded message, with one header for all results, and empties the batch. */
   finish(header: Header): Buffer {
-    const to = this.#writer ?? new FieldWriter(FIRST_BUFFER_BYTES);
+    const to = this.#writer ?? borrowWriter();
     this.#writer = undefined;
     this.#count = 0;
     v1.PipelineResponse.write(to, { header: wireHeader(header) });
     // An unread response is charged by its length, so it must not keep the writer's larger buffer alive.
-    return to.copy();
+    const message = to.copy();
+    returnWriter(to);
+    return message;
   }
+}
+
+function borrowWriter(): FieldWriter {
+  return spareWriters.pop() ?? new FieldWriter(FIRST_BUFFER_BYTES);
+}
+
+function returnWriter(writer: FieldWriter): void {
+  const mayHaveGrown = writer.length > FIRST_BUFFER_BYTES / 2;
+  if (mayHaveGrown || spareWriters.length >= MAX_SPARE_WRITERS) return;
+  writer.clear();
+  spareWriters.push(writer);
 }
 
 function wireResult(id: number, outcome: OperationOutcome): Init<v1.OperationResult> {

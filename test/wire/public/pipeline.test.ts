@@ -123,6 +123,20 @@ describe('results', () => {
     );
   });
 
+  it('stay apart in batches that are open together, and outlast the reuse of their buffer', () => {
+    fc.assert(
+      fc.property(outcome, header, (sent, of) => {
+        const [first, second] = [new ResponseBatch(), new ResponseBatch()];
+        first.add(1, sent);
+        const early = first.finish(of);
+        second.add(2, sent);
+        first.add(3, sent);
+        const messages = [early, second.finish(of), first.finish(of)];
+        expect(messages.map((bytes) => readResults(bytes).results.map(({ id }) => id))).toEqual([[1], [2], [3]]);
+      }),
+    );
+  });
+
   const responseOf = (...results: object[]) => encodeResponse('pipeline', { header: { nodeId: 'n1' }, results });
 
   it('with an unknown end reason or error reason are read like unary responses', () => {
