@@ -59,8 +59,12 @@ function durationOf({ grantedAtUnixMs, endedAtUnixMs }: TenureView): 'short' | '
 
 function byPattern(tenures: readonly TenureView[], patternOf: (name: string) => string): Map<string, TenureView[]> {
   const groups = new Map<string, TenureView[]>();
+  let previousDomain: string | undefined;
+  let pattern = '';
   for (const tenure of tenures) {
-    const pattern = patternOf(withoutSlot(tenure.domain));
+    // The narrowest pattern puts the tenures of a name side by side, so a busy name needs each wider one only once.
+    if (tenure.domain !== previousDomain) pattern = patternOf(withoutSlot(tenure.domain));
+    previousDomain = tenure.domain;
     const members = groups.get(pattern);
     if (members === undefined) groups.set(pattern, [tenure]);
     else members.push(tenure);
