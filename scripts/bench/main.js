@@ -53,6 +53,8 @@ A job is a cycle with a transaction that reads and updates one row. etcd and go-
 and advisory is PostgreSQL's own lock, from Go.
 Columns in µs are the CPU time of all threads per cycle (per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
+A fleet's connections are all TCP connections that the machine opened or tried in a phase, including its start or fault.
+The benchmark's own probes of starting nodes add about a thousand to a start or a rolling restart on slow hosts.
 The workloads group, million and growth measure one build only.`;
 
 const options = optionsOrExit();

@@ -1,5 +1,6 @@
 /** The command line of the benchmark. */
 import { parseArgs } from 'node:util';
+import { findCores } from './cores.js';
 import { SIZES } from './sizes.js';
 
 const DEFAULT_WORKLOADS = [
@@ -15,15 +16,8 @@ const DEFAULT_WORKLOADS = [
   'watchers',
   'growth',
 ];
-const WORKLOADS = [
-  ...DEFAULT_WORKLOADS,
-  'million-memory',
-  'fleet',
-  'fleet-watch',
-  'fleet-lifelines',
-  'dead-holder',
-  'guards',
-];
+export const FLEETS = ['fleet', 'fleet-watch', 'fleet-lifelines'];
+const WORKLOADS = [...DEFAULT_WORKLOADS, 'million-memory', ...FLEETS, 'dead-holder', 'guards'];
 
 const PEERS = ['etcd', 'zookeeper'];
 /** Each client of this build, with the name of the same client of the build to compare with. */
@@ -56,6 +50,10 @@ dead-holder (with a crash grace), and the fleets of idle clients: fleet (holders
                          --systems may limit that to some of ${[...TWINS.values()].join(', ')};
                          in the fleets, its clients call the nodes of this build
   --clients N            the size of the fleets (default: ${SIZES.full.fleet.clients} at the full size)
+  --separate-cores       in the fleets, run all servers on one core and all clients on another; needs taskset
+  --slow-hosts           --separate-cores, with two busy loops on the servers' core during the faults;
+                         400 clients start each second unless they use TLS, and a rolling restart waits
+                         ${SIZES.full.fleet.restartGapMs / 1_000} s after a node serves before it stops the next
   --runs N               runs of every workload (default: 5, and fewer for the expensive ones)
   --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
   --in-flight N,…        the same as --loads 1xN,…
@@ -75,6 +73,8 @@ The workload jobs needs PostgreSQL: Debian's, or the folder of binaries in FENCE
  * @property {string | undefined} against
  * @property {number | undefined} runs undefined leaves the number to each workload
  * @property {number | undefined} clients undefined leaves the size of a fleet to `size`
+ * @property {import('./cores.js').Cores | undefined} cores undefined lets a fleet and its servers share all cores
+ * @property {boolean} slowHosts
  * @property {{ clients: number, inFlight: number }[]} loads
  * @property {import('./sizes.js').Size} size
  */
@@ -95,16 +95,22 @@ export function parseOptions(args) {
       chart: { type: 'string' },
       runs: { type: 'string' },
       clients: { type: 'string' },
+      'separate-cores': { type: 'boolean', default: false },
+      'slow-hosts': { type: 'boolean', default: false },
       loads: { type: 'string' },
       'in-flight': { type: 'string' },
       size: { type: 'string', default: 'full' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
-  const { against, help } = values;
+  const { against, help, 'slow-hosts': slowHosts } = values;
   const named = [...positionals];
   if (named.includes('growth')) named.push('watchers');
   choose('size', [values.size], Object.keys(SIZES));
+  const separatesCores = slowHosts || values['separate-cores'];
+  if (separatesCores && !help && !named.some((name) => FLEETS.includes(name))) {
+    throw new Error(`--separate-cores and --slow-hosts apply only to fleets; name one of ${FLEETS.join(', ')}`);
+  }
   return {
     help,
     workloads: named.length === 0 ? DEFAULT_WORKLOADS : choose('workload', named, WORKLOADS),
@@ -114,6 +120,8 @@ export function parseOptions(args) {
     against,
     runs: values.runs === undefined ? undefined : positiveInteger('--runs', values.runs),
     clients: values.clients === undefined ? undefined : positiveInteger('--clients', values.clients),
+    cores: separatesCores && !help ? findCores() : undefined,
+    slowHosts,
     loads: parseLoads(values.loads, values['in-flight']),
     size: SIZES[/** @type {keyof typeof SIZES} */ (values.size)],
   };

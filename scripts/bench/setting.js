@@ -11,6 +11,7 @@ import { makeDirectory } from './processes.js';
  * @typedef {object} Setting
  * @property {(address: string) => Promise<string>} route returns the address that others dial for a listen address
  * @property {Tls} [tls] serves every party of mutual TLS
+ * @property {number | undefined} [serverCore] the only core that the servers may use
  */
 
 /** @type {Setting} */

@@ -15,8 +15,11 @@ const FULL = {
   settleMs: 1_000,
   /** `shards` is a multiple of `workers` and of 2, so the fewest moves do not depend on ranks. */
   group: { shards: 1_000, workers: 50, ttlMs: 15_000 },
-  /** The recovery after a fault exceeds the TTL, so a lost lease counts for the fault that caused it. */
-  fleet: { clients: 3_000, ttlMs: 15_000, idleMs: 15_000, recoveryMs: 17_000 },
+  /**
+   * The recovery after a fault exceeds the TTL, so a lost lease counts for the fault that caused it.
+   * Only slow hosts have the gap between the restarts of two nodes.
+   */
+  fleet: { clients: 3_000, ttlMs: 15_000, idleMs: 15_000, recoveryMs: 17_000, restartGapMs: 5_000 },
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
     { leases: 50_000, ttlMs: 15_000 },
@@ -54,7 +57,7 @@ export const SIZES = {
     windowMs: 50,
     settleMs: 50,
     group: { shards: 12, workers: 3, ttlMs: 3_000 },
-    fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000 },
+    fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000, restartGapMs: 100 },
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },
     watchers: [0, 2],

@@ -1,4 +1,4 @@
-/** Reads the CPU time and the memory of processes from `/proc`. Without `/proc`, each figure is NaN. */
+/** Reads CPU time, memory and connections from `/proc`. Without `/proc`, each figure is NaN. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
 /**
@@ -22,6 +22,15 @@ export function cpuMeter(pid) {
  */
 export function residentMB(pid) {
   return (Number(/^VmRSS:\s+(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1]) * 1_024) / 1e6;
+}
+
+/** Counts the TCP connections that all processes of this network namespace have opened, including failed attempts. */
+export function connectionsOpened() {
+  const tcpLines = read('/proc/net/snmp')
+    .split('\n')
+    .filter((line) => line.startsWith('Tcp:'));
+  const [titles = [], counts = []] = tcpLines.map((line) => line.split(' '));
+  return Number(counts[titles.indexOf('ActiveOpens')]);
 }
 
 /** @param {number | undefined} pid */

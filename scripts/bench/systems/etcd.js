@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { freePorts } from '../../../dist/testing/processes/ports.js';
+import { onCore } from '../cores.js';
 import { makeDirectory, versionOf } from '../processes.js';
 import { LOCAL, portOf } from '../setting.js';
 import { Cluster, Server } from './cluster.js';
@@ -64,7 +65,7 @@ async function start(ports, setting) {
   const servers = [];
   for (const [at, securePort] of (await freePorts(3)).entries()) {
     const [address, secureAddress] = [`127.0.0.1:${ports[at]}`, `127.0.0.1:${securePort}`];
-    const server = new Server(address, [
+    const command = onCore(setting.serverCore, [
       PROGRAM,
       `--name=e${at}`,
       `--data-dir=${join(home, `e${at}`)}`,
@@ -74,6 +75,7 @@ async function start(ports, setting) {
       `--initial-advertise-peer-urls=${peerUrl(6 + at)}`,
       `--initial-cluster=${[0, 1, 2].map((other) => `e${other}=${peerUrl(6 + other)}`).join()}`,
     ]);
+    const server = new Server(address, command);
     servers.push(await server.expose(setting, secureAddress));
   }
   const cluster = new Cluster(home, servers, roleOf);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { configText, placeNodes } from '../../../dist/testing/processes/config.js';
 import { importClient } from '../builds.js';
+import { onCore } from '../cores.js';
 import { nodeDriver } from '../load/drivers.js';
 import { makeDirectory, until } from '../processes.js';
 import { LOCAL } from '../setting.js';
@@ -48,11 +49,12 @@ export class Fencepost {
       nodes.map(async (node) => ({ ...node, peerAddress: await setting.route(node.peerAddress) })),
     );
     const security = { ...tlsSettings(setting), ...(bearerTokens && { accessFile: writeAccess(home, bearerTokens) }) };
+    const runtime = onCore(setting.serverCore, [process.execPath, ...nodeFlags]);
     const servers = [];
     for (const node of nodes) {
       const apiAddress = api ? node.apiAddress : undefined;
       const config = configText(node, routed, { ...SETTINGS, ...security, ...settings, apiAddress });
-      const server = await this.#startNode(node, config, nodeFlags).expose(setting);
+      const server = await this.#startNode(node, config, runtime).expose(setting);
       server.apiEndpoint = apiAddress && (await setting.route(apiAddress));
       server.peerAddress = node.peerAddress;
       servers.push(server);
@@ -70,12 +72,12 @@ export class Fencepost {
    * The IPC channel serves `memory-report.js`.
    * @param {import('../../../dist/testing/processes/config.js').NodePlace} node
    * @param {string} config
-   * @param {readonly string[]} nodeFlags
+   * @param {readonly string[]} runtime the command that runs Node.js
    */
-  #startNode({ clientAddress, dataDir }, config, nodeFlags) {
+  #startNode({ clientAddress, dataDir }, config, runtime) {
     const file = `${dataDir}.json`;
     writeFileSync(file, config);
-    const command = [process.execPath, ...nodeFlags, this.command, 'start', '--config', file];
+    const command = [...runtime, this.command, 'start', '--config', file];
     return new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']);
   }
 }

@@ -2,6 +2,7 @@
 import { root } from '../../prepare.js';
 import { findBuild } from '../builds.js';
 import { buildGo, goDriver, javaDriver, pythonDriver } from '../load/drivers.js';
+import { FLEETS } from '../options.js';
 import { etcd } from './etcd.js';
 import { Fencepost } from './fencepost.js';
 import { zookeeper } from './zookeeper.js';
@@ -17,7 +18,6 @@ import { zookeeper } from './zookeeper.js';
  * @property {import('../options.js').Options['settings']} settings those that this machine can provide
  */
 
-const FLEETS = ['fleet', 'fleet-watch', 'fleet-lifelines'];
 const WORKLOADS_WITH_PEERS = ['jobs', 'cycles', 'open-loop', 'contended', 'outage', ...FLEETS];
 
 const DRIVERS = {

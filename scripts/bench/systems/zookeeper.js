@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { freePorts } from '../../../dist/testing/processes/ports.js';
+import { onCore } from '../cores.js';
 import { makeDirectory, versionOf } from '../processes.js';
 import { LOCAL, portOf } from '../setting.js';
 import { Cluster, Server } from './cluster.js';
@@ -46,7 +47,7 @@ export const zookeeper = {
       await mkdir(dataDir);
       await writeFile(join(dataDir, 'myid'), String(id));
       await writeFile(file, settings.join('\n'));
-      const server = new Server(`127.0.0.1:${ports[4 * at]}`, [...JAVA, SERVER, file]);
+      const server = new Server(`127.0.0.1:${ports[4 * at]}`, onCore(setting.serverCore, [...JAVA, SERVER, file]));
       servers.push(await server.expose(setting, `127.0.0.1:${ports[4 * at + 3]}`));
     }
     const cluster = new Cluster(home, servers, roleOf);

@@ -4,20 +4,22 @@
  * `fleet-lifelines` is `fleet` with a crash grace, and then the same fleet behind a proxy that restarts.
  */
 import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { importTestModule } from '../builds.js';
+import { onCore } from '../cores.js';
 import { Fleet } from '../fleet.js';
-import { cleanUp, killProcess, own, stopProcess } from '../processes.js';
+import { cleanUp, killProcess, own, startProcess, stopProcess } from '../processes.js';
 import { format } from '../results.js';
 import { LOCAL, openTls } from '../setting.js';
-import { cpuMeter, residentMB } from '../usage.js';
+import { connectionsOpened, cpuMeter, residentMB } from '../usage.js';
 
 /** @typedef {import('../results.js').Figures} Figures */
 /** @typedef {import('../session.js').Session} Session */
 /** @typedef {import('../systems/cluster.js').Cluster} Cluster */
 /** @typedef {import('../systems/cluster.js').Server} Server */
 /** @typedef {import('../systems/cluster.js').System} System */
-/** @typedef {import('../sizes.js').Size['fleet']} Plan */
+/** @typedef {import('../sizes.js').Size['fleet'] & Pick<Session['options'], 'cores' | 'slowHosts'>} Plan */
 
 /**
  * A fleet whose members have all started.
@@ -36,12 +38,14 @@ const CLIENTS_PER_DOMAIN = 3;
 const CLIENTS_PER_PRINCIPAL = 250;
 const CRASH_GRACE_MS = 1_000;
 const DOWN_MS = 2_000;
+/** On slow hosts, this many processes compete with the servers for their core. */
+const BUSY_LOOPS = 2;
 const NODES_CPU = 'nodes, % of a core';
 
 /** The process that delays the bytes would need two sockets for each connection, so `network` has only its TLS here. */
 const SETTINGS = { local: { suffix: '', open: async () => LOCAL }, network: { suffix: ', TLS', open: openTls } };
 
-/** @type {Readonly<Record<string, (leader: Server, cluster: Cluster) => Promise<void>>>} */
+/** @type {Readonly<Record<string, (leader: Server, cluster: Cluster, plan: Plan) => Promise<void>>>} */
 const FAULTS = {
   async 'leader paused'({ child }) {
     child.kill('SIGSTOP');
@@ -53,9 +57,10 @@ const FAULTS = {
     await sleep(DOWN_MS);
     await leader.restart();
   },
-  async 'rolling restart'(leader, cluster) {
+  async 'rolling restart'(leader, cluster, { slowHosts, restartGapMs }) {
     // The leader goes first, which is the worst order: the leadership moves at least twice.
     for (const server of new Set([leader, ...cluster.servers])) {
+      if (slowHosts && server !== leader) await sleep(restartGapMs);
       await stopProcess(server.child);
       await server.restart();
       await server.untilListening();
@@ -100,12 +105,16 @@ function withPeers({ systems }, ...peers) {
  */
 async function compare(session, workload, start, systems, settings = session.options.settings) {
   const { options, size, results } = session;
-  const plan = { ...size.fleet, clients: options.clients ?? size.fleet.clients };
+  const { cores, slowHosts } = options;
+  const plan = { ...size.fleet, clients: options.clients ?? size.fleet.clients, cores, slowHosts };
   for (const { suffix, open } of settings.map((name) => SETTINGS[name])) {
     /** @type {{ load: string, system: string, run: number, figures: Figures }[]} */
     const samples = [];
     const turn = async (/** @type {System} */ system, /** @type {number} */ run) => {
-      for await (const { load, figures } of phases(await start(system, await open(), plan), plan)) {
+      const setting = { ...(await open()), serverCore: cores?.servers };
+      const newlyOpened = increase(connectionsOpened());
+      for await (const { load, figures: measured } of phases(await start(system, setting, plan), plan)) {
+        const figures = { ...measured, connections: newlyOpened(connectionsOpened()) };
         const progress = Object.entries(figures).map(([title, value]) => `${title}: ${format(value)}`);
         console.error(`  ${load}${suffix}; ${progress.join('; ')}`);
         samples.push({ load, system: system.name, run, figures });
@@ -113,7 +122,7 @@ async function compare(session, workload, start, systems, settings = session.opt
     };
     await session.alternate(systems, (system, run) => turn(system, run).finally(cleanUp), 1);
 
-    const table = `${workload}, ${format(plan.clients)} clients${suffix}`;
+    const table = `${workload}, ${format(plan.clients)} clients${suffix}${hostsSuffix(plan)}`;
     for (const { load, system, run, figures } of samples) {
       const etcd = samples.find((it) => it.system === 'etcd' && it.load === load && it.run === run);
       const ratio = Number(figures[NODES_CPU]) / Number(etcd?.figures[NODES_CPU]);
@@ -122,12 +131,19 @@ async function compare(session, workload, start, systems, settings = session.opt
   }
 }
 
+/** @param {Plan} plan */
+function hostsSuffix({ cores, slowHosts }) {
+  if (slowHosts) return ', slow hosts';
+  return cores === undefined ? '' : ', separate cores';
+}
+
 /**
  * Yields each phase as it ends, so a cluster that collapses keeps its earlier figures.
  * @param {Subject} subject
  * @param {Plan} plan
  */
-async function* phases(subject, { ttlMs, idleMs, recoveryMs }) {
+async function* phases(subject, plan) {
+  const { ttlMs, idleMs, recoveryMs } = plan;
   const { cluster, change, proxy } = subject;
   /** @type {typeof FAULTS} */
   const faults =
@@ -142,16 +158,24 @@ async function* phases(subject, { ttlMs, idleMs, recoveryMs }) {
           },
         };
   // A client's first calls open connections that close after 20 s.
-  await sleep(1.5 * idleMs);
+  yield { load: 'start', figures: await measure(subject, 1.5 * idleMs) };
   yield { load: 'idle', figures: await measure(subject, idleMs) };
+  const busyLoops = plan.slowHosts ? startBusyLoops(plan) : [];
   for (const [load, inject] of Object.entries(faults)) {
-    await Promise.all([inject(await cluster.leader(), cluster), change?.()]);
+    await Promise.all([inject(await cluster.leader(), cluster, plan), change?.()]);
     await change?.();
     yield { load, figures: await measure(subject, recoveryMs) };
   }
+  await Promise.all(busyLoops.map(killProcess));
   // A lease whose renewals have stopped lasts for up to one more TTL.
   await sleep(Math.max(0, ttlMs - recoveryMs));
   yield { load: 'idle again', figures: await measure(subject, idleMs) };
+}
+
+/** @param {Plan} plan */
+function startBusyLoops({ cores }) {
+  const command = [process.execPath, join(import.meta.dirname, 'busy-loop.js'), String(process.pid)];
+  return Array.from({ length: BUSY_LOOPS }, () => startProcess(onCore(cores?.servers, command), 'ignore'));
 }
 
 /**
@@ -179,16 +203,17 @@ async function measure({ cluster, members, harm }, ms) {
  * @param {Plan} plan
  * @returns {Promise<Subject>}
  */
-async function startHolders(system, setting, { clients, ttlMs }, crashGraceMs = 0, proxied = false) {
+async function startHolders(system, setting, plan, crashGraceMs = 0, proxied = false) {
+  const { clients, ttlMs } = plan;
   const bearerTokens = crashGraceMs > 0 ? bearerTokensFor(clients) : undefined;
   const cluster = await system.start({ setting, ...(bearerTokens && { bearerTokens }) });
   const front = proxied ? await behindNginx(cluster) : undefined;
-  const members = new Fleet(system.driver, front ?? cluster);
+  const members = new Fleet(system.driver, front ?? cluster, plan);
   const domains = Math.ceil(clients / CLIENTS_PER_DOMAIN);
-  for (let at = 0; at < clients; at++) {
+  await members.joinAll(clients, (at) => {
     const more = bearerTokens && { crashGraceMs, bearerToken: bearerTokens[at % bearerTokens.length] };
-    await members.join({ name: `fleet/${at % domains}`, watches: false, ttlMs, ...more });
-  }
+    return { name: `fleet/${at % domains}`, watches: false, ttlMs, ...more };
+  });
   await members.untilStarted(domains);
   const [newlyLost, newlyFailed] = [increase(), increase()];
   const harm = async () => {
@@ -210,13 +235,17 @@ async function behindNginx({ servers }) {
 }
 
 /** @type {Start} */
-async function startWatchers(system, setting, { clients, ttlMs }) {
+async function startWatchers(system, setting, plan) {
+  const { clients, ttlMs } = plan;
   const bearerTokens = bearerTokensFor(clients);
   const cluster = await system.start({ setting, bearerTokens });
-  const [members, writers] = [new Fleet(system.driver, cluster), new Fleet(system.driver, cluster)];
-  for (let at = 0; at < clients; at++) {
-    await members.join({ name: 'fleet/', watches: true, ttlMs, bearerToken: bearerTokens[at % bearerTokens.length] });
-  }
+  const [members, writers] = [new Fleet(system.driver, cluster, plan), new Fleet(system.driver, cluster, plan)];
+  await members.joinAll(clients, (at) => ({
+    name: 'fleet/',
+    watches: true,
+    ttlMs,
+    bearerToken: bearerTokens[at % bearerTokens.length],
+  }));
   await members.untilStarted(clients);
   const change = () =>
     writers.join({ name: `fleet/${writers.size}`, watches: false, ttlMs, bearerToken: bearerTokens[0] });
@@ -238,8 +267,8 @@ function bearerTokensFor(clients) {
 }
 
 /** Returns a function that turns a running total into its increase since the last call. */
-function increase() {
-  let last = 0;
+function increase(initial = 0) {
+  let last = initial;
   return (/** @type {number} */ total) => {
     const added = total - last;
     last = total;

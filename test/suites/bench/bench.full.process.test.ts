@@ -1,6 +1,7 @@
 /** Runs the benchmark with tiny counts. Times and rates mean nothing at this size, so only their presence is checked. */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { ETCD } from '../../support/third-party/etcd.js';
@@ -34,6 +35,32 @@ test('with only Node, the benchmark measures the TypeScript client and names all
   expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe('network go python unary java etcd zookeeper watchers');
 });
 
+test('separate cores need taskset', async () => {
+  await expect(bench('fleet --separate-cores', { PATH: temporaryFolder() })).rejects.toThrow('need taskset');
+});
+
+test('a fleet on slow hosts counts the connections of its start and of its faults', async (context) => {
+  context.skip(process.platform !== 'linux' || availableParallelism() < 2, 'needs Linux and two cores');
+
+  const output = await bench('fleet --slow-hosts --systems fencepost --settings local', {});
+
+  expect(output).toContain('fleet, 12 clients, slow hosts');
+  expect(output).toMatch(/\| connections \|$/m);
+  for (const phase of ['start', 'rolling restart']) {
+    const row = output.split('\n').find((line) => line.startsWith(`| ${phase} `));
+    const connections = Number(row?.split('|').at(-2)?.replaceAll(' ', ''));
+    expect(connections, output).toBeGreaterThanOrEqual(12);
+  }
+});
+
+test('a busy loop ends after a kill -9 of its parent', async () => {
+  const loop = join(ROOT, 'scripts/bench/workloads/busy-loop.js');
+  // The loop inherits the shell's output, so the call settles only when both have ended.
+  const parent = execute('sh', ['-c', '"$0" "$1" $$ & sleep 1; kill -9 $$', process.execPath, loop]);
+
+  await expect(parent).rejects.toMatchObject({ code: 'SIGKILL', stderr: '' });
+});
+
 // The other workloads, clients and systems take minutes, so only `npm run soak` has them.
 if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
   test('the benchmark measures each change of a group, and its idle load', async () => {
@@ -53,7 +80,7 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
     const output = await bench('dead-holder fleet-lifelines --systems fencepost --settings local', {});
 
     expect(output).toMatch(/TTL 5 min +\| fencepost /);
-    expect(output.match(/\| fencepost +\| 1 +\| 0 /g), output).toHaveLength(9);
+    expect(output.match(/\| fencepost +\| 1 +\| 0 /g), output).toHaveLength(11);
   });
 
   test('the Go driver passes go vet', async (context) => {
@@ -97,7 +124,7 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
   test.for([
     {
       line: 'fleet --settings network',
-      harmless: ['idle', 'leader paused', 'leader killed', 'rolling restart', 'idle again'],
+      harmless: ['start', 'idle', 'leader paused', 'leader killed', 'rolling restart', 'idle again'],
     },
     // A change may still be on its way at the end of a short phase.
     { line: 'fleet-watch --settings local', harmless: ['idle again'] },
@@ -110,7 +137,7 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
 
     for (const client of clients)
       for (const phase of harmless) expect(output).toMatch(new RegExp(`\\| ${phase} +\\| ${client} +\\| 1 +\\| 0 `));
-    expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 5 : 0);
+    expect(countRows(output, 'etcd'), output).toBe(ETCD.isHere ? 6 : 0);
     expect(output.includes('nodes ÷ etcd'), output).toBe(ETCD.isHere);
   });
 }

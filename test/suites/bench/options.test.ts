@@ -50,6 +50,7 @@ test.each([
   ['--clients 3k', '--clients takes positive integers, not "3k"'],
   ['--in-flight 1,,2', '--in-flight takes positive integers, not ""'],
   ['--loads 64', '--loads takes loads such as 64x1, not "64"'],
+  ['cycles --slow-hosts', 'apply only to fleets; name one of fleet, fleet-watch'],
   ['--fast', '--fast'],
 ])('%s is rejected', (line, message) => {
   expect(() => parse(line)).toThrow(message);
