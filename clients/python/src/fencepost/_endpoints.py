@@ -43,7 +43,12 @@ class Endpoint:
     """Only the engine's thread uses an endpoint."""
 
     def __init__(
-        self, address: str, settings: Settings, bearer_callback: TokenCallback | None, has_met_node: Callable[[], bool]
+        self,
+        address: str,
+        settings: Settings,
+        bearer_callback: TokenCallback | None,
+        has_met_node: Callable[[], bool],
+        is_crowded: Callable[[], bool],
     ) -> None:
         self.address = address
         self.node = ""
@@ -54,6 +59,7 @@ class Endpoint:
         self._settings = settings
         self._bearer_callback = bearer_callback
         self._has_met_node = has_met_node
+        self._is_crowded = is_crowded
         self._resolver = Resolver()
         self._turns, self._lifeline_turns = itertools.count(), itertools.count()
         """Each new channel starts at the name's next address, because the last one's node may be cut off."""
@@ -72,8 +78,9 @@ class Endpoint:
         """Makes one attempt."""
         if self._bearer_callback:
             timeout = await self._bearer_callback.ready(timeout)
+        is_renewal = isinstance(request, pb.RenewRequest)
         # An overdue renewal has not timed out, so the next call checks the silence.
-        if self._overdue_since is not None and self._silent_too_long(self._overdue_since):
+        if self._overdue_since is not None and self._silent_too_long(self._overdue_since, is_renewal):
             self._reconnect()
         channel, sent_at, token = self._channel or self._connect(), _clock.now(), self._bearer_token()
         self._calls[channel] += 1
@@ -84,7 +91,7 @@ class Endpoint:
             if channel is not self._channel:
                 self._close_replaced()
         if isinstance(result, Failure):
-            raise self._on_failure(result, channel, sent_at, token)
+            raise self._on_failure(result, channel, sent_at, token, is_renewal)
         self._on_response(channel)
         self._failures = 0
         self.avoid_until = -math.inf
@@ -188,7 +195,7 @@ class Endpoint:
         except OSError as error:
             self.avoid(_times.AVOID_SILENT)
             raise UnreachableError(f"{self.address}: a TLS file cannot be read: {error}") from None
-        return Channel(Target(self.address, context, pings, turn), self._resolver)
+        return Channel(Target(self.address, context, pings, turn), self._resolver, self._is_crowded)
 
     def _connect(self) -> PipelineChannel:
         self._channel = PipelineChannel(self._new_channel(next(self._turns)))
@@ -196,7 +203,7 @@ class Endpoint:
         return self._channel
 
     def _on_failure(
-        self, failure: Failure, channel: PipelineChannel, sent_at: float, token: str | None
+        self, failure: Failure, channel: PipelineChannel, sent_at: float, token: str | None, is_renewal: bool = False
     ) -> FencepostError:
         # A call keeps the token with which it began, and a node ends it when that token is removed.
         if failure.reason == "UNAUTHENTICATED" and self._replace_bearer_token(token):
@@ -205,18 +212,18 @@ class Endpoint:
                 f"{self.address}: the bearer token was denied, and is being replaced ({failure.details})."
             )
         if failure.reason:
-            return self._on_cluster_error(failure, channel)
+            return self._on_cluster_error(failure, channel, is_renewal)
         self._avoid_unresponsive()
-        if channel is self._channel and self._needs_new_connection(failure, sent_at):
+        if channel is self._channel and self._needs_new_connection(failure, sent_at, is_renewal):
             self._reconnect()
         # Settings that have worked are not mistaken. A proxy responds with 404 until it has loaded its routes.
         if failure.status == "UNIMPLEMENTED" and not self._has_met_node():
             return UnexpectedResponseError(f"{self.address} is not the client port of a Fencepost node.")
         return UnreachableError(f"{self.address}: {failure.details} ({failure.status}){self._next_step(failure)}")
 
-    def _needs_new_connection(self, failure: Failure, sent_at: float) -> bool:
+    def _needs_new_connection(self, failure: Failure, sent_at: float, is_renewal: bool = False) -> bool:
         if failure.status == "DEADLINE_EXCEEDED":
-            return self._silent_too_long(sent_at)
+            return self._silent_too_long(sent_at, is_renewal)
         # A node that has responded may be changing its certificates, so the CA file is read again without a pause.
         if self._responded_at == -math.inf and Cause.UNTRUSTED in failure.causes:
             return _clock.now() - self._connected_at >= _UNTRUSTED_PAUSE
@@ -236,7 +243,7 @@ class Endpoint:
             return ". Start a cluster with `fencepost dev`, or set FENCEPOST_ENDPOINTS."
         return ""
 
-    def _on_cluster_error(self, failure: Failure, channel: PipelineChannel) -> ClusterError:
+    def _on_cluster_error(self, failure: Failure, channel: PipelineChannel, is_renewal: bool) -> ClusterError:
         self._on_response(channel)
         code = failure.reason
         if code == "TIMED_OUT":
@@ -244,7 +251,7 @@ class Endpoint:
         elif code in _CANNOT_SERVE or code in DENIED:
             self.avoid(_times.AVOID_UNAVAILABLE)
         # A single address may be a load balancer, where only a new connection can reach a node that has a leader.
-        stuck = code == "TIMED_OUT" or code in _CANNOT_SERVE
+        stuck = code in _CANNOT_SERVE or (code == "TIMED_OUT" and not self._is_patient(is_renewal))
         if stuck and len(self._settings.addresses) == 1 and channel is self._channel:
             self._reconnect()
         about_ttl = code == "INVALID_REQUEST" and "ttl_ms" in failure.details
@@ -262,10 +269,23 @@ class Endpoint:
         self.avoid(min(_times.AVOID_SILENT * 2 ** min(self._failures, 10), _times.MAX_AVOID_SILENT))
         self._failures += 1
 
-    def _silent_too_long(self, sent_at: float) -> bool:
+    def _is_patient(self, is_renewal: bool) -> bool:
+        """Whether a timeout probably means a busy node, which the handshakes of a large fleet would slow further."""
+        if not self._is_crowded():
+            return False
+        if not is_renewal:
+            return True
+        # A lease cannot outwait a connection that a proxy has swallowed. During a handshake, it can renew elsewhere.
+        is_connecting = self._channel is not None and self._channel.is_connecting()
+        return is_connecting and len(self._settings.addresses) > 1
+
+    def _silent_too_long(self, sent_at: float, is_renewal: bool) -> bool:
         if self._silent_since is None:
             self._silent_since = max(sent_at, self._responded_at)
-        if _clock.now() - self._silent_since < self._silence_limit:
+        limit = self._silence_limit
+        if self._is_patient(is_renewal):
+            limit = max(limit, _times.CROWDED_SILENCE)
+        if _clock.now() - self._silent_since < limit:
             return False
         self._silence_limit = min(2 * self._silence_limit, _times.MAX_CONNECTION_SILENCE)
         return True

@@ -15,7 +15,7 @@ from typing import Any, Generic, TypeVar
 from . import _clock, _times
 from ._acquire import Acquisition
 from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
-from ._gevent import native
+from ._gevent import native, under_gevent
 from ._grpc.tls import public_roots
 from ._holding import Holding
 from ._lifeline import Lifeline
@@ -32,9 +32,10 @@ from .v1 import lease_pb2 as pb
 
 T = TypeVar("T")
 
-# A blocked caller wakes this often, in seconds. An event has no callbacks, and a signal may reach another thread.
-POLL_INTERVAL = 0.1
-# A task wakes only to notice a stall, this many times within its limit. Thousands of tasks may wait.
+# The main thread and a caller with an abort event wake this often, in seconds. A signal may reach another thread, and
+# an event has no callbacks.
+_POLL_INTERVAL = 0.1
+# Any other caller wakes only to notice a stall, this many times within its limit. Thousands may wait.
 _STALL_CHECKS = 4
 
 
@@ -99,7 +100,7 @@ class Engine:
             raise AbortedError
         try:
             self.post(self.start, job)
-            for duration in self.while_running(POLL_INTERVAL):
+            for duration in self.while_running(self.thread_step(abort)):
                 done = job.done.wait(duration)
                 if abort is not None and abort.is_set():
                     raise AbortedError
@@ -119,7 +120,7 @@ class Engine:
         job.done.listen(lambda: self._abandon(job) if loop.is_closed() else None)
         self.post(self.start, job)
         try:
-            for duration in self.while_running(self._stall_limit() / _STALL_CHECKS):
+            for duration in self.while_running(self.task_step()):
                 if await job.done.wait_async(duration):
                     break
         except BaseException:
@@ -207,13 +208,24 @@ class Engine:
 
         return Job(verify)
 
+    def task_step(self) -> float:
+        """Returns how many seconds a waiting task may sleep."""
+        return self._stall_limit() / _STALL_CHECKS
+
+    def thread_step(self, abort: threading.Event | None) -> float:
+        """Returns how many seconds the calling thread may sleep."""
+        handles_signals = under_gevent() or threading.get_ident() == threading.main_thread().ident
+        return _POLL_INTERVAL if handles_signals or abort is not None else self.task_step()
+
     def while_running(self, interval: float) -> Iterator[float]:
         """Yields the steps of a wait. It counts steps instead of time, so a pause of the whole process is no stall."""
         stalled, limit, is_first = 0.0, self._stall_limit(), True
-        while stalled < limit:
+        # A caller with short steps lets an idle engine sleep for this long, which does not count as a stall.
+        rest = max(self.task_step() - interval, 0)
+        while stalled < rest + limit:
             turns, started_at = self._loop.turns, self._loop.time()
             # Most waits end in their first step, and a second wake-up would cost them a switch of threads.
-            if not is_first:
+            if not is_first and stalled >= rest:
                 self._loop.wake()
             is_first = False
             yield interval

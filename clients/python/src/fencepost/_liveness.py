@@ -26,11 +26,6 @@ _CHECK_TICKS = 2
 _SILENT_FACTOR = 3
 # Each tick that the other endpoint took adds this many, because the client's own link may be slow.
 _SLOW_FACTOR = 4
-# After this many quiet ticks, the pace is at least `_OUTAGE_PACE` ticks, so that a long outage stays cheap.
-_OUTAGE_TICKS = 20
-_OUTAGE_PACE = 4
-# A check that fails after this many ticks doubles the pace, because an overloaded node cannot state it.
-_TIMEOUT_TICKS = 3
 # From this pace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
 # follower, because a fleet that followed each new leader would flood it with handshakes.
 _CROWDED_PACE = 8
@@ -62,8 +57,7 @@ class Liveness:
         """Registers a call or watch, until the returned function is called."""
         key, requests = object(), self._health[endpoint].open
         requests[key] = request
-        if self._ticker is None and len(self._health) > 1:
-            self._ticker = asyncio.create_task(self._run())
+        self._start_if_needed()
         return lambda: requests.pop(key)
 
     def heard(self, endpoint: Endpoint, header: pb.ResponseHeader) -> None:
@@ -72,6 +66,7 @@ class Liveness:
             health.quiet, health.leader = 0, header.leader_id
             # The pace falls gradually, because a node that has few clients may be about to get all of them.
             self._pace = math.ceil(max(header.pace_ms / 1000 / _TICK, self._pace / 2))
+            self._start_if_needed()
 
     def spread(self) -> float:
         """Returns the seconds over which the clients of a node spread their reconnections, or 0 if they are few."""
@@ -83,10 +78,23 @@ class Liveness:
     def _check_ticks(self) -> int:
         return max(_CHECK_TICKS, self._pace)
 
+    def _needs_ticks(self) -> bool:
+        if len(self._health) == 1 or self.is_crowded():
+            return False
+        return any(health.open for health in self._health.values())
+
+    def _start_if_needed(self) -> None:
+        if self._ticker is None and self._needs_ticks():
+            self._ticker = asyncio.create_task(self._run())
+
     async def _run(self) -> None:
-        while self._ticker:
-            await asyncio.sleep(_TICK)
+        await asyncio.sleep(_TICK)
+        while self._needs_ticks():
             self._tick()
+            await asyncio.sleep(_TICK)
+        self._ticker = None
+        for health in self._health.values():
+            health.quiet = 0
 
     def _tick(self) -> None:
         self._ticks += 1
@@ -94,9 +102,8 @@ class Liveness:
         for index, (_, health) in enumerate(everyone):
             quiet = health.quiet = health.quiet + 1 if health.open else 0
             overdue = quiet - self._check_ticks()
-            interval = max(self._pace, _OUTAGE_PACE) if quiet > _OUTAGE_TICKS else self._pace
-            is_due = overdue >= 0 and overdue % interval == 0
-            if self.is_crowded() or not is_due:
+            is_due = overdue >= 0 and overdue % self._pace == 0
+            if not is_due:
                 continue
             if not overdue:
                 health.turn = index
@@ -107,8 +114,6 @@ class Liveness:
                     domain = _readable_domain(next(iter(health.open.values())))
                     each.check = asyncio.create_task(self._check(endpoint, domain))
                     break
-        if not any(health.open for health in self._health.values()):
-            self._ticker = None
 
     async def _check(self, endpoint: Endpoint, domain: str) -> None:
         """A local Verify is the cheapest call with a header."""
@@ -120,8 +125,6 @@ class Liveness:
             if header is not None and header.leader_id:
                 self._learn(endpoint, header)
                 self._move_suspects(header.leader_id, self._ticks - sent_at)
-            elif self._ticks - sent_at >= _TIMEOUT_TICKS and not self.is_crowded():
-                self._pace *= 2
 
     def _move_suspects(self, leader: str, took: int) -> None:
         ticks = self._check_ticks()

@@ -80,6 +80,9 @@ class PipelineChannel:
         for inbox in self._watches:
             inbox.put_nowait(failure)
 
+    def is_connecting(self) -> bool:
+        return self._channel.is_connecting()
+
     def close(self) -> None:
         self._channel.close()
 

@@ -27,9 +27,10 @@ _MAX_OPEN = 10_000
 _MAX_BATCH = 1_000
 _BATCH_BYTES = 256 * 1024
 _MAX_ID = 2**32 - 1
-# A stream has a timer, so it ends after this many idle seconds.
+# A stream ends after this many idle seconds.
 _IDLE = 1.0
-# One timer checks all deadlines, at intervals between these two, in seconds. A gRPC deadline would end the stream.
+# One timer checks all deadlines, because a gRPC deadline would end the stream. It sleeps until `_QUIET` before the
+# first one, and then runs at intervals between these two, in seconds.
 _MIN_CHECK = 0.025
 _MAX_CHECK = 0.1
 # A long poll ends just before its deadline, so a busy client or node easily misses that, and retries would add load.
@@ -58,12 +59,11 @@ class PipelineStream:
         self._open: dict[int, _Operation] = {}
         self._last_id = 0
         self._flushed_id = 0
-        self._used_at = self._checked_at = self._loop.time()
         self._busy_at = -math.inf
         self._responded = False
         self._retired = False
         self._call = channel.start("Pipeline", token, self._receive)
-        self._loop.call_later(_MAX_CHECK, self._check)
+        self._timer = self._loop.call_later(_IDLE, self._check)
 
     def accepts(self, token: str | None) -> bool:
         """Whether the stream takes another operation. A stream keeps the identity with which it was opened."""
@@ -74,9 +74,11 @@ class PipelineStream:
         if self._last_id == self._flushed_id:
             self._loop.call_soon(self._flush)
         self._last_id += 1
-        self._used_at = self._loop.time()
+        deadline = self._loop.time() + timeout
+        if not self._open or deadline - _QUIET < self._timer.when():
+            self._check_at(deadline - _QUIET)
         result = self._loop.create_future()
-        self._open[self._last_id] = _Operation(request, name, self._used_at + timeout, result)
+        self._open[self._last_id] = _Operation(request, name, deadline, result)
         self.names[name] = self.names.get(name, 0) + 1
         return result
 
@@ -138,23 +140,31 @@ class PipelineStream:
             if others := self.names.pop(operation.name) - 1:
                 self.names[operation.name] = others
             resolve(operation.result, result)
+            if not self._open:
+                self._check_at(self._loop.time() + (0 if self._retired else _IDLE))
+
+    def _check_at(self, time: float) -> None:
+        self._timer.cancel()
+        self._timer = self._loop.call_at(max(time, self._loop.time()), self._check)
 
     def _check(self) -> None:
         now = self._loop.time()
-        if now - self._checked_at > _QUIET:
+        was_blocked = now - self._timer.when() > _QUIET - _MAX_CHECK
+        if was_blocked:
             self._busy_at = now
-        self._checked_at = now
         overdue_at = now - _GRACE if now - self._busy_at < _QUIET else now
         for number in [number for number, each in self._open.items() if each.deadline <= overdue_at]:
             # A proxy may have tied the stream to a node that hangs.
             self._retired = True
             self._finish(number, TIMED_OUT)
-        if not self._open and (self._retired or now - self._used_at >= _IDLE):
+        if not self._open:
             self._retired = True
+            self._timer.cancel()
             self._call.cancel()
             return
-        due_at = min((each.deadline for each in self._open.values()), default=math.inf)
-        self._loop.call_later(min(max(due_at - now, _MIN_CHECK), _MAX_CHECK), self._check)
+        due_at = min(each.deadline for each in self._open.values())
+        interval = min(max(due_at - now, _MIN_CHECK), _MAX_CHECK)
+        self._check_at(max(now + interval, due_at - _QUIET))
 
 
 def _failure(error: pb.OperationError) -> Failure:

@@ -75,7 +75,7 @@ class Transport:
         self._windows[pb.WithdrawResponse] = Window(_WITHDRAW_WINDOW)
         bearer_callback = None if settings.token_callback is None else TokenCallback(settings.token_callback)
         self._endpoints = [
-            Endpoint(address, settings, bearer_callback, lambda: self.seen_revision > 0)
+            Endpoint(address, settings, bearer_callback, lambda: self.seen_revision > 0, self._is_crowded)
             for address in settings.addresses
         ]
         self.liveness = Liveness(self._endpoints, self.learn)
@@ -249,6 +249,9 @@ class Transport:
                 "List the nodes of only one."
             )
 
+    def _is_crowded(self) -> bool:
+        return self.liveness.is_crowded()
+
     def _choose(self) -> Endpoint:
         """Prefers the leader, then an endpoint that may be the leader, then the one that was used last."""
         now = _clock.now()
@@ -258,7 +261,7 @@ class Transport:
         usable = [each for each in self._endpoints[start:] + self._endpoints[:start] if each.avoid_until <= now]
         if not usable:
             self._preferred = min(self._endpoints, key=lambda each: each.avoid_until)
-        elif self.liveness.is_crowded():
+        elif self._is_crowded():
             # After a failure, the other nodes share the handshakes of a large fleet.
             self._preferred = self._preferred if self._preferred in usable else random.choice(usable)
         elif self._leader:

@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Generic, TypeVar
 
-from .._engine import POLL_INTERVAL, Engine, Job
+from .._engine import Engine, Job
 from .._errors import ClosedError, UnreachableError
 from .._gevent import under_gevent
 from .._holding import Holding, Work, recording_work
@@ -34,11 +34,11 @@ class _Runner(Worker, Generic[Handle]):
         self._job = Job(lambda: take_part(self))
         self._job.done.listen(lambda: self._woken.set())
 
-    def _waits(self) -> Iterator[float]:
+    def _waits(self, step: float) -> Iterator[float]:
         """Runs the engine's orders until the worker has left. Yields the steps of a wait for `_woken` between them."""
         # An interrupt may have prevented the start in an earlier call.
         self.engine.post(lambda: None if self._job.task else self.engine.start(self._job))
-        for duration in self.engine.while_running(POLL_INTERVAL):
+        for duration in self.engine.while_running(step):
             # A greenlet survives a fork, but its shards belong to the parent.
             if self._pid != os.getpid():
                 raise ClosedError
@@ -74,8 +74,9 @@ class ThreadRunner(_Runner[threading.Event]):
     def run(self, abort: threading.Event | None) -> None:
         self.abort = abort
         self.leaving = abort is not None and abort.is_set()
+        step = self.engine.thread_step(abort)
         try:
-            for duration in self._waits():
+            for duration in self._waits(step):
                 self._woken.wait(duration)
                 if abort is not None and abort.is_set() and not self.leaving:
                     self._start_leave()
@@ -85,7 +86,7 @@ class ThreadRunner(_Runner[threading.Event]):
             # The process may exit next, so the work gets its time to stop. A second interrupt ends this wait.
             if not isinstance(error, UnreachableError):
                 with contextlib.suppress(ClosedError, UnreachableError):
-                    for duration in self._waits():
+                    for duration in self._waits(step):
                         self._woken.wait(duration)
             raise
 
@@ -124,7 +125,7 @@ class ThreadRunner(_Runner[threading.Event]):
 class TaskRunner(_Runner[asyncio.Task[object]]):
     async def run(self) -> None:
         try:
-            for duration in self._waits():
+            for duration in self._waits(self.engine.task_step()):
                 try:
                     await self._woken.wait_async(duration)
                 except asyncio.CancelledError as cancellation:

@@ -4,8 +4,10 @@ import asyncio
 import math
 import random
 from collections import OrderedDict
+from collections.abc import Callable
 from typing import cast
 
+from .. import _times
 from .._threads import Loop
 from .call import CANCELLED, Call, Cause, Failure, Receive
 from .connection import Connection
@@ -22,10 +24,11 @@ _MAX_BACKOFF = 8.0
 class Channel:
     """Only the engine's thread uses a channel."""
 
-    def __init__(self, target: Target, resolver: Resolver) -> None:
+    def __init__(self, target: Target, resolver: Resolver, is_crowded: Callable[[], bool] = lambda: False) -> None:
         self._loop = cast(Loop, asyncio.get_running_loop())
         self._target = target
         self._resolver = resolver
+        self._is_crowded = is_crowded
         self._waiting: OrderedDict[Call, None] = OrderedDict()
         """The calls that wait for a connection, or for room under its limit of streams. Renewals come first."""
         self._current: Connection | None = None
@@ -55,6 +58,9 @@ class Channel:
         self._waiting.move_to_end(call, last=not call.may_renew)
         self._dispatch()
         return call
+
+    def is_connecting(self) -> bool:
+        return self._dialing
 
     def close(self) -> None:
         """Closes the connections and cancels their calls."""
@@ -98,11 +104,18 @@ class Channel:
             except (OSError, ValueError) as error:
                 self._problems.append(failure_of(error))
             else:
-                self._stagger = self._loop.call_later(_STAGGER, self._try_next)
+                self._stagger = self._loop.call_later(_STAGGER, self._on_slow_attempt)
                 return
         if not self._attempts:
             self._give_up(_combined(self._problems), self._backoff * random.uniform(0.8, 1.2))
             self._backoff = min(2 * self._backoff, _MAX_BACKOFF)
+
+    def _on_slow_attempt(self) -> None:
+        """In a large fleet, a host that has accepted the connection is probably busy with other handshakes."""
+        if self._is_crowded() and any(attempt.is_accepted() for attempt in self._attempts):
+            self._stagger = self._loop.call_later(_times.CROWDED_SILENCE, self._try_next)
+        else:
+            self._try_next()
 
     def _on_change(self, connection: Connection) -> None:
         if connection in self._attempts:

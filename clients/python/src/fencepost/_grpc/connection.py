@@ -54,6 +54,9 @@ class Connection:
         self._reader = FrameReader(self._http)
         self._flush()
 
+    def is_accepted(self) -> bool:
+        return self._link.accepted
+
     def has_room(self, may_renew: bool = False) -> bool:
         """Long polls and watches could take all streams that a proxy allows, so a few are kept for renewals."""
         reserved = 0 if may_renew else min(_RENEWAL_STREAMS, self._max_calls // 4)
@@ -63,6 +66,8 @@ class Connection:
         call.stream_id, call.on_change = self._http.get_next_available_stream_id(), self._on_call_change
         self._http.send_headers(call.stream_id, call.headers(*self._origin))
         self._calls[call.stream_id] = call
+        if self._pings and self._timer.cancelled():
+            self._timer = self._loop.call_later(_times.KEEPALIVE, self._keep_alive)
         self._on_call_change(call)
         if call.stream_id >= LAST_STREAM_ID:
             self._drain(call.stream_id, "the connection has used all stream ids")
@@ -177,8 +182,11 @@ class Connection:
         left = self._heard_at + _times.KEEPALIVE - self._loop.time()
         if self._pinged:
             self._fail(Failure("UNAVAILABLE", f"no response to a ping within {_times.KEEPALIVE_TIMEOUT:g} s"))
-        elif left > 0 or not self._calls:
-            self._timer = self._loop.call_later(left if left > 0 else _times.KEEPALIVE, self._keep_alive)
+        elif not self._calls:
+            # The next call starts the timer again.
+            self._timer.cancel()
+        elif left > 0:
+            self._timer = self._loop.call_later(left, self._keep_alive)
         else:
             self._pinged, self._timer = True, self._loop.call_later(_times.KEEPALIVE_TIMEOUT, self._keep_alive)
             self._http.ping(bytes(8))

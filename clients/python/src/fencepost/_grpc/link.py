@@ -44,6 +44,8 @@ class Link:
     def __init__(
         self, loop: Loop, target: Target, to: Address, receive: Callable[[bytes], None], fail: Callable[[Failure], None]
     ) -> None:
+        self.accepted = False
+        """Whether TCP's own handshake is complete."""
         self._poller = loop.poller
         self._receive = receive
         self._fail = fail
@@ -92,6 +94,7 @@ class Link:
             if self._blocked:
                 if code := self._socket.getsockopt(_socket.SOL_SOCKET, _socket.SO_ERROR):
                     raise OSError(code, os.strerror(code))
+                self.accepted = True
                 self._write()
             received = self._socket.recv(_READ_BYTES)
             data = self._tls.decrypt(received) if self._tls else received

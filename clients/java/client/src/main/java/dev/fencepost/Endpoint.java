@@ -37,7 +37,8 @@ final class Endpoint {
     long endsAt = Clock.ms() + limitMs;
     String token = settings.awaitBearerToken(limitMs, scope);
     long timeoutMs = Math.max(1, endsAt - Clock.ms());
-    if (rpc.equals(Rpc.RENEW)) leaveSilentRenewals();
+    boolean isRenewal = rpc.equals(Rpc.RENEW);
+    if (isRenewal) leaveSilentRenewals();
     Link used = retainLink(scope);
     long sentAt = Clock.ms();
     var result = used.send(rpc, request, timeoutMs, token);
@@ -47,7 +48,7 @@ final class Endpoint {
       onResponse();
       return response;
     } catch (FencepostException error) {
-      onFailure(error, used, sentAt, Clock.ms() - sentAt >= timeoutMs);
+      onFailure(error, used, sentAt, Clock.ms() - sentAt >= timeoutMs, isRenewal);
       throw classify(error, token);
     } finally {
       result.cancel(false);
@@ -65,7 +66,7 @@ final class Endpoint {
       if (response == null) throw FencepostException.unreachable(address + ": no response to a liveness check.");
       return response.header();
     } catch (FencepostException error) {
-      replaceIfSilent(used, sentAt, Clock.ms() - sentAt >= timeoutMs);
+      replaceIfSilent(used, sentAt, Clock.ms() - sentAt >= timeoutMs, /* isRenewal= */ false);
       throw error;
     } finally {
       used.release();
@@ -86,7 +87,9 @@ final class Endpoint {
   }
 
   Link newLink() {
-    return new Link(address, settings, hasSilentAddress, turn);
+    // A large fleet tries one IP address after another, because slow nodes would get a handshake for each.
+    boolean allAddresses = hasSilentAddress && !owner.liveness.isCrowded();
+    return new Link(address, settings, allAddresses, turn);
   }
 
   /**
@@ -105,7 +108,9 @@ final class Endpoint {
   /** Records that a renewal is overdue, but still open. */
   synchronized void noteOverdue(long sentAt) {
     avoidUnresponsive();
-    if (link != null && link.silentSince <= link.respondedAt) link.silentSince = Math.max(sentAt, link.openedAt);
+    if (link == null) return;
+    link.overdueRenewalAt = Math.max(sentAt, link.openedAt);
+    if (link.silentSince <= link.respondedAt) link.silentSince = link.overdueRenewalAt;
   }
 
   void avoid(long ms) {
@@ -138,7 +143,8 @@ final class Endpoint {
     handshakeMs = HANDSHAKE_MS;
   }
 
-  private synchronized void onFailure(FencepostException error, Link used, long sentAt, boolean timedOut) {
+  private synchronized void onFailure(
+      FencepostException error, Link used, long sentAt, boolean timedOut, boolean isRenewal) {
     boolean unresponsive = error.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
     boolean cannotServe = CANNOT_SERVE.contains(error.code());
     if (unresponsive || error.is("TIMED_OUT")) {
@@ -147,12 +153,13 @@ final class Endpoint {
       avoid(Times.AVOID_UNAVAILABLE_MS);
     }
     if (used != link) return;
+    if (error.is("TIMED_OUT") && isPatient(isRenewal)) return;
     // A single address may be a load balancer, where only a new connection can reach a node that has a leader.
     if (cannotServe && settings.addresses.size() == 1) {
       turn = used.turn + 1;
       disconnect();
     }
-    if (unresponsive) replaceIfSilent(used, sentAt, timedOut);
+    if (unresponsive) replaceIfSilent(used, sentAt, timedOut, isRenewal);
   }
 
   private synchronized void avoidUnresponsive() {
@@ -162,14 +169,27 @@ final class Endpoint {
 
   /** An overdue renewal has not timed out, so its retry checks the silence. */
   private synchronized void leaveSilentRenewals() {
-    if (link != null) replaceIfSilent(link, link.silentSince, true);
+    if (link == null) return;
+    boolean hasOverdueRenewal = link.overdueRenewalAt > link.respondedAt;
+    if (hasOverdueRenewal || !owner.liveness.isCrowded()) {
+      replaceIfSilent(link, link.silentSince, /* timedOut= */ true, /* isRenewal= */ true);
+    }
   }
 
-  private synchronized void replaceIfSilent(Link used, long sentAt, boolean timedOut) {
+  /** Returns whether a timeout probably means a busy node, which the handshakes of a large fleet would slow further. */
+  private boolean isPatient(boolean isRenewal) {
+    if (!owner.liveness.isCrowded()) return false;
+    if (!isRenewal) return true;
+    // A lease cannot outwait a connection that a proxy has swallowed. During a handshake, it can renew elsewhere.
+    return link.isConnecting() && settings.addresses.size() > 1;
+  }
+
+  private synchronized void replaceIfSilent(Link used, long sentAt, boolean timedOut, boolean isRenewal) {
     if (used != link || used.respondedAt >= sentAt) return;
     noteFailure(used);
     if (used.silentSince <= used.respondedAt) used.silentSince = sentAt;
-    if (timedOut && Clock.ms() - used.silentSince < Times.CONNECTION_SILENCE_MS) return;
+    long limitMs = isPatient(isRenewal) ? Times.CROWDED_SILENCE_MS : Times.CONNECTION_SILENCE_MS;
+    if (timedOut && Clock.ms() - used.silentSince < limitMs) return;
     if (timedOut && used.respondedAt < 0) {
       if (Clock.ms() - used.openedAt < handshakeMs) return;
       handshakeMs = Math.min(2 * handshakeMs, MAX_HANDSHAKE_MS);

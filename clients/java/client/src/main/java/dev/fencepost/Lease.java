@@ -41,6 +41,7 @@ public final class Lease implements AutoCloseable, FencedLease {
   }
 
   private static final long NEVER = Long.MAX_VALUE;
+  private static final int VISITS_PER_TTL = 12;
 
   final LeaseRef ref;
   final long ttlMs;
@@ -50,6 +51,8 @@ public final class Lease implements AutoCloseable, FencedLease {
   final CompletableFuture<Void> ended = new CompletableFuture<>();
   /** The error of the last renewal, or null. */
   volatile @Nullable FencepostException renewalError;
+  /** Tells the renewer that something is due earlier. It takes the renewer's lock, so it never runs under this one. */
+  volatile Runnable reschedule = () -> {};
   private volatile boolean endedBeforeRelease;
   /** Whether the work's last run has failed. */
   private volatile boolean workFailed;
@@ -246,6 +249,7 @@ public final class Lease implements AutoCloseable, FencedLease {
       progressTimeoutMs = options.progressTimeoutMs;
       hasCoolDown = options.template.getCoolDownMs() > 0;
     }
+    reschedule.run();
   }
 
   /** Suspends the progress timeout until {@link #requireProgress}, unless it has passed. */
@@ -326,9 +330,11 @@ public final class Lease implements AutoCloseable, FencedLease {
     }
   }
 
-  long unconfirmedMs(Clock.Moment now) {
+  /** Returns the time until the renewer must look for a suspend, the safe deadline or the progress timeout. */
+  long msUntilVisit(Clock.Moment now) {
     synchronized (lock) {
-      return now.msSince(confirmedAt);
+      long untilHungMs = progressTimeoutMs == 0 ? NEVER : progressAt + progressTimeoutMs - now.monotonicMs();
+      return Math.min(visitIntervalMs(), Math.min(leftMs(now), untilHungMs));
     }
   }
 
@@ -337,6 +343,7 @@ public final class Lease implements AutoCloseable, FencedLease {
     synchronized (lock) {
       extraRenewalAt = time;
     }
+    reschedule.run();
   }
 
   /** Starts a jeopardy that only a renewal from this monotonic time on can end. */
@@ -346,10 +353,12 @@ public final class Lease implements AutoCloseable, FencedLease {
     }
   }
 
-  /** Returns whether the lease must be renewed, whatever its age. */
-  boolean needsRenewal(Clock.Moment now) {
+  /** Returns the time until the next renewal. A regular one is due after {@code dueFraction} of the TTL. */
+  long msUntilRenewal(Clock.Moment now, double dueFraction) {
     synchronized (lock) {
-      return extraRenewalAt == NEVER ? state == State.JEOPARDY : now.monotonicMs() >= extraRenewalAt;
+      long regularMs = (long) (ttlMs * dueFraction) - now.msSince(confirmedAt);
+      if (extraRenewalAt != NEVER) return Math.min(regularMs, extraRenewalAt - now.monotonicMs());
+      return state == State.JEOPARDY ? 0 : regularMs;
     }
   }
 
@@ -388,7 +397,8 @@ public final class Lease implements AutoCloseable, FencedLease {
 
   private State update(Clock.Moment now) {
     if (!isAlive()) return state;
-    long doubtMs = Math.max(now.monotonicMs() - visitedAt, now.disagreementMsSince(confirmedAt));
+    long pausedMs = now.monotonicMs() - visitedAt - visitIntervalMs();
+    long doubtMs = Math.max(pausedMs, now.disagreementMsSince(confirmedAt));
     // After a pause past both limits, the earlier one is the cause.
     long heldUntil = now.monotonicMs() + Math.min(leftMs(now), 0);
     long hangsAt = progressAt + progressTimeoutMs;
@@ -402,8 +412,13 @@ public final class Lease implements AutoCloseable, FencedLease {
     } else if (state == State.HELD && doubtMs > ttlMs / 3) {
       state = State.JEOPARDY;
       jeopardySince = now.monotonicMs();
+      Task.POOL.execute(reschedule);
     }
     return state;
+  }
+
+  private long visitIntervalMs() {
+    return Math.min(Times.CLOCK_CHECK_MS, ttlMs / VISITS_PER_TTL);
   }
 
   private boolean isAlive() {

@@ -27,6 +27,8 @@ final class Link {
   volatile long respondedAt = -1;
   /** The send time of the first attempt that got no response in time, unless it is before {@code respondedAt}. */
   volatile long silentSince = Long.MIN_VALUE;
+  /** The send time of the last overdue renewal. */
+  volatile long overdueRenewalAt = Long.MIN_VALUE;
   /** Whether a call has ended because the node or its proxy does not know the method. */
   volatile boolean unimplemented;
   private final ManagedChannel channel;
@@ -60,6 +62,10 @@ final class Link {
 
   void release() {
     if (users.decrementAndGet() == 0) channel.shutdownNow();
+  }
+
+  boolean isConnecting() {
+    return channel.getState(false) == ConnectivityState.CONNECTING;
   }
 
   /** Reports once that the connection is ready, and once that it takes no more calls, as after a GOAWAY. */

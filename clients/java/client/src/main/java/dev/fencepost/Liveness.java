@@ -36,11 +36,6 @@ final class Liveness {
   private static final int SILENT_FACTOR = 3;
   /** Each tick that the other endpoint took adds this many, because the client's own link may be slow. */
   private static final int SLOW_FACTOR = 4;
-  /** After this many quiet ticks, the pace is at least OUTAGE_PACE ticks, so that a long outage stays cheap. */
-  private static final int OUTAGE_TICKS = 20;
-  private static final int OUTAGE_PACE = 4;
-  /** A check that fails after this many ticks doubles the pace, because an overloaded node cannot state it. */
-  private static final int TIMEOUT_TICKS = 3;
   /**
    * From this pace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
    * follower, because a fleet that followed each new leader would flood it with handshakes.
@@ -76,10 +71,7 @@ final class Liveness {
       throws InterruptedException {
     synchronized (this) {
       healths.get(endpoint).open.put(response, request);
-      if (!running && healths.size() > 1) {
-        running = true;
-        NEXT_TICK.execute(this::tick);
-      }
+      startIfNeeded();
     }
     try {
       return callers.await(response, timeoutMs);
@@ -98,6 +90,7 @@ final class Liveness {
     // The pace falls gradually, because a node that has few clients may be about to get all of them.
     int statedTicks = (header.getPaceMs() + TICK_MS - 1) / TICK_MS;
     pace = Math.max(statedTicks, (pace + 1) / 2);
+    startIfNeeded();
   }
 
   /** Returns the time over which the clients of a node spread their reconnections, or 0 if they are few. */
@@ -113,15 +106,30 @@ final class Liveness {
     return Math.max(CHECK_TICKS, pace);
   }
 
+  private boolean needsTicks() {
+    if (healths.size() == 1 || isCrowded()) return false;
+    return healths.values().stream().anyMatch(health -> !health.open.isEmpty());
+  }
+
+  private void startIfNeeded() {
+    if (running || !needsTicks()) return;
+    running = true;
+    NEXT_TICK.execute(this::tick);
+  }
+
   private synchronized void tick() {
+    running = needsTicks();
+    if (!running) {
+      for (var health : healths.values()) health.quiet = 0;
+      return;
+    }
     long now = ++ticks;
     var all = endpoints.all;
     for (int index = 0; index < all.size(); index++) {
       var health = healths.get(all.get(index));
       health.quiet = health.open.isEmpty() ? 0 : health.quiet + 1;
       long overdue = health.quiet - checkTicks();
-      long interval = health.quiet > OUTAGE_TICKS ? Math.max(pace, OUTAGE_PACE) : pace;
-      if (isCrowded() || overdue < 0 || overdue % interval != 0) continue;
+      if (overdue < 0 || overdue % pace != 0) continue;
       if (overdue == 0) health.turn = index;
       for (int candidates = overdue == 0 ? 1 : all.size(); candidates > 0; candidates--) {
         var next = all.get(health.turn);
@@ -133,8 +141,7 @@ final class Liveness {
         break;
       }
     }
-    running = healths.values().stream().anyMatch(health -> !health.open.isEmpty());
-    if (running) NEXT_TICK.execute(this::tick);
+    NEXT_TICK.execute(this::tick);
   }
 
   /** A local Verify is the cheapest call with a header. */
@@ -144,15 +151,12 @@ final class Liveness {
     try {
       var header = endpoint.check(request, Times.LIVENESS_CHECK_MS, scope);
       // A node without a leader must not erase the known leader.
-      if (header.getLeaderId().isEmpty()) {
-        backOffIfSlow(sentAt);
-        return;
-      }
+      if (header.getLeaderId().isEmpty()) return;
       endpoints.learn(endpoint, header);
       // The moves run without the lock, because a pipeline takes its own when a response fails.
       moves(header.getLeaderId(), sentAt).forEach(Runnable::run);
     } catch (FencepostException ignored) {
-      backOffIfSlow(sentAt);
+      // A failed check proves nothing about the other endpoints.
     } catch (InterruptedException error) {
       Thread.currentThread().interrupt();
     } finally {
@@ -160,10 +164,6 @@ final class Liveness {
         healths.get(endpoint).checking = false;
       }
     }
-  }
-
-  private synchronized void backOffIfSlow(long sentAt) {
-    if (ticks - sentAt >= TIMEOUT_TICKS && !isCrowded()) pace *= 2;
   }
 
   private synchronized List<Runnable> moves(String leader, long sentAt) {

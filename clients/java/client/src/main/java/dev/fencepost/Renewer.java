@@ -11,13 +11,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 
 /** Renews all leases of a client in batches, and notices their deadlines even while a call hangs. */
 final class Renewer {
-  /** A fixed tick batches the renewals. Unlike a timer for each deadline, it also notices a suspend at once. */
-  private static final long TICK_MS = Times.CLOCK_CHECK_MS;
+  /** The least time between two passes over the leases. The renewals that become due meanwhile share a call. */
+  private static final long MIN_SLEEP_MS = 50;
   private static final int MAX_BATCH = 1_000;
   /** Up to this many denied leases are split again at each retry, because the role for some may have returned. */
   private static final int MAX_SPLIT_AGAIN = 32;
@@ -41,6 +40,8 @@ final class Renewer {
   private final double dueFraction = ThreadLocalRandom.current().nextDouble(0.85, 1) / 3;
   private final Set<Entry> entries = new HashSet<>();
   private volatile long lastTookMs;
+  /** The time of the next pass over the leases. */
+  private long wakeAt;
 
   Renewer(Retry retry) {
     this.retry = retry;
@@ -48,9 +49,15 @@ final class Renewer {
 
   synchronized void add(Lease lease) {
     retry.scope.requireOpen();
-    // Only the ticking thread removes entries, and it ends with the last one.
-    if (entries.isEmpty()) Task.POOL.execute(this::run);
-    entries.add(new Entry(lease));
+    // Only the renewer's thread removes entries, and it ends with the last one.
+    if (entries.isEmpty()) {
+      wakeAt = Clock.ms() + Times.CLOCK_CHECK_MS;
+      Task.POOL.execute(this::run);
+    }
+    var entry = new Entry(lease);
+    entries.add(entry);
+    lease.reschedule = () -> schedule(List.of(entry));
+    schedule(List.of(entry));
   }
 
   synchronized void revokeAll() {
@@ -59,26 +66,54 @@ final class Renewer {
 
   private void run() {
     while (true) {
-      LockSupport.parkNanos(MILLISECONDS.toNanos(TICK_MS));
       try {
-        if (!tick()) return;
-      } catch (OutOfMemoryError ignored) {
+        sleepUntilDue();
+        if (!visitAll()) return;
+      } catch (OutOfMemoryError | InterruptedException ignored) {
         // A JVM survives a lack of heap or threads. Without this thread, no lease would be renewed or report its loss.
       }
     }
   }
 
+  private synchronized void sleepUntilDue() throws InterruptedException {
+    long earliest = Clock.ms() + MIN_SLEEP_MS;
+    while (true) {
+      long leftMs = Math.max(wakeAt, earliest) - Clock.ms();
+      if (leftMs <= 0) return;
+      wait(leftMs);
+    }
+  }
+
+  /** Moves the next pass forward, if these entries need an earlier one. */
+  private synchronized void schedule(List<Entry> changed) {
+    long dueAt = firstDueAt(changed);
+    if (dueAt >= wakeAt) return;
+    wakeAt = dueAt;
+    notifyAll();
+  }
+
+  private long firstDueAt(Iterable<Entry> some) {
+    var now = retry.clock.get();
+    long time = Clock.ms();
+    long first = Long.MAX_VALUE;
+    for (var entry : some) {
+      long renewAt = Math.max(entry.notBefore, time + entry.lease.msUntilRenewal(now, dueFraction));
+      long visitAt = time + entry.lease.msUntilVisit(now);
+      first = Math.min(first, Math.min(renewAt, visitAt));
+    }
+    return first;
+  }
+
   /** Returns whether any lease is left. */
-  private synchronized boolean tick() {
+  private synchronized boolean visitAll() {
     var now = retry.clock.get();
     long time = Clock.ms();
     List<Entry> due = new ArrayList<>();
     for (var all = entries.iterator(); all.hasNext(); ) {
       var entry = all.next();
       var state = entry.lease.visit(now);
-      boolean aged = entry.lease.unconfirmedMs(now) >= entry.lease.ttlMs * dueFraction;
       if (state == Lease.State.LOST || state == Lease.State.RELEASED) all.remove();
-      else if (time >= entry.notBefore && (aged || entry.lease.needsRenewal(now))) due.add(entry);
+      else if (time >= entry.notBefore && entry.lease.msUntilRenewal(now, dueFraction) <= 0) due.add(entry);
     }
     // A node denies a whole call for one lease, so denied leases never share a call with the others.
     for (var group : due.stream().collect(Collectors.partitioningBy(entry -> entry.denied)).values()) {
@@ -86,6 +121,7 @@ final class Renewer {
         send(group.subList(at, Math.min(at + MAX_BATCH, group.size())));
       }
     }
+    wakeAt = firstDueAt(entries);
     return !entries.isEmpty();
   }
 
@@ -136,12 +172,13 @@ final class Renewer {
     }
   }
 
-  private static void onSuccess(List<Entry> batch) {
+  private void onSuccess(List<Entry> batch) {
     for (var entry : batch) {
       entry.denied = false;
       entry.backoffMs = 0;
       entry.notBefore = 0;
     }
+    schedule(batch);
   }
 
   private void onError(List<Entry> batch, FencepostException error) {
@@ -161,5 +198,6 @@ final class Renewer {
       entry.backoffMs = Math.min(2 * entry.backoffMs + Times.RENEW_BACKOFF_MS, Times.MAX_RENEW_BACKOFF_MS);
       entry.notBefore = Clock.ms() + delayMs;
     }
+    schedule(batch);
   }
 }

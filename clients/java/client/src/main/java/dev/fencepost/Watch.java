@@ -85,7 +85,9 @@ public final class Watch implements AutoCloseable {
       int rounds = failures / count + 1;
       try {
         var current = connect();
-        return advance(current, current.take(Math.min(rounds * Times.WATCH_FIRST_MESSAGE_MS, Times.WATCH_SILENCE_MS)));
+        // Each attempt costs a handshake.
+        long firstMessageMs = endpoints.liveness.isCrowded() ? Times.CROWDED_SILENCE_MS : Times.WATCH_FIRST_MESSAGE_MS;
+        return advance(current, current.take(Math.min(rounds * firstMessageMs, Times.WATCH_SILENCE_MS)));
       } catch (InterruptedException error) {
         disconnect();
         throw error;
