@@ -93,6 +93,11 @@ export class TcpProxy {
     this.#silent = true;
   }
 
+  /** Drops all further bytes of the open connections, and their ends, for good. New connections are not affected. */
+  swallow(): void {
+    for (const pump of this.#pumps) pump.drops = true;
+  }
+
   /** Blocks each direction of a connection once it has carried `bytes`, until {@link heal}. */
   choke(bytes: number): void {
     this.#chokeBytes = bytes;
@@ -212,6 +217,8 @@ function contains(chunk: Buffer, text: string): boolean {
 class Pump {
   /** The number of bytes read from the sender so far. */
   carried = 0;
+  /** Whether every delivery is discarded. */
+  drops = false;
   readonly #from: Socket;
   readonly #blocked: () => boolean;
   readonly #delayMs: () => number;
@@ -273,6 +280,7 @@ class Pump {
   }
 
   #deliver(step: () => void): void {
+    if (this.drops) return;
     if (this.#blocked()) this.#hold(step);
     else step();
   }

@@ -315,7 +315,7 @@ it('every client keeps its lease and its watch through new service-account token
   await withEveryClient(context, subjects, serviceAccounts);
 });
 
-it('every client keeps the pace of a node with many clients', async (context) => {
+it('every client spares a node with many clients, but leaves a dead connection', async (context) => {
   context.skip(OTHERS.length > 0, 'the scenario needs liveness checks');
   await withEveryClient(context, subjects, largeFleet);
 });

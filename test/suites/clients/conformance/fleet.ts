@@ -1,12 +1,15 @@
-/** The scenario of a client among many others. */
+/** The scenarios of a client among many others. */
 import { once } from 'node:events';
 import { request } from 'node:http';
+import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
 import { POLL_TIMEOUT_MS } from '../../../../src/base/protocol-times.js';
 import { connect } from '../../../../src/client/index.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { granted } from './adapter.js';
+import { keepsSlowConnections, renewsPastDeadConnections, waitsPastDeadConnections } from './fleet-connections.js';
 import { HOUR } from './long-calls.js';
 import { Stage, type Subject } from './stage.js';
 
@@ -14,7 +17,7 @@ import { Stage, type Subject } from './stage.js';
 const WATCHES = 300;
 const WAITERS = 900;
 
-/** A waiter sends neither a check nor a poll for longer than it ever would alone. It also outlasts a reconnection. */
+/** The scenarios share one crowded cluster. Each client runs them with three endpoints, and with a single one. */
 export async function largeFleet(subjects: readonly Subject[]): Promise<void> {
   await using cluster = await ProcessCluster.started();
   await using crowd = connect({ endpoints: cluster.endpoints });
@@ -24,26 +27,53 @@ export async function largeFleet(subjects: readonly Subject[]): Promise<void> {
   for (const { apiAddress } of cluster.nodes)
     await Promise.all(Array.from({ length: WATCHES }, () => watchAt(apiAddress)));
 
-  await Promise.all(
-    subjects.map(async (subject) => {
-      await using stage = await Stage.start(cluster, subject);
-      const { adapter, observer, links, domain } = stage;
-      const rival = await observer.acquire(domain, HOUR);
-      const waiting = adapter.send('acquire', { domain, ...HOUR });
-      await stage.untilQueued();
-      let quietSince = performance.now();
-      for (const link of links) link.lookFor(domain);
-      await until(`${subject.command.join(' ')} to slow down`, async () => {
-        await sleep(100);
-        if (links.some((link) => link.hasCarried)) quietSince = performance.now();
-        for (const link of links) link.hasCarried = false;
-        return performance.now() - quietSince > POLL_TIMEOUT_MS;
-      });
-      for (const link of links) link.reset();
-      await rival.release();
-      await granted(waiting);
-    }),
-  );
+  const runs: { stage: Stage; balanced: boolean; name: string }[] = [];
+  try {
+    // The start of one adapter must not slow down the scenario of another.
+    for (const subject of subjects)
+      for (const balanced of [false, true]) {
+        const program = subject.command.slice(-2).map((word) => basename(word));
+        const name = `${program.join(' ')} with ${balanced ? 'one endpoint' : 'three endpoints'}`;
+        runs.push({ stage: await Stage.start(cluster, subject, { balanced }), balanced, name });
+      }
+    const failures: string[] = [];
+    await Promise.all(
+      runs.map(({ stage, balanced, name }) =>
+        inCrowd(stage, balanced).catch((error: unknown) => failures.push(`${name}: ${String(error)}`)),
+      ),
+    );
+    expect(failures).toEqual([]);
+  } finally {
+    await Promise.all(runs.map(({ stage }) => stage[Symbol.asyncDispose]()));
+  }
+}
+
+async function inCrowd(stage: Stage, balanced: boolean): Promise<void> {
+  await keepsSlowConnections(stage, balanced);
+  await renewsPastDeadConnections(stage);
+  await waitsPastDeadConnections(stage);
+  // A client with one endpoint makes no checks.
+  if (!balanced) await keepsPace(stage);
+}
+
+/** A waiter sends neither a check nor a poll for longer than it ever would alone. It also outlasts a reconnection. */
+async function keepsPace(stage: Stage): Promise<void> {
+  const { adapter, observer, links, domain } = stage;
+  for (const link of links) link.reset();
+  const rival = await observer.acquire(domain, HOUR);
+  const waiting = adapter.send('acquire', { domain, ...HOUR });
+  await stage.untilQueued();
+  let quietSince = performance.now();
+  for (const link of links) link.lookFor(domain);
+  await until('the waiter to slow down', async () => {
+    await sleep(100);
+    if (links.some((link) => link.hasCarried)) quietSince = performance.now();
+    for (const link of links) link.hasCarried = false;
+    return performance.now() - quietSince > POLL_TIMEOUT_MS;
+  });
+  for (const link of links) link.reset();
+  await rival.release();
+  await granted(waiting);
 }
 
 /** Opens a watch that ends with its node. */
