@@ -44,6 +44,7 @@ func newClient(s settings, now clock) *Client {
 	c := &Client{transport: t, renewer: newRenewer(t)}
 	c.open, c.refuseCalls = context.WithCancelCause(context.Background())
 	c.connected, c.disconnect = context.WithCancelCause(context.Background())
+	t.onIdleStreamEnd = c.renewer.hasten
 	t.liveness.connected = c.connected
 	c.lifeline = &lifeline{transport: t, renewer: c.renewer, connected: c.connected, linger: times.LifelineLinger}
 	if s.bearerCallback != nil {

@@ -120,7 +120,7 @@ func (o *observer) follow(ctx context.Context, c *Client) error {
 		return nil
 	}
 	request := pb.WatchRequest{Prefix: o.domain, StartRevision: state.Header.Revision + 1}
-	failure := c.transport.watch(ctx, c.transport.endpoints.choose(), request, func(message *pb.WatchResponse) bool {
+	failure := c.transport.watch(ctx, c.transport.endpoints.choose(reads), request, func(message *pb.WatchResponse) bool {
 		if message.Compacted != nil || message.Header.Incarnation != state.Header.Incarnation {
 			return false
 		}

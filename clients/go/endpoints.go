@@ -28,6 +28,8 @@ type endpoint struct {
 	silences atomic.Uint32
 	// renewingSince is the start of the first overdue renewal since the last response to any renewal.
 	renewingSince atomic.Pointer[time.Time]
+	// lackedLeader is true after a NO_LEADER in a large fleet, until a response names a leader.
+	lackedLeader atomic.Bool
 	// identifying is the probe in flight that learns the endpoint's cluster.
 	identifying atomic.Pointer[identification]
 
@@ -65,7 +67,8 @@ func newEndpoints(t *transport) *endpoints {
 	limits := maxUnary
 	limits[polls] = t.maxLongPolls
 	for _, address := range t.addresses {
-		each := &endpoint{address: address, pipeline: pipeline{transport: t, address: address}}
+		each := &endpoint{address: address}
+		each.pipeline.transport, each.pipeline.endpoint = t, each
 		each.health.open = map[*context.CancelCauseFunc]any{}
 		each.dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return t.dialInTurn(ctx, address, each.silences.Load())
@@ -80,9 +83,10 @@ func newEndpoints(t *transport) *endpoints {
 	return set
 }
 
-// choose prefers the leader, then an endpoint that may be the leader, then the one that was used last. If all are being
-// avoided, it returns the one whose time ends first. In a large fleet, the leader is no better than the others.
-func (s *endpoints) choose() *endpoint {
+// choose prefers the leader, then an endpoint that may be the leader, then one whose stream works, and then the one that
+// was used last. If all are being avoided, it returns the one whose time ends first. In a large fleet, the leader is no
+// better than the others. A renewal opens no connection only to follow the leader.
+func (s *endpoints) choose(l lane) *endpoint {
 	stays := s.liveness.isCrowded()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,11 +96,24 @@ func (s *endpoints) choose() *endpoint {
 		leaderKnown = leaderKnown || each.node == s.leader
 	}
 	rank := func(each *endpoint) time.Duration {
-		switch {
-		case each.avoidUntil.After(now):
+		if each.avoidUntil.After(now) {
 			return each.avoidUntil.Sub(now)
-		case stays:
-		case s.leader != "" && each.node == s.leader, !leaderKnown && each.node == "":
+		}
+		mayLead := (s.leader != "" && each.node == s.leader) || (!leaderKnown && each.node == "")
+		followsLeader := mayLead && !stays
+		hasStream := each.pipeline.hasStream()
+		streamWorks := hasStream && each.avoidUntil.IsZero()
+		// A whole attempt elsewhere has passed since its failure.
+		mayWorkAgain := hasStream && stays && now.Sub(each.avoidUntil) >= times.FirstAttempt
+		switch {
+		case streamWorks && followsLeader:
+			return -4
+		case streamWorks && l == renewals:
+			// The fleet may have grown since the last header. A busy node serves a stream long before it accepts another.
+			return -3
+		case followsLeader:
+			return -2
+		case streamWorks, mayWorkAgain && l == renewals:
 			return -1
 		}
 		return 0

@@ -94,7 +94,7 @@ func (w *watcher) run(ctx context.Context) error {
 	t, all := w.transport, w.transport.endpoints.all
 	failures, since := failedAttempts{latest: map[*endpoint]*Error{}}, time.Now()
 	var gap *Error
-	for turn := slices.Index(all, t.endpoints.choose()); ctx.Err() == nil; turn++ {
+	for turn := slices.Index(all, t.endpoints.choose(reads)); ctx.Err() == nil; turn++ {
 		to := all[turn%len(all)]
 		worked, failure := w.attempt(ctx, to)
 		if failure == nil {

@@ -49,13 +49,20 @@ type identification struct {
 	failure *Error
 }
 
-// identify learns the cluster of an endpoint. Cancelling an HTTP/1.1 request closes its connection. In a large fleet,
-// the probe therefore outlives a caller's timeout, and the next caller waits for the same probe.
+// sharesProbes reports whether a probe outlives its caller's timeout, so that the next caller can wait for it.
+// Cancelling an HTTP/1.1 request closes its connection, and a large fleet would then dial faster than the nodes accept.
+// Before the first header, any client may belong to one. With one endpoint, only a new connection leaves a frozen node.
+func (t *transport) sharesProbes() bool {
+	mayBeCrowded := t.endpoints.seenRevision() == 0 || t.liveness.isCrowded()
+	return mayBeCrowded && len(t.addresses) > 1 && !t.inBubble
+}
+
+// identify learns the cluster of an endpoint.
 func (t *transport) identify(ctx context.Context, at *endpoint, domain string, timeout time.Duration) *Error {
-	if !t.liveness.isCrowded() {
+	if !t.sharesProbes() {
 		return t.sendProbe(ctx, at, domain, timeout)
 	}
-	shared := t.sharedProbe(at, domain, max(timeout, times.CrowdedSilence))
+	shared := t.sharedProbe(at, domain, timeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, silence(timeout))
 	defer cancel()
 	select {
@@ -83,7 +90,7 @@ func (t *transport) sharedProbe(at *endpoint, domain string, timeout time.Durati
 		}
 	}
 	go func() {
-		started.failure = t.sendProbe(t.liveness.connected, at, domain, timeout)
+		started.failure = t.sendProbe(t.liveness.connected, at, domain, max(timeout, backlogTimeout))
 		at.identifying.Store(nil)
 		close(started.done)
 	}()

@@ -24,7 +24,7 @@ var errNoStream = errors.New("the endpoint has no stream")
 // an empty one. A program that makes one call at a time therefore has one stream.
 type pipeline struct {
 	transport *transport
-	address   string
+	endpoint  *endpoint
 
 	// mu also guards the streams.
 	mu sync.Mutex
@@ -106,6 +106,19 @@ func (p *pipeline) fallBackUnlessProven() {
 	if !p.proven && slices.ContainsFunc(p.streams, func(s *stream) bool { return s.dialed }) {
 		p.upgradeFailed()
 	}
+}
+
+// isUpgrading reports whether the lane's operations wait for a handshake.
+func (p *pipeline) isUpgrading(l lane) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.fallback && slices.ContainsFunc(p.streams, func(s *stream) bool { return s.lane == l && !s.upgraded })
+}
+
+func (p *pipeline) hasStream() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.streams, func(s *stream) bool { return s.upgraded })
 }
 
 func (p *pipeline) hasFallenBack() bool {

@@ -27,13 +27,19 @@ func (x *exchange) needsNewConnection(failure *Error, inARow int) bool {
 			return false
 		}
 		fallthrough
-	case "NO_LEADER", "TOO_MANY_HELD_CALLS", "NODE_BEHIND":
-		// An election gives these errors to a whole fleet at once.
+	case "NO_LEADER", "TOO_MANY_HELD_CALLS", "NODE_BEHIND", "NOT_FORMED":
+		// An election or a restart gives these errors to a whole fleet at once.
 		return len(x.addresses) == 1 || x.liveness.spread() == 0
-	case "SHUTTING_DOWN", "NOT_FORMED", "KEYS_UNAVAILABLE":
+	case "SHUTTING_DOWN", "KEYS_UNAVAILABLE":
 		return true
 	}
 	return false
+}
+
+// awaitsUpgrades reports whether a slow upgrade means a busy node, and not a proxy without WebSockets. Another handshake
+// would then only queue behind it, so even a renewal relies on the other endpoints.
+func (t *transport) awaitsUpgrades() bool {
+	return len(t.addresses) > 1 && t.hasStreamed.Load() && t.liveness.isCrowded()
 }
 
 // upgradePatience returns how long calls wait for an endpoint's first upgrade before they become unary.
@@ -64,7 +70,10 @@ func (x *exchange) whenOverdue(r *rpc, then func()) (stop func() bool) {
 // leaveSilentRenewals precedes each renewal, because an overdue one has not timed out.
 func (t *transport) leaveSilentRenewals(at *endpoint) {
 	since := at.renewingSince.Load()
-	if since != nil && time.Since(*since) >= times.ConnectionSilence && at.renewingSince.CompareAndSwap(since, nil) {
+	if since == nil || (t.awaitsUpgrades() && at.pipeline.isUpgrading(renewals)) {
+		return
+	}
+	if time.Since(*since) >= times.ConnectionSilence && at.renewingSince.CompareAndSwap(since, nil) {
 		at.silences.Add(1)
 		at.pipeline.fallBackUnlessProven()
 		t.reconnect(at, renewals, at.renewalPool.Load())

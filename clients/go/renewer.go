@@ -18,6 +18,9 @@ const (
 	maxSplitAgain = 32
 	// An overdue attempt stays open until it has taken lateFactor times as long.
 	lateFactor = 5
+	// hasten moves the renewals of the next hastenWindow into the next hastenSpread.
+	hastenWindow = 5 * time.Second
+	hastenSpread = time.Second
 )
 
 // renewal is the schedule of one lease. The mutex of [renewer] guards it.
@@ -115,6 +118,20 @@ func (r *renewer) lifelineResumed() {
 		each.renewBy(now)
 		r.wakeBy(now)
 	})
+}
+
+// hasten starts the next renewals early, because they need a new connection, for which a large fleet may queue.
+func (r *renewer) hasten() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.transport.now()
+	at := now + jitter(hastenSpread)
+	for _, each := range r.renewals {
+		if each.due <= now+hastenWindow {
+			each.earliest, each.due = min(each.earliest, at), min(each.due, at)
+			r.wakeBy(each.due)
+		}
+	}
 }
 
 func (r *renewer) eachWithGrace(visit func(*renewal)) {
@@ -241,9 +258,14 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 
 // dueAfter allows for the duration of the last renewal, so that a slow cluster gets no extra calls.
 func (r *renewer) dueAfter(ttl time.Duration) time.Duration {
+	usual := r.transport.attemptTimeout(ttl)
+	// This client keeps no spare connections. In a large fleet, a slow election must not make every holder open one.
+	if r.transport.awaitsUpgrades() {
+		usual = max(usual, min(2*usual, ttl/4))
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return max(r.transport.attemptTimeout(ttl), min(r.lastTook*3/2, ttl/3))
+	return max(usual, min(r.lastTook*3/2, ttl/3))
 }
 
 // retry needs the mutex.

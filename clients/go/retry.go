@@ -60,12 +60,15 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 		if count >= len(t.endpoints.all) {
 			delay = max(failure.retryDelay, times.RoundPause)
 		}
-		// All waiters of a node fail together. The spread ends within the poll's own timeout, so the position is kept.
+		// All waiters of a node fail together. They leave the first half of the slack to the holders.
+		// The delay ends within the poll's own timeout, so the position is kept.
 		var spread time.Duration
-		if count == 1 {
+		// In a rolling restart, the next node may stop during the retry.
+		wasDropped := failure.Code == CodeUnreachable || failure.Code == "SHUTTING_DOWN"
+		if count == 1 || (wasDropped && time.Since(started) >= times.FirstAttempt) {
 			pollLeft := r.timeout - time.Since(started)
-			longest := min(limits.slack, pollLeft, time.Until(r.deadline)/2)
-			spread = jitter(max(longest, 0))
+			wanted := limits.slack - jitter(limits.slack/2)
+			spread = max(min(wanted, pollLeft, time.Until(r.deadline)/2), 0)
 		}
 		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(r.deadline) < delay+times.MinAttempt {
 			return result, t.withNextStep(failures.summary())

@@ -185,7 +185,9 @@ func (s *stream) timeOut(op *operation, now time.Time) {
 		s.silentSince = op.deadline.Add(-op.timeout)
 	}
 	op.outcome.silence = now.Sub(s.silentSince)
-	isNodeBusy := op.outcome.silence < times.CrowdedSilence && s.owner.transport.liveness.isCrowded()
+	t := s.owner.transport
+	isBrief := op.outcome.silence < times.CrowdedSilence
+	isNodeBusy := (isBrief && t.liveness.isCrowded()) || (!s.upgraded && t.awaitsUpgrades())
 	// A proxy may accept the upgrade and then forward nothing.
 	if s.dialed && s.lastResults == 0 && !isNodeBusy {
 		s.owner.upgradeFailed()
@@ -196,7 +198,9 @@ func (s *stream) timeOut(op *operation, now time.Time) {
 // run is the life of the stream.
 func (s *stream) run(ctx context.Context, pool *http.Transport) {
 	err := s.serve(ctx, pool)
+	var wasIdle bool
 	s.locked(func() {
+		wasIdle = s.upgraded && s.callers == 0 && !s.retired
 		// A failed dial says nothing about upgrades, and neither does the client's own close.
 		if s.dialed && ctx.Err() == nil && s.lastResults == 0 {
 			s.owner.upgradeFailed()
@@ -205,6 +209,11 @@ func (s *stream) run(ctx context.Context, pool *http.Transport) {
 		s.failAll(err)
 		s.expiry.Stop()
 	})
+	// No call has seen this end. The next renewal of each holder would otherwise dial a node that is stopping.
+	if t := s.owner.transport; wasIdle && t.liveness.isCrowded() {
+		t.endpoints.failed(s.owner.endpoint, CodeUnreachable)
+		t.onIdleStreamEnd()
+	}
 }
 
 // serve returns the error for the operations that are open when the connection ends.
@@ -220,7 +229,16 @@ func (s *stream) serve(ctx context.Context, pool *http.Transport) error {
 		return err
 	}
 	context.AfterFunc(ctx, socket.Close)
-	s.locked(func() { s.upgraded, s.owner.fallback = true, false })
+	s.locked(func() {
+		s.upgraded, s.owner.fallback = true, false
+		// The time of the handshake is no silence of the stream.
+		if s.callers > 0 {
+			s.silentSince = time.Now()
+		}
+		if s.lane == renewals && s.owner.transport.awaitsUpgrades() {
+			s.owner.endpoint.renewingSince.Store(nil)
+		}
+	})
 	go s.write(ctx, socket)
 	return s.read(socket)
 }
@@ -246,11 +264,15 @@ func (s *stream) upgrade(ctx context.Context, pool *http.Transport) (*websocket.
 		GetConn: func(string) { s.locked(func() { s.dialed = false }) },
 		GotConn: func(httptrace.GotConnInfo) {
 			s.locked(func() { s.dialed = true })
+			if t.awaitsUpgrades() {
+				giveUp.Reset(backlogTimeout)
+				return
+			}
 			slow.Reset(t.upgradePatience())
 			giveUp.Reset(dialTimeout)
 		},
 	})
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.url(s.owner.address, "Pipeline"), nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.url(s.owner.endpoint.address, "Pipeline"), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -328,6 +350,7 @@ func (s *stream) deliver(message *pb.PipelineResponse) {
 	defer s.owner.mu.Unlock()
 	s.lastResults, s.silentSince = len(message.Results), time.Time{}
 	s.owner.proven, s.owner.pause = true, 0
+	s.owner.transport.hasStreamed.Store(true)
 	for _, result := range message.Results {
 		if op := s.open[result.ID]; op != nil {
 			body, err := responseOf(&result, message.Header)

@@ -31,6 +31,10 @@ type transport struct {
 	// surveying is a lock whose wait a context can end.
 	surveying chan struct{}
 	agreed    atomic.Bool
+	// onIdleStreamEnd is called when a node of a large fleet has closed a stream without open calls.
+	onIdleStreamEnd func()
+	// hasStreamed is true once a stream to any endpoint has delivered a result.
+	hasStreamed atomic.Bool
 	// warnedOfTurns is true once the client has logged that its waiters take turns.
 	warnedOfTurns atomic.Bool
 }
@@ -108,7 +112,7 @@ func attempt[R response](ctx context.Context, t *transport, r *rpc) (reply[R], *
 		defer t.joins.leaveWithin(joinTime)()
 	}
 	for {
-		to := t.endpoints.choose()
+		to := t.endpoints.choose(r.lane)
 		if result, failure := attemptAt[R](ctx, t, to, r); failure != errChooseAgain {
 			return result, to, failure
 		}
@@ -126,6 +130,13 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 		if failure := t.identify(ctx, to, acquire.Domain, r.timeLeft()); failure != nil {
 			return reply[R]{}, failure
 		}
+	}
+	if get, ok := r.request.(*pb.GetRequest); ok && r.lane == probes && t.sharesProbes() {
+		// The probe of an earlier attempt may have got the header since.
+		if t.endpoints.seenRevision() > 0 {
+			return reply[R]{}, nil
+		}
+		return reply[R]{}, t.identify(ctx, to, get.Domain, r.timeLeft())
 	}
 	if r.lane == renewals {
 		t.leaveSilentRenewals(to)
@@ -171,7 +182,7 @@ func unary[R response](ctx context.Context, t *transport, to *endpoint, r *rpc) 
 	case r.lane == probes && t.endpoints.seenRevision() > 0 && t.endpoints.isOwn(to):
 		// An earlier probe has got the header.
 		return result, nil
-	case t.endpoints.choose() != to, t.mayStream(r) && !to.pipeline.hasFallenBack():
+	case t.endpoints.choose(r.lane) != to, t.mayStream(r) && !to.pipeline.hasFallenBack():
 		return result, errChooseAgain
 	}
 	timeout := r.timeLeft()
@@ -237,6 +248,9 @@ func checkHeader[R response](x *exchange, body *R) *Error {
 	if x.lane == renewals {
 		x.to.renewingSince.Store(nil)
 	}
+	if (*body).GetHeader().LeaderID != "" {
+		x.to.lackedLeader.Store(false)
+	}
 	failure := x.endpoints.succeeded(x.to, (*body).GetHeader())
 	if failure == nil {
 		x.liveness.heard(x.to, (*body).GetHeader())
@@ -260,6 +274,10 @@ func (x *exchange) fail(failure *Error) *Error {
 	}
 	// A healthy node can miss a short timeout. If all waiters then reconnected, many would lose their queue positions.
 	if x.hurried && (failure.Code == "NO_LEADER" || failure.Code == codeTimedOut) {
+		return failure
+	}
+	// An election gives this error to a whole fleet, which would dial the other nodes. An isolated node repeats it.
+	if failure.Code == "NO_LEADER" && x.awaitsUpgrades() && !x.to.lackedLeader.Swap(true) {
 		return failure
 	}
 	inARow := x.endpoints.failed(x.to, failure.Code)

@@ -106,7 +106,7 @@ export const MAX_LEASE_ATTEMPT_MS = 2_000;
 export const RENEW_BACKOFF_MS = 50;
 export const MAX_RENEW_BACKOFF_MS = 1_000;
 /** Timers stop during a suspend, so a holder reads its clocks at least this often. */
-export const CLOCK_CHECK_MS = { typescript: 1_000, python: 1_000, go: 1_000, java: 1_000 } as const;
+export const CLOCK_CHECK_MS = 1_000;
 /** How long a close waits for work. Renewals have ended by then, and a 3 s lease has about this much time left. */
 export const CLOSE_WORK_MS = 2_000;
 /** How long a close waits for releases and withdrawals. */

@@ -341,7 +341,7 @@ export class Renewer {
       if (tracked.state.type !== 'held' && tracked.state.type !== 'jeopardy') continue;
       delayMs = Math.min(
         delayMs,
-        CLOCK_CHECK_MS.typescript,
+        CLOCK_CHECK_MS,
         tracked.ttlMs / CHECKS_PER_TTL,
         tracked.hungAtMs - now.monotonicMs,
         leftMs(tracked.state.sentAt, tracked.ttlMs, now),

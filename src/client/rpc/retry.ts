@@ -171,10 +171,12 @@ export class Transport {
       if (wasSlow && !wasLongPoll) {
         run.attemptMs = Math.min(run.attemptMs * 2, MAX_ATTEMPT_MS);
       }
-      // All waiters of a node fail together. The delay ends within the poll's own timeout, so the position is kept.
-      const spreadMs = run.attempts === 1 ? Math.min(run.slackMs, limitMs - tookMs) : 0;
+      // All waiters of a node fail together. They leave the first half of the slack to the holders.
+      // The delay ends within the poll's own timeout, so the position is kept.
       const pauseMs = this.#pauseMs(verdict.delayMs, run.attempts);
-      const jitterMs = spreadMs > 0 ? spreadMs * this.#ports.random() : 0;
+      const isSpread = run.attempts === 1 && run.slackMs > 0;
+      const spreadMs = isSpread ? (run.slackMs * (1 + this.#ports.random())) / 2 : 0;
+      const jitterMs = Math.min(spreadMs, Math.max(0, limitMs - tookMs));
       this.#retry(run, pauseMs + jitterMs, failures.withOutcome(failures.mostInformative(error)));
     });
   }

@@ -1624,7 +1624,7 @@ export const OPENAPI: object = {
           },
           slackMs: {
             description:
-              'Nonzero only among hundreds of waiters, and at most min(ttl_ms, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for a random part of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it needs the request header "Fencepost-Pace: true".',
+              'Nonzero only among hundreds of waiters, and at most min(ttl_ms, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for half to all of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it needs the request header "Fencepost-Pace: true".',
             type: 'integer',
             format: 'int64',
             minimum: 0,

@@ -336,8 +336,8 @@ describe('in a large fleet', () => {
   });
 
   test.for([
-    { failsAtMs: 1_000, delayMs: 3_000 },
-    { failsAtMs: 9_000, delayMs: 500 },
+    { failsAtMs: 1_000, delayMs: 4_500 },
+    { failsAtMs: 9_000, delayMs: 1_000 },
   ])('a poll that fails after $failsAtMs ms is retried within its slack and its timeout', async (row) => {
     const { time, net, transport } = setUp();
     time.randomValue = 0.5;

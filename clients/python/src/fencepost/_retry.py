@@ -161,8 +161,10 @@ class Transport:
                 if slack and attempts == 1:
                     # The choice is made now, because the failed endpoint is no longer avoided after the delay.
                     self._choose()
-                    # All waiters of a node fail together. A delay within the poll's own timeout keeps the position.
-                    await spread(min(slack, started_at + allowed - _clock.now()))
+                    # All waiters of a node fail together. They leave the first half of the slack to the holders.
+                    # The delay ends within the poll's own timeout, so the position is kept.
+                    poll_left = started_at + allowed - _clock.now()
+                    await asyncio.sleep(min(slack * random.uniform(0.5, 1), poll_left))
                 await pause(delay)
                 if _clock.now() + _times.MIN_ATTEMPT < ends_at:
                     continue

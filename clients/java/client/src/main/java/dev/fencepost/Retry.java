@@ -63,8 +63,10 @@ final class Retry {
         else if (Clock.ms() - startedAt >= limitMs / 2) limitMs = Math.min(2 * limitMs, Times.MAX_ATTEMPT_MS);
         // The choice is made now, because the failed endpoint is no longer avoided after the delay.
         if (slackMs > 0) endpoints.choose();
-        // All waiters of a node fail together. A delay within the poll's own timeout keeps the position.
-        if (attempts == 1) scope.spread(Math.min(slackMs, startedAt + allowedMs - Clock.ms()));
+        // All waiters of a node fail together. They leave the first half of the slack to the holders.
+        // The delay ends within the poll's own timeout, so the position is kept.
+        long pollLeftMs = startedAt + allowedMs - Clock.ms();
+        if (attempts == 1 && slackMs > 0) scope.sleep(Math.min(Clock.jitter(slackMs), pollLeftMs));
         long delayMs = delayMs(error, attempts);
         if (Clock.ms() + delayMs + Times.MIN_ATTEMPT_MS >= endsAt) throw reported.withOutcome(unknown);
         scope.pause(delayMs);

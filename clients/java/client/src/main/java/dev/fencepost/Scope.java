@@ -38,6 +38,10 @@ final class Scope {
     if (ms > 0) await(new CompletableFuture<>(), ThreadLocalRandom.current().nextLong(ms));
   }
 
+  void sleep(long ms) throws InterruptedException {
+    if (ms > 0) await(new CompletableFuture<>(), ms);
+  }
+
   void requireOpen() {
     if (closed) throw FencepostException.closed();
   }
