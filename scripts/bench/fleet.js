@@ -8,7 +8,7 @@ import { until } from './processes.js';
 
 /** A client has several sockets, and a process has a limit of open files. */
 const MEMBERS_PER_PROCESS = 1_000;
-/** A real fleet starts over some time too. A new client makes up to four connections, each with its handshake. */
+/** A real fleet starts over some time too. A new client makes a handshake with each node. */
 const JOIN_INTERVAL_MS = { plain: 5, tls: 20 };
 const FAST_JOINS_PER_SECOND = 400;
 

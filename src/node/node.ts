@@ -47,6 +47,7 @@ import { addConnectionMetrics } from './connection-metrics.js';
 import { Monitor } from '../monitoring/monitor.js';
 import { type NodePorts, systemPorts } from './ports.js';
 import { watchReplacement } from './replacement-watch.js';
+import { yieldingToAccepts } from './schedule-turn.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from '../credentials/tls/node-tls.js';
 
@@ -341,6 +342,10 @@ export class Node {
     };
     const now = (): number => this.#ports.time().nowMs;
     const ticker = startTicker(replica, { now, dispatch, fired: this.#monitor.loopDelay });
+    const scheduleTurn = yieldingToAccepts(
+      () => this.#server.accepted(),
+      () => performance.now(),
+    );
     const executor = createExecutor(traced(ticker.replica, this.#log), {
       store,
       peers: this.#transport,
@@ -349,7 +354,7 @@ export class Node {
       watchers: this.#watches,
       schedule: (turn) => {
         this.#turnAt = performance.now();
-        setImmediate(turn);
+        scheduleTurn(turn);
       },
       observer: {
         log: ({ level, message, fields, detail }) => {

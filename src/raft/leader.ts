@@ -40,13 +40,14 @@ export function becomeLeader(raft: Raft): void {
 
 /**
  * Advances the leader's timers and sends heartbeats. Check-quorum: the leader steps down if it has not heard from a
- * quorum within the minimum election timeout. A leader that can send but not receive would otherwise block elections.
+ * quorum within `quorumTimeouts` minimum election timeouts. A leader that can send but not receive would otherwise
+ * block elections.
  */
-export function tickLeader(raft: Raft, leader: LeaderState): void {
+export function tickLeader(raft: Raft, leader: LeaderState, quorumTimeouts: number): void {
   const { electionMinTicks, heartbeatTicks } = raft.options;
   const heard = quorumHeardAt(raft, leader);
   assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, after the current tick ${raft.ticks}`);
-  if (raft.ticks - heard >= electionMinTicks) {
+  if (raft.ticks - heard >= quorumTimeouts * electionMinTicks) {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
   }

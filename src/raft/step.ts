@@ -34,7 +34,7 @@ function dispatch(raft: Raft, input: Input): void {
   switch (input.type) {
     case 'tick':
       raft.ticks++;
-      if (raft.role.type === 'leader') tickLeader(raft, raft.role);
+      if (raft.role.type === 'leader') tickLeader(raft, raft.role, input.quorumTimeouts ?? 1);
       else tickElection(raft);
       return;
     case 'message':

@@ -236,7 +236,8 @@ export type Rejection =
 
 /** The inputs of the core. */
 export type Input =
-  | { readonly type: 'tick' }
+  /** A leader waits for its quorum for `quorumTimeouts` minimum election timeouts, by default for one. */
+  | { readonly type: 'tick'; readonly quorumTimeouts?: number }
   | { readonly type: 'message'; readonly message: Message }
   | {
       readonly type: 'propose';

@@ -9,8 +9,8 @@ import { applyUpTo, restore } from './apply.js';
 import { createContext } from './create-context.js';
 import { alarmRolledBack } from './health/alarms.js';
 import { recordDiskFree } from './health/disk-space.js';
-import { reportServing, resign, startStopping, stopWhenIdle } from './health/serving.js';
-import { watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
+import { reportServing, startStopping, stopWhenIdle } from './health/serving.js';
+import { quorumTimeouts, watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
 import { serveWaiting } from './leader/dispatch.js';
 import { roundConfirmed } from './leader/propose.js';
@@ -19,7 +19,7 @@ import { resumeCalls } from './leader/tick.js';
 import { finishLeaderStep, syncLeadership } from './leadership.js';
 import { handleIdentified } from './membership/change.js';
 import { listedMembers, reportMembers } from './membership/current.js';
-import { transferAborted } from './membership/leader-transfer.js';
+import { transferAborted, resign } from './membership/leader-transfer.js';
 import { updateMemoryLimits } from './memory/quota.js';
 import type { Meter } from './metrics.js';
 import { PARTS } from './parts.js';
@@ -208,7 +208,8 @@ function tick(context: Context): void {
     ticks === MAX_TICKS_AT_ONCE
       ? time.nowMs
       : (context.lastTickAt ?? time.nowMs - options.tickMs) + ticks * options.tickMs;
-  for (let i = 0; i < ticks; i++) handle(context, step(context.raft, { type: 'tick' }));
+  const input = { type: 'tick', quorumTimeouts: quorumTimeouts(context) } as const;
+  for (let i = 0; i < ticks; i++) handle(context, step(context.raft, input));
   for (const part of PARTS) part.tick?.(context, handle);
 }
 

@@ -26,6 +26,8 @@ export interface ClientServer {
   listen(): Promise<number>;
   /** Sets the status that `grpc.health.v1` reports for the node and the lease service. */
   setServing(serving: boolean): void;
+  /** Returns the number of connections that both ports have accepted so far. */
+  accepted(): number;
   /** Whether the clients are too many to move to other nodes at once. */
   isCrowded(): boolean;
   /** Refuses new connections, sends the clients away within a few seconds, and then calls `done`. */
@@ -72,6 +74,7 @@ export function createClientServer(
       return apiListener;
     },
     listen: () => listener.listen(),
+    accepted: () => listener.accepted + (apiListener?.accepted ?? 0),
     isCrowded: () => admission.fleetPace.isCrowded,
     dismissClients: (done) => {
       listener.stopAccepting();

@@ -5,8 +5,11 @@ import type { ConnectionPool } from '../base/connection-pool.js';
 import type { Connection } from './admission/account.js';
 import type { Admission } from './admission/admission.js';
 
-/** A fleet reconnects in a burst, and a full backlog delays a connection by seconds. Linux caps this at `somaxconn`. */
-const ACCEPT_BACKLOG = 65_535;
+/**
+ * The connections that may wait in the kernel. A slow node gets through these in a few seconds. With more, it would serve only
+ * connections whose clients have given up and dialled again. TCP itself repeats an attempt that finds the backlog full.
+ */
+const ACCEPT_BACKLOG = 1_024;
 
 type SocketHandler = (socket: Socket) => void;
 
@@ -39,6 +42,8 @@ export interface ListenerOptions {
 
 /** Accepts the TCP connections of a port itself, so that the pool and TLS come before the protocol. */
 export class Listener {
+  /** The number of connections so far. */
+  accepted = 0;
   readonly #port: Port;
   readonly #address: string;
   readonly #options: ListenerOptions;
@@ -63,6 +68,7 @@ export class Listener {
     const accept = tls?.acceptor(inject, port.protocol) ?? inject;
     this.#listener.on('connection', (socket) => {
       if (!pool.admit(socket)) return;
+      this.accepted++;
       const key = addressesOf(socket);
       accepted.set(key, socket);
       socket.once('close', () => {

@@ -23,11 +23,6 @@ export function reportServing(context: Context): void {
   context.out.push({ type: 'serving', serving, leader });
 }
 
-/** Transfers leadership ahead of the shutdown, which tries again if this node still leads. */
-export function resign(context: Context): void {
-  if (context.leadership !== undefined) transferBeforeStop(context, context.leadership, () => undefined);
-}
-
 /** Begins the shutdown: transfers leadership and ends the watches. */
 export function startStopping(context: Context): void {
   const { health, leadership, time } = context;

@@ -13,6 +13,19 @@ import { clearAlarm, raiseAlarm } from './alarms.js';
 const SLOW_WRITES = 3;
 /** An idle node makes no write that could end the alarm, so it also ends after this time. */
 const SLOW_ALARM_MS = 60_000;
+/** A leader waits for its quorum for one more election timeout with each of this many open calls, up to a limit. */
+const CALLS_PER_QUORUM_TIMEOUT = 1_000;
+const MAX_QUORUM_TIMEOUTS = 8;
+
+/**
+ * Returns for how many election timeouts a leader waits for its quorum. While a member restarts, one busy follower is the
+ * quorum. An election would make it forward all its calls again, and so cause the next one. No safety rule depends on this
+ * time, and a majority that is cut off from the leader elects another as early as always.
+ */
+export function quorumTimeouts({ leadership }: Context): number {
+  const further = Math.floor((leadership?.requests.size ?? 0) / CALLS_PER_QUORUM_TIMEOUT);
+  return Math.min(1 + further, MAX_QUORUM_TIMEOUTS);
+}
 
 /** Records that a write is in flight, unless that is known. */
 export function writeStarted({ health: { watchdog }, time }: Context, name: string): void {

@@ -61,6 +61,11 @@ class OpenRequests {
     return size;
   }
 
+  /** Returns the number of requests that `node` has forwarded. */
+  countFrom(node: NodeId): number {
+    return this.#forwarded.get(node)?.size ?? 0;
+  }
+
   /** Adds a request, or replaces the one with the same origin. */
   add(request: LeaderRequest): void {
     const { origin } = request;

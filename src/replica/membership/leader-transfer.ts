@@ -3,7 +3,7 @@ import { failure } from '../../base/errors.js';
 import type { NodeId } from '../../base/ids.js';
 import { step } from '../../raft/raft.js';
 import type { Member } from '../../raft/types.js';
-import { leaderOf } from '../../raft/view.js';
+import { followers, leaderOf } from '../../raft/view.js';
 import { checkpointBefore } from '../expiry/before-transfer.js';
 import { isStopping } from '../health/state.js';
 import { complete } from '../leader/respond.js';
@@ -81,6 +81,21 @@ export function transferBeforeStop(context: Context, leadership: Leadership, giv
     // The only voter of a cluster has no successor, and a node that has just lost leadership needs none.
     log(context, 'info', 'stopping without transferring leadership', { reason: effect.reason });
     giveUp();
+  });
+}
+
+/**
+ * Transfers leadership while a large fleet leaves this node. The voter with the fewest open calls has the most time to
+ * lead, and has usually been restarted already. If the transfer fails, the shutdown makes another.
+ */
+export function resign(context: Context): void {
+  const { leadership, raft } = context;
+  if (leadership === undefined) return;
+  checkpointBefore(context, leadership, () => {
+    const able = followers(raft).filter(({ voter, active, diskLow }) => voter && active && !diskLow);
+    const callsOf = ({ node }: Member): number => leadership.requests.countFrom(node);
+    const [to] = able.map(({ member }) => member).sort((a, b) => callsOf(a) - callsOf(b));
+    step(raft, { type: 'transfer', to });
   });
 }
 

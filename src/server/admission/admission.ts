@@ -64,7 +64,9 @@ export class Admission {
 
   /** Dismisses all connections within a few seconds, and then calls `done`. The ports must accept no further ones. */
   dismissAll(done: () => void): void {
-    dismissGradually([...this.#connections], this.fleetPace.ms, this.clock, done);
+    const holders = [...this.#connections].filter((connection) => this.fleetPace.hasRenewed(connection));
+    const others = [...this.#connections].filter((connection) => !this.fleetPace.hasRenewed(connection));
+    dismissGradually(holders, others, this.clock, done);
   }
 
   /**

@@ -9,11 +9,18 @@ import type { Clock } from './clock.js';
 /** The error of a long poll or a stream whose connection has had its turn. */
 const DISMISSED = failure('SHUTTING_DOWN', 'this node is stopping; retry the call on another node');
 
-/** The dismissal takes this share of the fleet's pace, which is 2 ms for each client. A TLS handshake costs about that. */
-const PACE_SHARE = 1 / 4;
-/** Docker kills a container 10 s after SIGTERM, and the rest of a shutdown can take 3 s. */
-const MAX_DISMISSAL_MS = 5_000;
+/** The pause after each connection. A holder reconnects soon, whereas waiters add their own random delay. */
+const HOLDER_MS = 5;
+const OTHER_MS = 1;
+/** The shipped units and manifests kill a node 30 s or more after SIGTERM. */
+const MAX_DISMISSAL_MS = 15_000;
 const BATCH_MS = 50;
+/** A node that has fallen behind catches up only this much. Closing connections must not delay the calls of the others. */
+const MAX_BATCH_MS = 200;
+
+interface Dismissible {
+  dismiss(): void;
+}
 
 /** Calls `end` if the connection of `call` has its turn while the call is open. */
 export function whenDismissed(call: IncomingCall, end: (error: Failure) => void): void {
@@ -23,24 +30,29 @@ export function whenDismissed(call: IncomingCall, end: (error: Failure) => void)
   if (unsubscribe !== undefined) call.onClose(unsubscribe);
 }
 
-/** Dismisses all `connections` in batches of equal size, and then calls `done`. */
+/**
+ * Dismisses the connections, and calls `done` after the last one or at the time limit. A holder must reconnect within its
+ * TTL, so its handshake must not queue behind those of the others.
+ */
 export function dismissGradually(
-  connections: readonly { dismiss(): void }[],
-  paceMs: number,
+  holders: readonly Dismissible[],
+  others: readonly Dismissible[],
   clock: Clock,
   done: () => void,
 ): void {
-  const durationMs = Math.min(paceMs * PACE_SHARE, MAX_DISMISSAL_MS);
+  const connections = [...holders, ...others];
   const startMs = clock.nowMs();
-  let dismissed = 0;
-  const nextBatch = (): void => {
-    // The clock decides, so that late timers on a slow host do not prolong the shutdown.
-    const share = Math.min(1, (clock.nowMs() - startMs + BATCH_MS) / durationMs);
-    const due = Math.ceil(share * connections.length);
-    for (const connection of connections.slice(dismissed, due)) connection.dismiss();
-    dismissed = due;
-    if (dismissed === connections.length) done();
-    else clock.after(BATCH_MS, nextBatch);
+  let next = 0;
+  let nextAtMs = startMs;
+  const dismissDue = (): void => {
+    const nowMs = clock.nowMs();
+    nextAtMs = Math.max(nextAtMs, nowMs - MAX_BATCH_MS);
+    for (; next < connections.length && nextAtMs <= nowMs; next++) {
+      connections[next]?.dismiss();
+      nextAtMs += next < holders.length ? HOLDER_MS : OTHER_MS;
+    }
+    if (next === connections.length || nowMs - startMs >= MAX_DISMISSAL_MS) done();
+    else clock.after(BATCH_MS, dismissDue);
   };
-  nextBatch();
+  dismissDue();
 }

@@ -88,6 +88,11 @@ export class FleetPace {
     return nowMs - lastMs >= SERIES_MS;
   }
 
+  /** Whether `connection` has carried a renewal while the fleet was large. */
+  hasRenewed(connection: object): boolean {
+    return this.#renewedAtMs.has(connection);
+  }
+
   /** Starts a renewal together with the next ones, so that they share a ReadIndex round. */
   readonly gather = (timeoutMs: number, start: (leftMs: number) => void): void => {
     // The wall clock lets the batches of all nodes share a round too.

@@ -9,27 +9,34 @@ import { renewOf, StockStream } from '../pipeline/kit.js';
 
 afterEach(endAll);
 
-function dismissalOf(count: number, paceMs: number) {
+function dismissalOf(counts: { holders: number; others: number }) {
   const time = new FakeTime();
   const nowMs = (): number => time.reading.monotonicMs;
-  const seen = { dismissed: 0, done: 0 };
-  const connections = Array.from({ length: count }, () => ({ dismiss: () => seen.dismissed++ }));
+  const seen = { holders: 0, others: 0, done: 0 };
+  const all = (kind: keyof typeof counts) =>
+    Array.from({ length: counts[kind] }, () => ({ dismiss: () => seen[kind]++ }));
   const after = (ms: number, fire: () => void) => time.runtime.timers.set(ms, fire);
-  dismissGradually(connections, paceMs, { nowMs, unixMs: nowMs, after }, () => seen.done++);
+  dismissGradually(all('holders'), all('others'), { nowMs, unixMs: nowMs, after }, () => seen.done++);
   return { time, seen };
 }
 
-it('a large fleet leaves evenly, and a stalled node does not take longer', async () => {
-  const { time, seen } = dismissalOf(5_000, 20_000);
-  await time.run(2_450);
-  expect(seen).toEqual({ dismissed: 2_500, done: 0 });
-  time.stall(2_500);
-  await time.run(1);
-  expect(seen).toEqual({ dismissed: 5_000, done: 1 });
+it('the holders leave first, and the others follow faster', async () => {
+  const { time, seen } = dismissalOf({ holders: 1_000, others: 2_000 });
+  await time.run(2_000);
+  expect(seen).toEqual({ holders: 401, others: 0, done: 0 });
+  await time.run(5_000);
+  expect(seen).toEqual({ holders: 1_000, others: 2_000, done: 1 });
+});
+
+it('a stalled node neither catches up in one burst nor exceeds the time limit', async () => {
+  const { time, seen } = dismissalOf({ holders: 1_000, others: 0 });
+  time.stall(15_000);
+  await time.run(1_000);
+  expect(seen).toEqual({ holders: 42, others: 0, done: 1 });
 });
 
 it('the one connection of a proxy causes no wait', () => {
-  expect(dismissalOf(1, 20_000).seen).toEqual({ dismissed: 1, done: 1 });
+  expect(dismissalOf({ holders: 1, others: 0 }).seen).toEqual({ holders: 1, others: 0, done: 1 });
 });
 
 it('a dismissal ends polls and watches, closes idle connections, and lets short calls finish', async () => {
