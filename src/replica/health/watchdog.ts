@@ -22,8 +22,11 @@ const MAX_QUORUM_TIMEOUTS = 8;
  * quorum. An election would make it forward all its calls again, and so cause the next one. No safety rule depends on this
  * time, and a majority that is cut off from the leader elects another as early as always.
  */
-export function quorumTimeouts({ leadership }: Context): number {
-  const further = Math.floor((leadership?.requests.size ?? 0) / CALLS_PER_QUORUM_TIMEOUT);
+export function quorumTimeouts({ leadership, lease }: Context): number {
+  if (leadership === undefined) return 1;
+  // A new leader has not got the waiters' calls yet.
+  const calls = Math.max(leadership.requests.size, lease.counts.waiters);
+  const further = Math.floor(calls / CALLS_PER_QUORUM_TIMEOUT);
   return Math.min(1 + further, MAX_QUORUM_TIMEOUTS);
 }
 
@@ -69,6 +72,8 @@ export function watchLoop(context: Context): RaftEffect[] {
   watchdog.lastStepAt = time.nowMs;
   if (gap <= options.electionMaxMs || watchdog.stalled) return [];
   log(context, 'warn', 'the process did not run for longer than the election timeout', { ms: Math.round(gap) });
+  // With many clients, a garbage collection on a slow host takes this long, and an election would take longer.
+  if (gap <= quorumTimeouts(context) * options.electionMinMs) return [];
   return [
     ...step(context.raft, { type: 'stalled', stalled: true }),
     ...step(context.raft, { type: 'stalled', stalled: false }),

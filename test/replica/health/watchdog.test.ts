@@ -1,15 +1,34 @@
 import { expect, it } from 'vitest';
 import { heldScene } from '../waiters/kit.js';
 
+/** Pauses both followers, and opens calls that need them. */
+async function cutOffWith(calls: number) {
+  const { cluster, leader, followers, lease } = await heldScene();
+  for (const follower of followers) cluster.pause(follower);
+  for (let open = 0; open < calls; open++) cluster.call(leader, { type: 'verify', lease, freshness: 'linearizable' });
+  return { cluster, leader };
+}
+
 it.for([
   { calls: 1, leadsMs: 300 },
   { calls: 8_000, leadsMs: 3_800 },
 ])('a leader with $calls open calls outlasts $leadsMs ms without its quorum', async ({ calls, leadsMs }) => {
-  const { cluster, leader, followers, lease } = await heldScene();
-  for (const follower of followers) cluster.pause(follower);
-  for (let open = 0; open < calls; open++) cluster.call(leader, { type: 'verify', lease, freshness: 'linearizable' });
+  const { cluster, leader } = await cutOffWith(calls);
   await cluster.run(leadsMs);
   expect(cluster.leader()).toBe(leader);
   await cluster.run(300);
   expect(cluster.leader()).toBeUndefined();
+});
+
+it.for([
+  { calls: 1, leads: false },
+  { calls: 8_000, leads: true },
+])('a leader with $calls open calls still leads after a pause of 1.5 s: $leads', async ({ calls, leads }) => {
+  const { cluster, leader } = await cutOffWith(calls);
+  await cluster.run(10);
+  cluster.pause(leader);
+  await cluster.run(1_500);
+  cluster.resume(leader);
+  await cluster.run(50);
+  expect(cluster.leader() === leader).toBe(leads);
 });
