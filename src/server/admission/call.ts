@@ -11,6 +11,9 @@ import type { CallError } from './meter.js';
 /** The error of a call whose handler threw. The cause goes to the log, and never to the client. */
 export const UNEXPECTED = failure('INTERNAL', "an unexpected error occurred; see this node's log");
 
+/** The error of a long poll or a stream whose connection is dismissed. */
+const DISMISSED = failure('SHUTTING_DOWN', 'this node is stopping; retry the call on another node');
+
 /** The error of a call. It is a status only where a protocol prescribes a code that the error table lacks. */
 export type Rejection = Failure | CallStatus;
 
@@ -32,6 +35,14 @@ export interface IncomingCall {
   onClose(listener: () => void): void;
   /** Ends the call with an error, after the messages already sent. */
   fail(error: Rejection): void;
+}
+
+/** Calls `end` if a stopping node dismisses the connection of `call` while the call is open. */
+export function whenDismissed(call: IncomingCall, end: (error: Failure) => void): void {
+  const unsubscribe = call.account?.connection.onDismissal(() => {
+    end(DISMISSED);
+  });
+  if (unsubscribe !== undefined) call.onClose(unsubscribe);
 }
 
 /** A call with one response. */

@@ -2,12 +2,7 @@
  * Sends the clients of a stopping node away, a few at a time. The node serves each until its turn, so the other nodes get
  * the handshakes over some seconds, and not in one burst.
  */
-import { failure, type Failure } from '../../base/errors.js';
-import type { IncomingCall } from './call.js';
 import type { Clock } from './clock.js';
-
-/** The error of a long poll or a stream whose connection has had its turn. */
-const DISMISSED = failure('SHUTTING_DOWN', 'this node is stopping; retry the call on another node');
 
 /** The pause after each connection. A holder reconnects soon, whereas waiters add their own random delay. */
 const HOLDER_MS = 5;
@@ -20,14 +15,6 @@ const MAX_BATCH_MS = 200;
 
 interface Dismissible {
   dismiss(): void;
-}
-
-/** Calls `end` if the connection of `call` has its turn while the call is open. */
-export function whenDismissed(call: IncomingCall, end: (error: Failure) => void): void {
-  const unsubscribe = call.account?.connection.onDismissal(() => {
-    end(DISMISSED);
-  });
-  if (unsubscribe !== undefined) call.onClose(unsubscribe);
 }
 
 /**

@@ -9,9 +9,8 @@ import type { WireRequest } from '../../wire/public/messages.js';
 import { METHOD_OF } from '../../wire/public/methods.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { Admission } from './admission.js';
-import type { StreamCall, StreamMethod } from './call.js';
+import { type StreamCall, type StreamMethod, whenDismissed } from './call.js';
 import type { Clock } from './clock.js';
-import { whenDismissed } from './dismissal.js';
 import type { Session } from './session.js';
 
 /** The longest timeout that can be forwarded. After these 49 days, the client opens another stream. */

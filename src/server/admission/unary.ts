@@ -7,8 +7,7 @@ import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
 import { isLongPoll } from '../access/access-control.js';
 import type { Admission } from './admission.js';
-import { type Codec, type UnaryCall, type UnaryMethod, UNEXPECTED } from './call.js';
-import { whenDismissed } from './dismissal.js';
+import { type Codec, type UnaryCall, type UnaryMethod, UNEXPECTED, whenDismissed } from './call.js';
 import { type CallError, CANCELLED, type MethodMeter } from './meter.js';
 import type { Session } from './session.js';
 

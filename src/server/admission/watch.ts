@@ -7,8 +7,7 @@ import { parseWatch, type UnvalidatedWatchRequest, WATCH_METHOD } from '../../wi
 import type { WatchMessage } from '../../base/watch.js';
 import type { Action } from '../access/policy.js';
 import type { Admission } from './admission.js';
-import { type StreamCall, type StreamMethod, UNEXPECTED } from './call.js';
-import { whenDismissed } from './dismissal.js';
+import { type StreamCall, type StreamMethod, UNEXPECTED, whenDismissed } from './call.js';
 import { type HandlerContext, notFormed, type Session } from './session.js';
 
 /** Creates `Watch`. Its handler never throws: unexpected errors are reported and end the stream as INTERNAL. */

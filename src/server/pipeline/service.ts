@@ -7,11 +7,9 @@ import {
   type PipelineCall,
   UnreadablePipeline,
 } from '../../wire/public/pipeline.js';
-import { isLongPoll } from '../access/access-control.js';
 import type { CallAccount } from '../admission/account.js';
 import type { Admission } from '../admission/admission.js';
-import { type DuplexMethod, type Messages, type StreamingCall, UNEXPECTED } from '../admission/call.js';
-import { whenDismissed } from '../admission/dismissal.js';
+import { type DuplexMethod, type Messages, type StreamingCall, UNEXPECTED, whenDismissed } from '../admission/call.js';
 import type { Session } from '../admission/session.js';
 import { type PipelineDuplex, PipelineStream, type StreamPorts } from './stream.js';
 
@@ -80,7 +78,7 @@ export class Pipelines {
       });
     });
     whenDismissed(call, (error) => {
-      stream.failDenied((operation) => (isLongPoll(operation) ? error : undefined));
+      stream.failDenied(() => error);
       stream.finish();
     });
     const drop = (): void => {
