@@ -131,7 +131,10 @@ export class Endpoint {
     if (ports.isLibrary === true) dropped.register(this, this.#channels, this);
   }
 
-  /** Whether a slow handshake continues alone. With only one endpoint, a renewal needs a new one to leave a frozen node. */
+  /**
+   * Whether the next call waits for a slow handshake instead of starting another. With only one endpoint, a renewal needs
+   * a new connection to leave a frozen node.
+   */
   get isPatient(): boolean {
     const mustReroute = this.#ports.canReroute === true && this.#current.openRenewals > 0;
     return this.#ports.liveness.isCrowded && !mustReroute;

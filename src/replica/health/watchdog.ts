@@ -2,6 +2,7 @@
  * Detects stalls of the disk and the event loop. A stall is a write, or a gap between steps, that exceeds the maximum
  * election timeout. A stalled leader steps down, so that a healthy member can take over. A node does not campaign while
  * its disk is stalled. While elections back off, a write may take longer too, or slow disks would end every campaign.
+ * The leader of a large fleet outlasts a longer gap; see {@link quorumTimeouts}.
  */
 import { backoff } from '../../raft/backoff.js';
 import { step } from '../../raft/raft.js';

@@ -130,7 +130,7 @@ function overrides({ clients, replica }: Parameters): Partial<Parameters> {
   };
 }
 
-/** Starts the clients one by one, and returns once the traffic of the start is over. */
+/** Starts the clients one by one, and returns once the traffic of the start has ended. */
 async function startFleet(stage: Stage): Promise<Fleet> {
   const join = async (name: string): Promise<Actor> => {
     await stage.wait(between(stage.random, 0.5, 1.5) * JOIN_MS);
