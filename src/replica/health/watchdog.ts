@@ -8,6 +8,7 @@ import { backoff } from '../../raft/backoff.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { type Context, log } from '../state.js';
+import { countRequests } from '../leader/state.js';
 import { clearAlarm, raiseAlarm } from './alarms.js';
 
 /** This many slow writes in a row raise an alarm. */
@@ -26,7 +27,7 @@ const MAX_QUORUM_TIMEOUTS = 8;
 export function quorumTimeouts({ leadership, lease }: Context): number {
   if (leadership === undefined) return 1;
   // A new leader has not got the waiters' calls yet.
-  const calls = Math.max(leadership.requests.size, lease.counts.waiters);
+  const calls = Math.max(countRequests(leadership), lease.counts.waiters);
   const further = Math.floor(calls / CALLS_PER_QUORUM_TIMEOUT);
   return Math.min(1 + further, MAX_QUORUM_TIMEOUTS);
 }

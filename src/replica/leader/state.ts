@@ -132,3 +132,8 @@ export function createLeaderState(stepBudget: number): LeaderState {
 export function holdersWaitingSince({ holderCalls, largeRenewals }: LeaderState): number {
   return Math.min(waitingSince(holderCalls), waitingSince(largeRenewals));
 }
+
+/** Returns the number of open requests: those that `node` has forwarded, or else all. */
+export function countRequests({ requests }: LeaderState, node?: NodeId): number {
+  return node === undefined ? requests.size : requests.countFrom(node);
+}

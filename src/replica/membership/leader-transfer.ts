@@ -7,7 +7,7 @@ import { followers, leaderOf } from '../../raft/view.js';
 import { checkpointBefore } from '../expiry/before-transfer.js';
 import { isStopping } from '../health/state.js';
 import { complete } from '../leader/respond.js';
-import type { LeaderRequest } from '../leader/state.js';
+import { countRequests, type LeaderRequest } from '../leader/state.js';
 import { type Context, failed, type Leadership, log } from '../state.js';
 import type { CallResult } from '../types.js';
 import { currentConfiguration } from './current.js';
@@ -93,7 +93,7 @@ export function resign(context: Context): void {
   if (leadership === undefined) return;
   checkpointBefore(context, leadership, () => {
     const able = followers(raft).filter(({ voter, active, diskLow }) => voter && active && !diskLow);
-    const callsOf = ({ node }: Member): number => leadership.requests.countFrom(node);
+    const callsOf = ({ node }: Member): number => countRequests(leadership, node);
     const [to] = able.map(({ member }) => member).sort((a, b) => callsOf(a) - callsOf(b));
     step(raft, { type: 'transfer', to });
   });
