@@ -1,5 +1,6 @@
 /** A TCP proxy that simulates a faulty network between two local processes. Only `reset` and `close` close sockets. */
 import { type AddressInfo, connect, createServer, type Server, type Socket, type TcpNetConnectOpts } from 'node:net';
+import { freePort } from '../../src/testing/processes/ports.js';
 
 /** The direction of the bytes: from the connecting client to the target, or back. */
 export type Direction = 'toTarget' | 'toClient';
@@ -41,7 +42,8 @@ export class TcpProxy {
   /** Starts a proxy to `target`; it listens on loopback, on a free port or `port`. */
   static async start(target: Target, port = 0, host = '127.0.0.1'): Promise<TcpProxy> {
     const proxy = new TcpProxy(target);
-    proxy.#port = port;
+    // The kernel could give an ephemeral port to an outgoing connection while the proxy refuses.
+    proxy.#port = port === 0 ? await freePort() : port;
     proxy.#host = host;
     await proxy.listen();
     return proxy;
