@@ -8,6 +8,7 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { connect as connectClient } from '../../../../src/client/index.js';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
 import { acquireOf } from '../../../replica/helpers.js';
 import { endWithTest } from '../../../support/cleanup.js';
@@ -19,6 +20,8 @@ import { fencepost } from '../../../support/processes/package.js';
 
 /** Longer than any test. */
 const ENDLESS_DRAIN = ['--drain-ms', '600000'];
+/** A node leaves gradually from 250 clients on. */
+const CROWD = 260;
 
 let cluster: ProcessCluster;
 
@@ -151,4 +154,24 @@ describe('a node that gets SIGTERM', () => {
     process.kill(pid, 'SIGTERM');
     expect(await unshare.exited).toBe(143);
   });
+});
+
+it('a leader with many clients resigns, sends them away and exits, and their leases stay', async () => {
+  const leader = await cluster.untilLeader();
+  const leases = [];
+  for (let n = 0; n < CROWD; n++) {
+    const client = endWithTest(connectClient({ endpoints: [leader.clientAddress] }));
+    leases.push(await client.acquire(`crowd/${n}`, { ttlMs: 600_000 }));
+  }
+  const { told } = await waiterAt(leader, 'crowd/queue');
+  const logged = leader.log.length;
+  await stop(leader, `a leader with ${CROWD} clients`);
+  // The node serves under its successor while its clients leave.
+  const successor = await cluster.untilLeader();
+  expect(leader.log.slice(logged)).toMatch(new RegExp(`sending the clients.*"leader":"${successor.name}"`, 's'));
+  expect(await told).toBe('SHUTTING_DOWN');
+  cluster.start(leader);
+  await untilReadyz(leader);
+  await using observer = connectClient({ endpoints: cluster.endpoints });
+  for (const { domain, token } of leases) expect((await observer.get(domain)).lease?.token).toBe(token);
 });
