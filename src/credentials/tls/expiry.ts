@@ -71,6 +71,16 @@ export function expiryWarning({ what, next, at }: Expiry): string {
   return `${what} ${Date.now() < at ? 'expires' : 'expired'} at ${new Date(at).toISOString()}; ${next}`;
 }
 
+/** A CA from the future is only worth a warning, because a bundle may list the next root ahead of its time. */
+export function earlyAuthorityWarnings(authorities: readonly X509Certificate[], file: string): string[] {
+  return authorities
+    .filter(({ validFrom }) => Date.now() < Date.parse(validFrom))
+    .map(
+      (each) =>
+        `the CA certificate ${nameOf(each)} in ${file} is not valid before ${each.validFrom}, so its certificates are rejected until then; compare the clocks`,
+    );
+}
+
 /** Returns the subject in quotes, on one line. */
 function nameOf(certificate: X509Certificate): string {
   // Despite its type, this is undefined for an empty subject.

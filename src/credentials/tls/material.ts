@@ -27,6 +27,13 @@ const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1-----/g;
 /** Extended key usages, RFC 5280 4.2.1.12. */
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
+const NOT_VALID_YET = 'is not valid before';
+
+/** Whether a problem of {@link checkMaterial} ends by itself once the clock has moved ahead. */
+export function endsWithTime(problem: string): boolean {
+  return problem.includes(NOT_VALID_YET);
+}
+
 /** Returns the material of `files`, or all their problems. `member` is the node that a peer certificate must name. */
 export function checkMaterial(
   files: PortFiles<FileContents>,
@@ -91,7 +98,7 @@ function keyIn(file: FileContents, own: X509Certificate | undefined, problems: s
 
 function dateProblems({ validFrom, validTo }: X509Certificate): string[] {
   if (Date.now() > Date.parse(validTo)) return [`expired on ${validTo}: renew it`];
-  return Date.now() < Date.parse(validFrom) ? [`is not valid before ${validFrom}: compare the clocks`] : [];
+  return Date.now() < Date.parse(validFrom) ? [`${NOT_VALID_YET} ${validFrom}: compare the clocks`] : [];
 }
 
 function purposeProblems(own: X509Certificate, member: NodeId | undefined): string[] {

@@ -12,7 +12,7 @@ import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
 import { clientCheck } from './client-check.js';
 import { ClientExpiries } from './client-expiries.js';
-import { expiryWarning, isDue } from './expiry.js';
+import { earlyAuthorityWarnings, expiryWarning, isDue } from './expiry.js';
 
 /** The TLS configuration of the client and peer ports. `client` or `peer` is undefined if that port has no TLS. */
 export interface NodeTls {
@@ -20,7 +20,7 @@ export interface NodeTls {
   readonly peer: PeerTls | undefined;
   /** One entry for each port that uses TLS. */
   readonly certificates: readonly Certificates[];
-  /** Returns the warnings about certificates that expire soon: the node's own, its CAs' and its clients'. */
+  /** Returns the warnings about certificates (the node's, its CAs', its clients') that expire soon or are not valid yet. */
   readonly warnings: () => NodeWarning[];
   /** Starts reloading changed files, and returns a function that stops it. Does not keep the process alive. */
   watch(): () => void;
@@ -57,7 +57,11 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
     certificates,
     warnings() {
       const due = certificates.flatMap(({ expiries: { cert, ca } }) => [...cert, ...ca]).filter(isDue);
-      return [...due.map((each) => ({ message: expiryWarning(each) })), ...clients.warnings];
+      const early = certificates.flatMap(({ material, port }) =>
+        earlyAuthorityWarnings(material.authorities, `${port}CaFile`),
+      );
+      const own = [...due.map(expiryWarning), ...early].map((message) => ({ message }));
+      return [...own, ...clients.warnings];
     },
     watch() {
       const stops = certificates.map((each) =>

@@ -12,6 +12,7 @@ import { formatMembers, formatQuotas } from '../../config/values.js';
 import { createLog, type Log } from '../../log/log.js';
 import { type Ending, Node } from '../node.js';
 import { ownVersion } from '../version.js';
+import { awaitClock } from './await-clock.js';
 import { onReloadSignals, onStopSignals } from './signals.js';
 
 /** Exit codes of `fencepost start`. */
@@ -58,8 +59,24 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
     }
     finish(ending);
   };
-  const node = new Node(config, ownVersion(), log, end, undefined, file);
-  onReloadSignals(log, () => node.reload());
+  // A node that waits for the clock has nothing to shut down, and reads its files again anyway.
+  let reload = (): Promise<void> => Promise.resolve();
+  onReloadSignals(log, () => reload());
+  let stop = (): void => {
+    log.flushNow();
+    process.exit(EXIT.stopped);
+  };
+  const offSignals = onStopSignals(() => {
+    stop();
+  });
+  const node = await awaitClock(log, () => new Node(config, ownVersion(), log, end, undefined, file)).catch(
+    (error: unknown) => {
+      offSignals();
+      throw error;
+    },
+  );
+  reload = node.reload.bind(node);
+  stop = node.stop.bind(node);
   log.info('starting', {
     ...config,
     apiHosts: config.apiHosts.join(','),
@@ -68,9 +85,6 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
     prefixQuotas: formatQuotas(config.prefixQuotas),
   });
   for (const warning of warnings) log.warn(warning);
-  const offSignals = onStopSignals(() => {
-    node.stop();
-  });
   const onUncaught = (error: unknown): void => {
     end({ type: 'defect', error: error instanceof Error ? error : new Error(String(error)) });
   };
