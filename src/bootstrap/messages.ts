@@ -39,10 +39,10 @@ export function oldClusterAlive({ hello: { node, cluster, incarnation } }: Pick<
 }
 
 /** Explains the wait of an empty node that a running cluster still takes for its member. */
-export function dialledByMember({ self }: WaitingNode, { node, cluster, incarnation }: Hello): string {
+export function dialledByMember(waiting: WaitingNode, { node, cluster, incarnation }: Hello): string {
   return (
     `the data directory is empty, but ${node} runs cluster "${cluster}" (incarnation ${incarnation}) and dials this node. ` +
-    `This node waits to replace the lost member: run "fencepost member replace ${self.node}" against any running member, or put the old disk back`
+    `This node waits to replace the lost member: run "${replaceCommand(waiting)}" against any running member, or put the old disk back`
   );
 }
 
@@ -81,7 +81,7 @@ export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses
   if (few !== undefined) return `${what}. ${few}`;
   return (
     `${what}. A wiped member has lost its votes and cannot rejoin as the same member. The other members continue without it. ` +
-    `This node waits to replace it: run "fencepost member replace ${self.node}" against any running member, or put the old disk back`
+    `This node waits to replace it: run "${replaceCommand(waiting)}" against any running member, or put the old disk back`
   );
 }
 
@@ -93,9 +93,17 @@ export function notAddedYet(waiting: WaitingNode): string {
   );
 }
 
-function addCommand({ self, members }: WaitingNode): string {
-  const address = members.find(({ node }) => node === self.node)?.peerAddress ?? 'HOST:PORT';
-  return `fencepost member add ${self.node} ${address}`;
+function addCommand(waiting: WaitingNode): string {
+  return `fencepost member add ${waiting.self.node} ${ownAddress(waiting)}`;
+}
+
+/** Without the address, the command would wait at the member's old host, which may be gone. */
+function replaceCommand(waiting: WaitingNode): string {
+  return `fencepost member replace ${waiting.self.node} ${ownAddress(waiting)}`;
+}
+
+function ownAddress({ self, members }: WaitingNode): string {
+  return members.find(({ node }) => node === self.node)?.peerAddress ?? 'HOST:PORT';
 }
 
 /**

@@ -178,7 +178,7 @@ describe('bootstrap', () => {
     expect(fixture.member('n2').formed).toBeUndefined();
     expect(fixture.member('n2').refused).toBeUndefined();
     expect(fixture.member('n2').logs.join()).toMatch(
-      /the disk was wiped or replaced.*run "fencepost member replace n2" against any running member/s,
+      /the disk was wiped or replaced.*run "fencepost member replace n2 \S+:\d+" against any running member/s,
     );
     const { self } = fixture.member('n2').options;
     // The old directory is still a voter while the new one catches up.
