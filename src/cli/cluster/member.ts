@@ -9,18 +9,21 @@ import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/optio
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../output/printable.js';
 import { toned } from '../output/table.js';
+import { canStop } from './can-stop.js';
 import { membersOf, queryEndpoints, queryStatus } from './survey.js';
 import { membersAsJson, memberTable } from './views.js';
 
-const ACTIONS = ['list', 'add', 'promote', 'remove', 'replace', 'set-address'] as const;
+const ACTIONS = ['list', 'add', 'promote', 'remove', 'replace', 'set-address', 'can-stop'] as const;
+
+type Request = MemberChange | { readonly type: 'canStop'; readonly node: NodeId };
 
 /** The progress messages with which the leader waits for the process at a new address. No field tells that state. */
 const AWAITS_NODE = /^(no response from|identifying the process at) /;
 
-/** `fencepost member list`, `add`, `promote`, `remove`, `replace`, `set-address`. */
+/** `fencepost member list`, `add`, `promote`, `remove`, `replace`, `set-address`, `can-stop`. */
 export const spec: CommandSpec = {
   operands:
-    'list | add <node> <host:port> | promote <node> | remove <node> | replace <node> [host:port] | set-address <node> <host:port>',
+    'list | add <node> <host:port> | promote <node> | remove <node> | replace <node> [host:port] | set-address <node> <host:port> | can-stop <node>',
   options: [
     {
       flag: 'force',
@@ -63,20 +66,32 @@ export const spec: CommandSpec = {
       operands: '<node> <host:port>',
       about: 'change the address of a member that has moved with its data directory.',
     },
+    {
+      name: 'can-stop',
+      operands: '<node>',
+      about: 'check that a majority of the voters is up without this member. It changes nothing.',
+      takes: (flag) => flag !== 'force',
+    },
   ],
   notes: `host:port is the member's peerAddress (usually port 7201). The command reports progress until the change is complete.
 It is safe to interrupt: run the same command again to resume.`,
   exitCodes:
-    'Exit codes: 0 success, or the change was already made; 2 usage error; 3 the cluster was unreachable or returned an\nerror.',
+    'Exit codes: 0 success, or the change was already made; 1 can-stop advises against the stop; 2 usage error; 3 the\ncluster was unreachable or returned an error.',
   async run(input, io) {
     const change = readChange(input);
     const force = input.has('force');
-    if (change === undefined && force) input.addProblem('--force applies only to a membership change');
+    const onlyReads = change === undefined || change.type === 'canStop';
+    if (onlyReads && force) input.addProblem('--force applies only to a membership change');
     const where = readEndpoints(input, io);
     input.finish();
     const json = input.has('json');
     return await withCluster(io, where, async (cluster) => {
       if (change === undefined) return await list(cluster, io, json);
+      if (change.type === 'canStop') {
+        const verdict = await canStop(cluster, change.node, where.timeoutMs);
+        io.out(json ? printableJson(verdict) : toned(verdict.reason, verdict.canStop ? 'good' : 'bad', io.colour));
+        return verdict.canStop ? EXIT.ok : EXIT.no;
+      }
       // The cluster's response is the same after a removal as for a name that was never a member.
       const unknown = change.type === 'remove' && (await isUnknown(cluster, change.node));
       const nodeWaitMs = input.has('timeout-ms') ? where.timeoutMs : Infinity;
@@ -146,7 +161,7 @@ async function applyChange(
   throw new ClusterError('TIMED_OUT', text);
 }
 
-function readChange(input: Input): MemberChange | undefined {
+function readChange(input: Input): Request | undefined {
   const word = input.operand('the subcommand');
   const action = ACTIONS.find((each) => each === word);
   if (action === undefined) {
@@ -157,6 +172,8 @@ function readChange(input: Input): MemberChange | undefined {
   if (action === 'list') return undefined;
   const node = input.node();
   switch (action) {
+    case 'can-stop':
+      return { type: 'canStop', node };
     case 'promote':
     case 'remove':
       return { type: action, node };

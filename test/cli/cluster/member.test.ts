@@ -108,7 +108,10 @@ n3      c:7201        voter  yes          2  ${'b'.repeat(32)}`,
 
   it.each([
     ['member', 'the subcommand is missing'],
-    ['member grow n4', 'the subcommand must be one of list, add, promote, remove, replace, set-address, not "grow"'],
+    [
+      'member grow n4',
+      'the subcommand must be one of list, add, promote, remove, replace, set-address, can-stop, not "grow"',
+    ],
     ['member add n4', 'host:port is missing'],
     ['member add n4 d', 'the address must be HOST:PORT with a port from 1 to 65535, not "d"'],
     ['member promote', 'the node is missing'],
