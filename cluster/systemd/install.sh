@@ -1,15 +1,20 @@
 #!/bin/sh
 # Installs this folder, which `fencepost init` wrote, under systemd. Run it as root:
 #
-#     sh install.sh [fencepost-VERSION-linux-ARCH.tar.gz] [--no-start | --restart] [--empty | -- COMMAND…]
+#     sh install.sh [fencepost-VERSION-linux-ARCH.tar.gz] [--no-start | --restart] [--empty | --bootstrap=N | -- COMMAND…]
+#     sh install.sh --check
 #
 # It unpacks the archive into /opt, and copies a node's folder to /etc/fencepost. A later run updates both. The folder of
 # the scheduled backups goes to /etc/fencepost-backup, and takes no flag.
 #
-#     --no-start   leaves a stopped node stopped.
-#     --restart    restarts a running node. Only one member may be down at a time, so this is not the default.
-#     --empty      sets the data of a stopped node aside.
-#     -- COMMAND   does so too, once `fencepost COMMAND --data-dir …` has written the new data.
+#     --no-start     leaves a stopped node stopped.
+#     --restart      restarts a running node. Only one member may be down at a time, so this is not the default.
+#     --empty        sets the data of a stopped node aside.
+#     --bootstrap=N  does so only once for the token floor N.
+#     -- COMMAND     does so only once, after `fencepost COMMAND --data-dir …` has written the new data.
+#     --check        only checks that this folder is not older than the installed one.
+#
+# An interrupted run can be repeated.
 set -eu
 # Some distributions leave these out of sudo's path.
 PATH=$PATH:/usr/local/bin:/usr/sbin
@@ -22,6 +27,8 @@ else
   name=fencepost
   files='node.yaml access.yaml ca.pem peer-ca.pem server-key.pem server.pem peer-key.pem peer.pem fencepost.service'
 fi
+# The list of runs is installed first, so that it also protects the files of an interrupted run.
+[ ! -e "$here/runs.txt" ] || files="runs.txt $files"
 config=/etc/$name data=/var/lib/$name link=/usr/local/bin/$name
 
 fail() {
@@ -39,7 +46,72 @@ same() { ! grep -qs "^$1:" $config/node.yaml || grep "^$1:" $config/node.yaml | 
 running() { systemctl is-active --quiet fencepost; }
 move_contents() { find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$2" {} +; }
 
-archive='' start=yes new_data=''
+# Prints the line of installed.sha256 that says that the contents of $1 were installed as $2. The installers up to 0.5.0
+# do not read runs.txt. They do not know the mark * either, so they cannot replace the access file with an older one.
+hash_line() {
+  case $2 in */access.yaml) mark='*' ;; *) mark=' ' ;; esac
+  echo "$(sha256sum <"$1" | cut -c 1-64) $mark$2"
+}
+
+runs() { grep -sEo '^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}' "$1/runs.txt" || true; }
+# An older copy of the directory would bring back revoked tokens, and lock newer clients out.
+reject_older_folder() {
+  latest=$(runs $config | tail -n 1)
+  if [ -z "$latest" ] || runs "$here" | grep -qFx "$latest"; then return; fi
+  # A directory that shares neither a run nor a CA with this host is no copy. Other checks apply to it.
+  runs "$here" | grep -qFf - $config/runs.txt || roots $config/ca.pem | grep -qFf - "$here/ca.pem" || return 0
+  fail "This folder is out of date. It lacks these runs of fencepost init, which this host has:
+
+$(runs "$here" | grep -vFf - $config/runs.txt | sed -n 's/^[0-9]/  &/p')
+
+Repeat your command in the copy of the directory that has them. If that copy is lost, make their changes again in yours,
+above all each --revoke, --rotate and --drop-old. Then delete $config/runs.txt on every host, and install the folders.
+See \"An older copy of the directory\" in docs/operations/deploy.md."
+}
+
+# A second move would separate the node from its peers, and a second rebuild with one floor could lower the tokens.
+has_written_data() {
+  [ -n "$writer" ] && [ -e $config/installed.command ] && [ -n "$(ls -I lost+found $data 2>/dev/null)" ] || return 1
+  case $writer in
+    # A cluster may return to earlier addresses.
+    move\ *) [ "$(tail -n 1 $config/installed.command)" = "$writer" ] ;;
+    *) grep -qFx -- "$writer" $config/installed.command ;;
+  esac
+}
+
+# The name of the new data's directory tells a later run how far an interrupted one came:
+#   .writing-*  The new data is incomplete, and the old data is in place.
+#   .written    The new data is complete, and the old data is being set aside.
+#   .placing    The new data is being moved into place.
+discard_incomplete_data() {
+  for path in "$data".writing-*; do
+    [ -e "$path" ] || continue
+    # A move retires its source just before its end. No node has run on its result, so the source is still current.
+    for word in $data "$@"; do
+      if grep -qsF -- "moved to $path;" "$word/RETIRED"; then rm -- "$word/RETIRED"; fi
+    done
+    rm -rf "$path"
+  done
+}
+# The data directory may be a mount point, so its contents move.
+place_new_data() {
+  if [ -e $data.written ]; then
+    [ -e $data.replaced ] || mkdir -m 700 $data.replaced
+    move_contents $data $data.replaced
+    cat $config/installed.pending >>$config/installed.command
+    mv -T $data.written $data.placing
+  fi
+  if [ -e $data.replaced ]; then
+    aside=$(mktemp -u "$data.old-$(date -u +%Y%m%dT%H%M%SZ)-XXX")
+    mv -T $data.replaced "$aside"
+    rmdir "$aside" 2>/dev/null || echo "The old data is in $aside. Never start a node on it."
+  fi
+  move_contents $data.placing $data
+  sync -f $data/ $config
+  rmdir $data.placing
+}
+
+archive='' start=yes new_data='' writer='' only_check=''
 while [ $# -gt 0 ]; do
   word=$1
   shift
@@ -47,7 +119,9 @@ while [ $# -gt 0 ]; do
     fencepost:--no-start) start=no ;;
     fencepost:--restart) start=again ;;
     fencepost:--empty) new_data=empty ;;
-    fencepost:--) new_data=written && break ;;
+    fencepost:--bootstrap=?*) new_data=empty writer=$word ;;
+    fencepost:--check) only_check=yes ;;
+    fencepost:--) new_data=written writer=$* && break ;;
     "$name":-*) fail "There is no flag $word. The top of this script lists the flags." ;;
     *)
       [ -z "$archive" ] || fail 'Give at most one archive.'
@@ -59,6 +133,11 @@ done
 [ "$(id -u)" = 0 ] || fail 'Run this script as root.'
 command -v systemctl >/dev/null || fail "This host has no systemd. Run the ExecStart of $name.service on the files in $here."
 [ ! -e "$here/data" ] || fail "The node has run from $here. Stop it, and rename $here/data to $data."
+reject_older_folder
+if [ -n "$only_check" ]; then
+  echo 'This host has no newer folder.'
+  exit
+fi
 # The settings and the access file may name further files, such as an issuer's keys.
 for path in "$here"/*; do
   file=${path##*/}
@@ -70,18 +149,24 @@ done
 for file in $files; do
   [ -f "$here/$file" ] || fail "$here/$file is missing. Copy the whole folder."
   old=$(target "$file")
-  [ ! -e "$old" ] || cmp -s "$old" "$here/$file" || grep -qsFx "$(sha256sum "$old")" $config/installed.sha256 ||
+  [ ! -e "$old" ] || cmp -s "$old" "$here/$file" ||
+    grep -qsFx -e "$(hash_line "$old" "$old")" -e "$(sha256sum "$old")" $config/installed.sha256 ||
     fail "$old was edited on this host. Make the same edit in the folder of fencepost init, and then delete $old."
 done
-# A second move would separate the node from its peers, and a second restore with one floor could lower the tokens.
-if [ "$new_data" = written ] && [ -n "$(ls $data 2>/dev/null)" ] && grep -qsFx -- "$*" $config/installed.command; then
+if [ -e $data.written ] || [ -e $data.placing ]; then
+  ! running || fail 'The node is running, but an interrupted run was replacing its data. To go on, run: systemctl stop fencepost.'
+  systemctl stop fencepost 2>/dev/null || true
+  echo 'An interrupted run has written new data, which is now put in place.'
+  place_new_data
+fi
+if has_written_data; then
   echo 'This command has already written the data, which is kept. For a new attempt, run fencepost init again.'
   new_data=
 fi
 if [ -n "$new_data" ]; then
   ! running || fail 'The node is running. If its data is really to be replaced, run: systemctl stop fencepost.'
   for path in "$data".new-*; do
-    [ ! -e "$path" ] || fail "An interrupted run left $path. Delete it, unless $data is retired or incomplete: then it has the new data."
+    [ ! -e "$path" ] || echo "An older installer left $path, which this run does not use. Delete it once the cluster is healthy."
   done
 else
   [ ! -e $config/peer-ca.pem ] || roots $config/peer-ca.pem | grep -qFf - "$here/peer-ca.pem" ||
@@ -107,18 +192,18 @@ if [ -n "$new_data" ]; then
   # A node that waits for its next restart does not count as running. A new host has no unit yet.
   systemctl stop fencepost 2>/dev/null || true
   install -d -m 700 $data
-  fresh=$(mktemp -d $data.new-XXXXXX) status=0
-  [ $new_data = empty ] || (umask 077 && "$program" "$@" --data-dir "$fresh" >/dev/null) || status=$?
+  discard_incomplete_data "$@"
+  fresh=$(mktemp -d $data.writing-XXXXXX) status=0 report=''
+  [ $new_data = empty ] || report=$(umask 077 && "$program" "$@" --data-dir "$fresh") || status=$?
+  # A failed copy of the history does not fail the command.
+  printf '%s\n' "$report" | grep '^history' || true
   # The command may have opened the old data as root.
   chown -R $name:$name $data/ "$fresh"
-  [ $status = 0 ] || { rm -rf "$fresh" && fail 'The old data is still in place.'; }
-  # The directory may be a mount point, so its contents move.
-  aside=$(mktemp -d "$data.old-$(date -u +%Y%m%dT%H%M%SZ)-XXX")
-  move_contents $data "$aside"
-  move_contents "$fresh" $data
-  sync -f $data/
-  rmdir "$fresh"
-  rmdir "$aside" 2>/dev/null || echo "The old data is in $aside. Never start a node on it."
+  [ $status = 0 ] || { discard_incomplete_data "$@" && fail 'The old data is still in place.'; }
+  install -d $config
+  printf '%s\n' "$writer" >$config/installed.pending
+  mv -T "$fresh" $data.written
+  place_new_data
 fi
 
 if [ -n "$archive" ]; then
@@ -128,20 +213,20 @@ if [ -n "$archive" ]; then
   ln -sf "$folder/bin/fencepost" $link
 fi
 install -d $config
-printf '%s\n' "$*" >$config/installed.command
 [ -L $config/data ] || ln -sT $data $config/data
 needs_restart=
 for file in $files; do
   new=$(target "$file") mode=644
   case $file in
     node.yaml | "$name.service") [ "$(settings "$here/$file")" = "$(settings "$new")" ] || needs_restart=yes ;;
-    access.yaml | ca.pem | peer-ca.pem | server.pem | peer.pem | "$name.timer") ;;
+    runs.txt | access.yaml | ca.pem | peer-ca.pem | server.pem | peer.pem | "$name.timer") ;;
     *) mode=640 ;;
   esac
   # A running node must not read half of a file.
   install -g $name -m $mode "$here/$file" "$new.new"
+  # After an interruption, neither version of the file may count as an edit.
+  hash_line "$new.new" "$new" | tee -a $config/installed.sha256
   mv "$new.new" "$new"
-  sha256sum "$new"
 done >$config/installed.new
 mv $config/installed.new $config/installed.sha256
 

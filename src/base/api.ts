@@ -186,6 +186,8 @@ export interface GetStatusCall {
   readonly allMembers?: boolean;
   /** Also returns the warnings. */
   readonly includeWarnings?: boolean;
+  /** Also returns `initRun`. */
+  readonly includeInitRun?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -381,6 +383,8 @@ export interface GetStatusAnswer {
   readonly peers?: readonly PeerStatus[];
   /** A digest of the access rules in use, or `none` without an access file. Absent if the server is older. */
   readonly accessDigest?: string;
+  /** The run of `fencepost init` that wrote the node's folder, or `none`. Absent unless `includeInitRun` was set. */
+  readonly initRun?: string | undefined;
   /** The sender of the call. Absent within `peers`, without an access file, and if the server is older. */
   readonly caller?: {
     readonly principal: string;

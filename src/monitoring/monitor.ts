@@ -39,6 +39,8 @@ export interface NodeView {
   readonly alarms?: readonly string[];
   /** Undefined without an access file. */
   readonly accessDigest?: string | undefined;
+  /** Undefined without a configuration file. */
+  readonly initRun?: string | undefined;
 }
 
 /** The parts that exist once the replica's state is loaded. */
@@ -192,13 +194,14 @@ export class Monitor {
 
   /** Adds the warnings, and the state of the node's files and of the comparison, to the replica's status. */
   completeStatus(status: GetStatusAnswer, withWarnings = true): GetStatusAnswer {
-    const { alarms = [], accessDigest = 'none' } = this.#view();
+    const { alarms = [], accessDigest = 'none', initRun } = this.#view();
     const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
     return {
       ...status,
       alarms: [...status.alarms, ...alarms, ...unchecked],
       ...(withWarnings && { warnings: this.warnings.current }),
       accessDigest,
+      ...(initRun !== undefined && { initRun }),
     };
   }
 

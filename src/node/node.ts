@@ -40,6 +40,7 @@ import { Connections } from './connections.js';
 import { startDashboard } from '../monitoring/dashboard/pages.js';
 import { watchDisk } from './disk-watch.js';
 import { createExecutor, type Executor } from './executor.js';
+import { InstalledRun } from './installed-run.js';
 import { traced } from '../log/debug-trace.js';
 import type { Log } from '../log/log.js';
 import { addCertificateGauges } from '../monitoring/metrics/certificates.js';
@@ -127,13 +128,15 @@ export class Node {
     const access = loadAccess(config, log);
     this.#issuers = access.file?.issuers;
     this.#risk = new BootstrapRisk(config, settingsFile);
-    this.#files = [...tls.certificates, access.file, this.#risk].filter((each) => each !== undefined);
+    const run = settingsFile && new InstalledRun(settingsFile.path);
+    this.#files = [...tls.certificates, access.file, this.#risk, run].filter((each) => each !== undefined);
     const connections = new Connections(log);
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
       alarms: this.#files.flatMap(({ alarm }) => alarm ?? []),
       accessDigest: access.file?.digest,
+      initRun: run?.id,
     }));
     this.#server = createClientServer(
       config.clientAddress,
@@ -168,6 +171,7 @@ export class Node {
     this.#monitor.warnings.add(tls.warnings);
     this.#monitor.warnings.add(() => this.#risk.warnings);
     this.#timers.push(this.#risk.watch(log));
+    if (run !== undefined) this.#timers.push(run.watch(log));
     const dispatchIfAllowed = checkForwarded(access.control, {
       leadership: () => this.#replica?.context.leadership,
       peers: () => this.#transport,

@@ -33,7 +33,9 @@ fencepost init also writes the configuration and the roles of a whole cluster.`,
     checkNames(input, [...nodes.map(({ name }) => name), ...clients]);
     input.finish();
     try {
-      const warnings = await writeCertificates(resolve(io.folder, dir), nodes, clients);
+      const warnings = await writeCertificates(resolve(io.folder, dir), nodes, clients, (text) => {
+        io.err(text);
+      });
       for (const warning of warnings) io.err(`warning: ${warning}`);
     } catch (error) {
       throw new UsageError(`fencepost cert cannot use ${dir}`, [(error as Error).message]);

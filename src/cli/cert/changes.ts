@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { lockDirectory } from './lock.js';
 
 /** The mode of a key or a bearer token. */
 export const SECRET = 0o600;
@@ -31,18 +32,17 @@ export class Changes {
     this.#dir = dir;
   }
 
-  /** Locks `dir`, and writes the changes of `plan` unless it throws. */
-  static async apply<T>(dir: string, plan: (changes: Changes) => Promise<T>): Promise<T> {
+  /** Locks `dir`, and writes the changes of `plan` unless it throws. `say` gets a notice of a wait for the lock. */
+  static async apply<T>(dir: string, plan: (changes: Changes) => Promise<T>, say?: (text: string) => void): Promise<T> {
     const created = mkdirSync(dir, { recursive: true });
-    const lock = join(dir, '.fencepost-lock');
-    await createLock(lock);
+    const unlock = await lockDirectory(dir, say);
     try {
       const changes = new Changes(dir);
       const result = await plan(changes);
       changes.#commit();
       return result;
     } finally {
-      rmSync(lock);
+      unlock();
       for (
         let at = dir;
         created !== undefined && at.startsWith(created) && readdirSync(at).length === 0;
@@ -50,6 +50,11 @@ export class Changes {
       )
         rmdirSync(at);
     }
+  }
+
+  /** Whether no file is to be written or deleted so far. */
+  get isEmpty(): boolean {
+    return this.#files.size + this.#removed.size === 0;
   }
 
   path(name: string): string {
@@ -125,18 +130,4 @@ export class Changes {
     if (!isSecret) chmodSync(draft, mode);
     else if ((mode & 0o007) === 0) chmodSync(draft, SECRET | (mode & GROUP_READ));
   }
-}
-
-/** Two runs at once could create two CAs, or each drop the other's client. A run takes under a second. */
-async function createLock(path: string): Promise<void> {
-  for (let attempt = 0; attempt < 300; attempt++) {
-    try {
-      writeFileSync(path, '', { flag: 'wx' });
-      return;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
-  }
-  throw new Error(`another run has held ${path} for 30 s: if that run has ended, delete the file`);
 }

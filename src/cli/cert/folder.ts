@@ -23,13 +23,18 @@ export function writeCertificates(
   dir: string,
   nodes: readonly NodeHosts[],
   clients: readonly string[],
+  say?: (text: string) => void,
 ): Promise<readonly string[]> {
-  return Changes.apply(dir, async (changes) => {
-    const authorities = await loadAuthorities(changes);
-    for (const node of nodes) await certifyNode(changes, authorities, node);
-    for (const name of clients) await certifyClient(changes, authorities, name);
-    return changes.warnings;
-  });
+  return Changes.apply(
+    dir,
+    async (changes) => {
+      const authorities = await loadAuthorities(changes);
+      for (const node of nodes) await certifyNode(changes, authorities, node);
+      for (const name of clients) await certifyClient(changes, authorities, name);
+      return changes.warnings;
+    },
+    say,
+  );
 }
 
 /** Loads the CAs, or creates them in a directory without certificates. Rejects if a CA is missing or is another one. */

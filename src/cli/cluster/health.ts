@@ -7,6 +7,7 @@ import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { printableJson } from '../output/printable.js';
+import { initRunWarnings } from './init-runs.js';
 import { ownCertificateWarnings } from './own-certificates.js';
 import { toned } from '../output/table.js';
 import {
@@ -43,7 +44,11 @@ export const spec: CommandSpec = {
     const status = await untilHealthy(waitMs, () => withCluster(io, connection, queryCluster));
     const leader = leaderOf(status.nodes);
     const problems = problemsOf(status, leader);
-    const warnings = [...ownCertificateWarnings(connection.tls), ...warningsOf(status)];
+    const warnings = [
+      ...ownCertificateWarnings(connection.tls),
+      ...warningsOf(status),
+      ...initRunWarnings(status, connection.tls),
+    ];
     const healthy = problems.length === 0;
     if (input.has('json')) io.out(printableJson({ healthy, leader: leader ?? null, problems, warnings }));
     else {

@@ -42,6 +42,7 @@ export async function queryCluster(cluster: Cluster): Promise<ClusterStatus> {
     type: 'getStatus',
     allMembers: true,
     includeWarnings: true,
+    includeInitRun: true,
   });
   if ('error' in all) return { nodes: nodes.map((node) => (node === relay ? all : node)), relayed: [] };
   const peers = (all.answered.answer.peers ?? []).filter(({ node }) => !responding.has(node));
@@ -57,7 +58,7 @@ export function queryEndpoints(cluster: Cluster): Promise<NodeStatus[]> {
 export async function queryStatus(
   cluster: Cluster,
   endpoint: string,
-  call: GetStatusCall = { type: 'getStatus', includeWarnings: true },
+  call: GetStatusCall = { type: 'getStatus', includeWarnings: true, includeInitRun: true },
 ): Promise<NodeStatus> {
   try {
     return { endpoint, answered: await cluster.ask(endpoint, call) };

@@ -51,17 +51,25 @@ const deployment = z.object({
   written: z.record(z.string(), z.string()).optional(),
 });
 
+const record = deployment.extend({
+  /** The latest run and the deployment that it began with, from which the same command plans the same task. */
+  latest: z
+    .object({ flags: z.string(), stamp: z.string().regex(/^[\dTZ.]+$/), before: deployment.optional() })
+    .optional(),
+});
+
+export type Recorded = z.infer<typeof record>;
 export type Node = z.infer<typeof node>;
 export type Client = z.infer<typeof client>;
 export type Deployment = z.infer<typeof deployment>;
 export type Schedule = NonNullable<Deployment['backup']>;
 
 /** Returns undefined before the first run. Throws if the record is invalid. */
-export function readDeployment(changes: Changes): Deployment | undefined {
+export function readDeployment(changes: Changes): Recorded | undefined {
   const text = changes.read(RECORD);
   if (text === undefined) return undefined;
   try {
-    return deployment.parse(JSON.parse(text));
+    return record.parse(JSON.parse(text.trim()));
   } catch (cause) {
     const why =
       cause instanceof z.ZodError

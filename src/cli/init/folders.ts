@@ -1,22 +1,34 @@
 /** Fills the folders of the nodes and the clients. */
 import { errorMessage } from '../../base/error-message.js';
+import { RUNS_FILE } from '../../config/init-runs.js';
 import type { Input } from '../arguments/input.js';
 import { type Changes, SECRET } from '../cert/changes.js';
 import { type Authorities, certifyNode, loadAuthorities } from '../cert/folder.js';
 import { isFolderName } from '../cert/names.js';
 import { writeAccess } from './access.js';
 import { enterStage } from './ca-change.js';
-import { RECORD } from './deployment.js';
+import { RECORD, type Recorded } from './deployment.js';
 import type { Plan } from './plan.js';
+import { listRun, type Run } from './run.js';
 import { clientEnvironment, clientFiles, nodeFiles, nodeSettings } from './templates.js';
 import { updateFile, updateLines, updateSettings } from './updates.js';
 
 const ROOTS = ['ca.pem', 'peer-ca.pem'];
-const OF_NODE = [...ROOTS, 'node.yaml', 'access.yaml', 'server.pem', 'server-key.pem', 'peer.pem', 'peer-key.pem'];
-const OF_CLIENT = ['ca.pem', 'env', 'token'];
+const OF_NODE = [
+  ...ROOTS,
+  RUNS_FILE,
+  'node.yaml',
+  'access.yaml',
+  'server.pem',
+  'server-key.pem',
+  'peer.pem',
+  'peer-key.pem',
+];
+const OF_CLIENT = ['ca.pem', 'env', 'token', RUNS_FILE];
 
-/** Records the plan's files in `changes`. Throws a usage error with the problems of the flags and of the directory. */
-export async function fillFolders(input: Input, changes: Changes, plan: Plan): Promise<void> {
+/** Records the run's files in `changes`. Throws a usage error with the problems of the flags and of the directory. */
+export async function fillFolders(input: Input, changes: Changes, run: Run): Promise<void> {
+  const plan = run.remaining;
   // The access file would repeat each problem of a flag.
   const valid = input.problems.length === 0;
   for (const problem of [...folderProblems(changes, plan), ...writeAccess(changes, plan, valid)])
@@ -30,7 +42,10 @@ export async function fillFolders(input: Input, changes: Changes, plan: Plan): P
   await fillNodes(changes, plan, authorities, written);
   fillClients(changes, plan, written);
   removeFolders(changes, plan);
-  changes.write(RECORD, `${JSON.stringify({ ...plan.after, written }, undefined, 2)}\n`);
+  listRun(changes, run);
+  const before = run.plan.before && { ...run.plan.before, written: undefined };
+  const record: Recorded = { ...plan.after, written, latest: { flags: run.flags, stamp: run.stamp, before } };
+  changes.write(RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
 }
 
 /** Most tasks need no CA key, so those keys can stay offline. */

@@ -6,9 +6,10 @@ import { Changes } from '../cert/changes.js';
 import { readDirectory } from '../cert/names.js';
 import { EXIT } from '../io.js';
 import { DEFAULT_SCHEDULE } from './clients.js';
-import { ADMIN, readDeployment } from './deployment.js';
+import { ADMIN } from './deployment.js';
 import { fillFolders } from './folders.js';
 import { DEFAULT_CLUSTER, readPlan } from './plan.js';
+import { readRun } from './run.js';
 import { remainingSteps, STEPS_LOG } from './steps/steps.js';
 
 function repeatable(flag: string, value: string, about: string): OptionSpec {
@@ -66,7 +67,8 @@ export const spec: CommandSpec = {
   ],
   notes: `Writes a folder for each node, for each client and for the operator ${ADMIN}, and prints the remaining steps. TLS, roles
 and the dashboard are on. A later run adds the given nodes and clients, or does the given task. A run that does neither
-renews the certificates. The command changes only the directory, and connects to no host.
+renews the certificates. A repeat of the latest command prints its steps again. The command changes only the directory,
+and connects to no host.
 
 See docs/operations/deploy.md.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the directory cannot be used.',
@@ -76,14 +78,19 @@ See docs/operations/deploy.md.`,
       await readPlan(input, undefined);
       input.finish();
     }
-    const { plan, steps, warnings } = await Changes.apply(resolve(io.folder, dir), async (changes) => {
-      const before = readDeployment(changes);
-      const planned = await readPlan(input, before && { before, changes, cwd: io.folder });
-      await fillFolders(input, changes, planned);
-      const text = remainingSteps(changes, dir, planned);
-      changes.write(STEPS_LOG, `${changes.read(STEPS_LOG) ?? ''}# ${new Date().toISOString()}\n\n${text}\n\n`);
-      return { plan: planned, steps: text, warnings: changes.warnings };
-    }).catch((error: unknown) => {
+    const { plan, steps, warnings } = await Changes.apply(
+      resolve(io.folder, dir),
+      async (changes) => {
+        const run = await readRun(input, spec.options, changes, io.folder);
+        await fillFolders(input, changes, run);
+        const text = remainingSteps(changes, dir, run);
+        changes.write(STEPS_LOG, `${changes.read(STEPS_LOG) ?? ''}# ${new Date().toISOString()}\n\n${text}\n\n`);
+        return { plan: run.plan, steps: text, warnings: changes.warnings };
+      },
+      (text) => {
+        io.err(text);
+      },
+    ).catch((error: unknown) => {
       throw error instanceof UsageError
         ? error
         : new UsageError(`fencepost init cannot use ${dir}`, [errorMessage(error)]);

@@ -8,8 +8,12 @@ export function readKnown<T extends { readonly name: string }>(
   given = input.texts(flag),
 ): T[] {
   const names = known.map(({ name }) => name);
+  // "Unknown" must not read as "done": the name is gone from the directory before any host has the change.
+  const hint = ['revoke', 'remove'].includes(flag)
+    ? '; if an earlier run deleted it, that takes effect only through its steps, which are in steps.log'
+    : '';
   for (const name of given)
     if (!names.includes(name) && names.length > 0)
-      input.addProblem(`--${flag} must be one of ${names.join(', ')}, not ${JSON.stringify(name)}`);
+      input.addProblem(`--${flag} must be one of ${names.join(', ')}, not ${JSON.stringify(name)}${hint}`);
   return known.filter(({ name }) => given.includes(name));
 }

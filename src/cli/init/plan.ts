@@ -1,4 +1,5 @@
 /** Validates the flags of `init`, and applies them to the earlier deployment. */
+import { RUNS_FILE } from '../../config/init-runs.js';
 import type { Input } from '../arguments/input.js';
 import { checkNames, isFolderName } from '../cert/names.js';
 import { nextStage } from './ca-change.js';
@@ -23,6 +24,8 @@ export interface Plan {
   readonly nodes: NodeChanges;
   readonly clients: ClientChanges;
   readonly task: Task | undefined;
+  /** Whether the flags change nothing, so that the run renews the certificates. */
+  readonly renews: boolean;
   /** The nodes that get new certificates. */
   readonly certified: readonly Node[];
   /** The settings that the task needs even against an edit. */
@@ -56,13 +59,18 @@ export async function readPlan(input: Input, directory: Directory | undefined): 
   };
   const schedules = SCHEDULE.some(has);
   const addsOrChanges = nodes.changed.length > 0 || clients.added.length > 0;
-  const renews = !addsOrChanges && !AFTER_FIRST_RUN.some(has) && !schedules;
+  const renews = !addsOrChanges && !asksForTask(input);
   const certified = renews || task?.type === 'switch-ca' ? nodes.all : nodes.changed;
   const overruled = [
     ...(isRebuild(task) ? ['members', 'form', 'floor'] : []),
     ...(isRebuild(task) || has('started') || has('upgrade') ? ['requireHold', 'holdMs', 'grantFreezeMs'] : []),
   ];
-  return { before, after, nodes, clients, task, certified, overruled, schedules };
+  return { before, after, nodes, clients, task, renews, certified, overruled, schedules };
+}
+
+/** Whether the flags do more than list nodes and clients. */
+export function asksForTask(input: Input): boolean {
+  return [...AFTER_FIRST_RUN, ...SCHEDULE].some((flag) => input.has(flag));
 }
 
 function readCluster(input: Input, before: Deployment | undefined): string {
@@ -77,7 +85,7 @@ function readCluster(input: Input, before: Deployment | undefined): string {
 function checkGivenNames(input: Input, names: readonly string[]): void {
   checkNames(input, names);
   for (const name of names) {
-    if (name === ADMIN || name === RECORD) input.addProblem(`init creates ${name} itself: choose another name`);
+    if ([ADMIN, RECORD, RUNS_FILE].includes(name)) input.addProblem(`init creates ${name} itself: choose another name`);
     if (name.startsWith('-')) input.addProblem(`the name ${JSON.stringify(name)} must not start with a dash`);
   }
 }

@@ -12,13 +12,18 @@ const UNRECORDED = ['cdd3381db63d9cc5', '7ca57a02a8a27bec', '032973c26bfed696', 
 export function updateFile(changes: Changes, written: Record<string, string>, file: string, text: string): void {
   const stored = changes.read(file);
   const original = written[file] === undefined ? UNRECORDED : [written[file]];
-  if (stored === undefined || stored === text || original.includes(hashOf(stored))) {
+  if (stored === undefined || [hashOf(text), ...original].includes(hashOf(asWritten(stored)))) {
     if (stored !== text) changes.write(file, text);
     written[file] = hashOf(text);
   } else if (!original.includes(hashOf(text)))
     changes.warnings.push(
       `${changes.path(file)} is outdated, but has an edit, which was kept: move the file away, run init again, and repeat the edit`,
     );
+}
+
+/** Undoes what editors and git do to a file on Windows. That is no edit, and a shell cannot read the result. */
+function asWritten(text: string): string {
+  return text.replace(/^\uFEFF/, '').replace(/\r+\n|\r/g, '\n');
 }
 
 function hashOf(text: string): string {
@@ -28,15 +33,16 @@ function hashOf(text: string): string {
 /** Creates a file, or replaces the lines that differ between two versions of its template. An edited line stays. */
 export function updateLines(changes: Changes, file: string, before: string | undefined, after: string): void {
   changes.create(file, after);
-  const lines = changes.read(file)?.split('\n') ?? [];
+  const stored = changes.read(file) ?? '';
+  const lines = asWritten(stored).split('\n');
   for (const [at, line] of after.split('\n').entries()) {
     const old = before?.split('\n')[at];
     if (old === undefined || old === line || lines.includes(line)) continue;
-    if (lines.includes(old)) {
-      lines[lines.indexOf(old)] = line;
-      changes.write(file, lines.join('\n'));
-    } else changes.warnings.push(`${changes.path(file)} has an edit, which was kept; the new line would be: ${line}`);
+    if (lines.includes(old)) lines[lines.indexOf(old)] = line;
+    else changes.warnings.push(`${changes.path(file)} has an edit, which was kept; the new line would be: ${line}`);
   }
+  const text = lines.join('\n');
+  if (text !== stored) changes.write(file, text);
 }
 
 /** Creates `node.yaml`, or changes the settings that differ between two runs. An edit stays, unless it is `overruled`. */

@@ -62,6 +62,7 @@ export interface SaveSnapshotResponse {
 export interface GetStatusRequest {
   readonly allMembers?: boolean;
   readonly includeWarnings?: boolean;
+  readonly includeInitRun?: boolean;
 }
 
 export interface GetStatusResponse {
@@ -86,6 +87,7 @@ export interface GetStatusResponse {
   readonly accessDigest?: string;
   readonly caller?: Caller;
   readonly warnings?: readonly Warning[];
+  readonly initRun?: string;
 }
 
 export interface Warning {

@@ -45,6 +45,14 @@ export function filterWarnings(status: GetStatusAnswer, keep: (warning: NodeWarn
   };
 }
 
+/** Removes `initRun` from `status` and its peers, for a caller that may not know the field. */
+export function withoutInitRun(status: GetStatusAnswer): GetStatusAnswer {
+  const peers = status.peers?.map((peer) =>
+    peer.type === 'answered' ? { ...peer, status: withoutInitRun(peer.status) } : peer,
+  );
+  return { ...status, initRun: undefined, ...(peers && { peers }) };
+}
+
 function restricted(status: GetStatusAnswer, readable: readonly string[]): GetStatusAnswer {
   const { limits, alarms, peers } = status;
   // A quota on the start of a readable prefix limits the caller too, and reveals no name.

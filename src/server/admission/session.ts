@@ -12,7 +12,7 @@ import type { WireRequest } from '../../wire/public/messages.js';
 import { type AccessControl, isLongPoll } from '../access/access-control.js';
 import type { Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';
-import { filterWarnings } from '../access/status.js';
+import { filterWarnings, withoutInitRun } from '../access/status.js';
 import type { CallAccount } from './account.js';
 import type { CallTable } from './call-table.js';
 import type { IncomingCall, ResultReceiver } from './call.js';
@@ -161,7 +161,8 @@ export class Session {
     // A strict JSON client of an earlier release would reject the warnings, including those of the peers.
     const withWarnings = call.type === 'getStatus' && call.includeWarnings === true;
     const status = filterWarnings(completeStatus(answer, withWarnings), () => withWarnings);
-    const shown = access.statusFor(this.#identity, status);
+    const withInitRun = call.type === 'getStatus' && call.includeInitRun === true;
+    const shown = access.statusFor(this.#identity, withInitRun ? status : withoutInitRun(status));
     return { header: this.headerFor(header), answer: shown, version };
   }
 

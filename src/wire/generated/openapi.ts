@@ -421,6 +421,7 @@ export const OPENAPI: object = {
             type: 'boolean',
           },
           includeWarnings: { description: 'Also returns the warnings.', type: 'boolean' },
+          includeInitRun: { description: 'Also returns init_run.', type: 'boolean' },
         },
         additionalProperties: false,
       },
@@ -512,6 +513,11 @@ export const OPENAPI: object = {
               "The node's warnings, if include_warnings was set. A server that is older than this field returns none.",
             type: 'array',
             items: { $ref: '#/components/schemas/Warning' },
+          },
+          initRun: {
+            description:
+              'The id of the run of `fencepost init` that wrote the folder of the node\'s configuration file, or "none". Empty unless\ninclude_init_run was set, and if the node has no such file or is older than this field.',
+            type: 'string',
           },
         },
       },

@@ -189,6 +189,7 @@ function writeSaveSnapshotResponse(to: FieldWriter, message: runtime.Init<SaveSn
 export interface GetStatusRequest {
   readonly allMembers: boolean;
   readonly includeWarnings: boolean;
+  readonly includeInitRun: boolean;
 }
 
 export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
@@ -196,6 +197,7 @@ export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
   fields: [
     { id: 1, name: 'allMembers', protoName: 'all_members', kind: 'bool' },
     { id: 2, name: 'includeWarnings', protoName: 'include_warnings', kind: 'bool', omitDefault: true },
+    { id: 5, name: 'includeInitRun', protoName: 'include_init_run', kind: 'bool', omitDefault: true },
   ],
   read: readGetStatusRequest,
   write: writeGetStatusRequest,
@@ -204,6 +206,7 @@ export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
 function readGetStatusRequest(from: FieldReader, outer: number): GetStatusRequest {
   let $allMembers: boolean = false;
   let $includeWarnings: boolean = false;
+  let $includeInitRun: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -213,17 +216,21 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
       case 2:
         $includeWarnings = from.bool();
         break;
+      case 5:
+        $includeInitRun = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { allMembers: $allMembers, includeWarnings: $includeWarnings };
+  return { allMembers: $allMembers, includeWarnings: $includeWarnings, includeInitRun: $includeInitRun };
 }
 
 function writeGetStatusRequest(to: FieldWriter, message: runtime.Init<GetStatusRequest>): void {
   if (message.allMembers !== undefined && message.allMembers !== false) to.bool(1, message.allMembers);
   if (message.includeWarnings !== undefined && message.includeWarnings !== false) to.bool(2, message.includeWarnings);
+  if (message.includeInitRun !== undefined && message.includeInitRun !== false) to.bool(5, message.includeInitRun);
 }
 
 export interface GetStatusResponse {
@@ -248,6 +255,7 @@ export interface GetStatusResponse {
   readonly accessDigest: string;
   readonly caller: Caller | undefined;
   readonly warnings: readonly Warning[];
+  readonly initRun: string;
 }
 
 export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
@@ -282,6 +290,7 @@ export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
       many: 'list',
       omitDefault: true,
     },
+    { id: 24, name: 'initRun', protoName: 'init_run', kind: 'string', omitDefault: true },
   ],
   read: readGetStatusResponse,
   write: writeGetStatusResponse,
@@ -309,6 +318,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
   let $accessDigest: string = '';
   let $caller: Caller | undefined;
   let $warnings: Warning[] | undefined;
+  let $initRun: string = '';
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -375,6 +385,9 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
       case 21:
         ($warnings ??= []).push(readWarning(from, from.enter()));
         break;
+      case 24:
+        $initRun = from.string();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -402,6 +415,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
     accessDigest: $accessDigest,
     caller: $caller,
     warnings: $warnings ?? runtime.EMPTY,
+    initRun: $initRun,
   };
 }
 
@@ -453,6 +467,7 @@ function writeGetStatusResponse(to: FieldWriter, message: runtime.Init<GetStatus
     writeWarning(to, value);
     to.end(begun);
   }
+  if (message.initRun !== undefined && message.initRun !== '') to.string(24, message.initRun);
 }
 
 export interface Warning {

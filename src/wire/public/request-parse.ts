@@ -127,6 +127,7 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
         type: request.type,
         ...(request.message.allMembers && { allMembers: true }),
         ...(request.message.includeWarnings && { includeWarnings: true }),
+        ...(request.message.includeInitRun && { includeInitRun: true }),
       };
     case 'getHistory':
       return parseHistory(request.message, problems);

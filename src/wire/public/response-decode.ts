@@ -289,6 +289,7 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
         clusterVersion: { current: message.clusterVersion, max: message.maxClusterVersion },
       }),
       ...(message.accessDigest !== '' && { accessDigest: message.accessDigest }),
+      ...(message.initRun !== '' && { initRun: message.initRun }),
       ...(message.caller !== undefined && { caller: message.caller }),
       ...(message.peers.length > 0 && { peers: message.peers.map(readPeer) }),
     },

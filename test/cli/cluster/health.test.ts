@@ -188,3 +188,31 @@ it('health --wait outlasts a denial and a member that is down, and reports the l
   expect((await run('health --endpoints a:1 --wait 1m', recovering)).code).toBe(0);
   expect((await run('health --endpoints a:1 --wait 1ms', through([up('n2'), DOWN]))).code).toBe(1);
 });
+
+it('health warns of nodes from different runs of init, and exits with 0', async () => {
+  // n3 is older, and reports no run.
+  const against = (initRun: string) =>
+    run('health --endpoints a:1', through([up('n2', { initRun }), up('n3')], status('n1', { initRun: 'a' })));
+  expect((await against('a')).out).not.toContain('warning');
+  const { code, out } = await against('none');
+  expect([code, out]).toEqual([0, expect.stringContaining('runs of fencepost init (n1 has a, n2 has none)')]);
+});
+
+describe('member can-stop', () => {
+  it.each([
+    ['n2', [up('n2'), up('n3')], 0, 'n2 can stop'],
+    ['n3', [up('n2'), DOWN], 0, 'n3 can stop'],
+    ['n2', [up('n2'), DOWN], 1, 'repair n3 first'],
+    ['n1', [up('n2', { members: members('n3') }), up('n3')], 1, 'repair n3 first'],
+    ['n1', [up('n2'), up('n3', { leader: undefined, members: [] })], 1, 'repair n3 first'],
+    ['n3', [DOWN], 1, 'no leader'],
+    ['n9', [up('n2'), up('n3')], 1, 'not a member'],
+  ])('judges the stop of %s in case %#', async (node, peers, exit, reason) => {
+    const { code, out } = await run(`member can-stop ${node} --timeout-ms 1 --endpoints b:1,a:1`, through(peers));
+    expect([code, out]).toEqual([exit, expect.stringContaining(reason)]);
+  });
+
+  it('fails if no endpoint responds', async () => {
+    expect((await run('member can-stop n1')).code).toBe(3);
+  });
+});

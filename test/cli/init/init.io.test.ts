@@ -1,10 +1,12 @@
 /** Tests the files of `fencepost init`. `test/suites/deploy/three-hosts.system.test.ts` runs a cluster from them. */
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { createAuthority } from '../../../src/cli/cert/authority.js';
 import { checkNamedFiles } from '../../../src/credentials/named-files.js';
 import { execute } from '../../support/processes/child.js';
+import { fencepost } from '../../support/processes/package.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { NOTHING, run } from '../kit.js';
 import { configAt, deployed, FIRST, NODES } from './kit.js';
@@ -36,6 +38,16 @@ describe('the first run', () => {
       });
       expect(stdout).toBe(`${moved}/billing/token\n`);
     }
+  });
+
+  it('writes a folder for which config check warns of an added CA that is not valid yet', async () => {
+    const { path, edit } = await deployed();
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 86_400_000);
+    const { cert } = await createAuthority('Tomorrow');
+    now.mockRestore();
+    edit('n1/peer-ca.pem', /$/, cert);
+    const { code, err } = await run(`config check ${path('n1/node.yaml')}`);
+    expect([code, err]).toEqual([0, expect.stringMatching(/warning: .*Tomorrow.* is not valid before/)]);
   });
 
   it('separates the ports of nodes on one host, and quotes what YAML would misread', async () => {
@@ -75,7 +87,6 @@ describe('a later run', () => {
     edit('n2/access.yaml', '- billing/', '- billing/eu/ # for now');
     const { changed, err } = await init('--client orders=orders/');
     expect(changed).toEqual([
-      'cluster.json',
       ...NODES.map((node) => `${node}/access.yaml`),
       'orders/api-endpoints',
       'orders/ca.pem',
@@ -98,6 +109,27 @@ describe('a later run', () => {
     expect(read('billing/env')).toMatch(/=locks.test:7101\n.*,d.test:7401/);
     expect(out).toContain('fencepost member add n4 d.test:7201');
     expect(err).toContain('billing/env has an edit');
+  });
+
+  it('updates and repairs the files that were saved on Windows', async () => {
+    const { init, edit, read } = await deployed();
+    for (const file of ['billing/env', 'billing/endpoints', 'n1/install.sh']) {
+      edit(file, /\n/g, '\r\n');
+      edit(file, /^/, '\uFEFF');
+    }
+    expect((await init('--node n4=d.test')).err).toBe('');
+    for (const file of ['env', 'endpoints']) expect(read(`billing/${file}`)).toBe(read(`admin/${file}`));
+    expect(read('n1/install.sh')).toBe(read('n2/install.sh'));
+  });
+
+  it('leaves no lock behind after Ctrl-C', async () => {
+    const { folder, path } = await deployed();
+    // The run holds its lock while it waits for this file's writer.
+    await execute('mkfifo', [path('slow')]);
+    await using child = fencepost(['init', '--dir', folder, '--restore', path('slow'), '--grant-freeze', '1s']);
+    await child.until('the lock', () => existsSync(path('.fencepost-lock')));
+    await child.kill('SIGINT');
+    expect([child.exit, existsSync(path('.fencepost-lock'))]).toEqual(['SIGINT', false]);
   });
 
   it('moves a node to another host', async () => {
@@ -126,7 +158,8 @@ describe('a later run', () => {
 
   it('waits for another run', async () => {
     const { init, read } = await deployed();
-    await Promise.all([init('--node n4=d.test --client a=a/'), init('--client b=b/')]);
+    const runs = await Promise.all([init('--node n4=d.test --client a=a/'), init('--client b=b/')]);
+    expect(runs.map(({ err }) => err).join()).toContain('waiting for another run');
     expect(read('n4/access.yaml').match(/name: [ab]$/gm)).toHaveLength(2);
   });
 });

@@ -8,6 +8,9 @@ import { NOTHING, run } from '../kit.js';
 export const FIRST = '--node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
 export const NODES = ['n1', 'n2', 'n3'];
 
+/** Every successful run may change these files. */
+const BOOKKEEPING = /(steps\.log|runs\.txt|cluster\.json)$/;
+
 export const configAt = (folder: string) => loadConfig({ file: join(folder, 'node.yaml'), environment: {}, flags: {} });
 
 export async function deployed(flags = FIRST) {
@@ -21,7 +24,12 @@ export async function deployed(flags = FIRST) {
   const init = async (more: string) => {
     const before = new Map(names().map((name) => [name, read(name)]));
     const result = await run(`init --dir . ${more}`.trim(), NOTHING, { folder });
-    return { ...result, changed: names().filter((name) => name !== 'steps.log' && before.get(name) !== read(name)) };
+    return {
+      ...result,
+      changed: names().filter(
+        (name) => (result.code !== 0 || !BOOKKEEPING.test(name)) && before.get(name) !== read(name),
+      ),
+    };
   };
   const edit = (name: string, from: string | RegExp, to: string): void => {
     expect(read(name)).toMatch(from);

@@ -95,7 +95,7 @@ describe('credentials', () => {
 
   it('of a named operator take the place of the first one', async () => {
     const { init, path, read } = await deployed();
-    expect((await init('--operator ann --revoke admin')).out).toContain('. ann/env');
+    expect((await init('--operator ann --revoke admin')).out).toContain(`export FENCEPOST_CLIENT_DIR=${path('ann')}`);
     expect(read('n1/access.yaml')).toMatch(/name: ann\n +operator: true/);
     expect([read('n1/access.yaml').includes('admin'), existsSync(path('admin'))]).toEqual([false, false]);
   });
@@ -135,4 +135,64 @@ it('rejects a wrong task with the next step, and changes nothing', async () => {
     expect(err, flags).toContain(problem);
     expect([code, changed], flags).toEqual([2, []]);
   }
+});
+
+describe('a repeated command', () => {
+  const stepsIn = (out: string): string[] => out.match(/^(Task|\d+\.| {5}).*/gm) ?? [];
+
+  it.each([
+    ['--node n3=d.test', 'replace the host of n3'],
+    ['--node n4=d.test --client a=a/', 'add n4, a'],
+    ['--remove n3', 'remove n3'],
+    ['--revoke billing', 'revoke billing'],
+    ['--move --node n1=d.test --node n2=e.test', 'move it to new machines'],
+    ['--rotate billing;--drop-old billing', 'drop the old tokens of billing'],
+    ['--rotate-ca;--switch-ca;--drop-old ca', 'drop the old CAs'],
+  ])('prints the same task and changes no folder: %s', async (commands, title) => {
+    const { init, read, path } = await deployed();
+    let [flags, first] = ['', ''];
+    for (flags of commands.split(';')) first = (await init(flags)).out;
+    expect(first.split('\n')[0]).toContain(title);
+    const runs = read('n1/runs.txt');
+    rmSync(path('ca'), { recursive: true });
+    for (const typed of [
+      flags,
+      flags
+        .split(/ (?=--)/)
+        .reverse()
+        .join(' '),
+    ]) {
+      const { out, changed } = await init(typed);
+      expect([stepsIn(out), changed, read('n1/runs.txt')]).toEqual([stepsIn(first), [], runs]);
+    }
+  });
+
+  it('replaces a token that has leaked again', async () => {
+    const { init, read } = await deployed();
+    await init('--rotate billing --drop-old billing');
+    const [leaked, runs] = [sha256(read('billing/token').trim()), read('runs.txt')];
+    await init('--rotate billing --drop-old billing');
+    expect(read('n1/access.yaml')).not.toContain(leaked);
+    expect(read('n1/access.yaml')).toContain(sha256(read('billing/token').trim()));
+    expect(read('runs.txt')).not.toBe(runs);
+  });
+
+  it('also stops the nodes that the first attempt at a rebuild has started', async () => {
+    const { init } = await deployed();
+    const flags = '--bootstrap --grant-freeze 1m --node n2=d.test --remove n3';
+    await init(flags);
+    const { out } = await init(flags);
+    for (const host of 'abcd') expect(out).toContain(`root@${host}.test systemctl disable`);
+  });
+});
+
+it.each([
+  ['--replace n2', 'can-stop'],
+  ['--node n2=d.test', 'can-stop'],
+  ['--remove n2', 'remove'],
+])('%s stops the node only if the cluster can spare it', async (flags, check) => {
+  const { init } = await deployed();
+  expect((await init(flags)).out.match(/\S.*systemctl disable/g)).toEqual([
+    `fencepost member ${check} n2 && ssh -n root@b.test systemctl disable`,
+  ]);
 });

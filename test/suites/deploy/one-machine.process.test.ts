@@ -1,8 +1,9 @@
 /** Follows the steps that `init` prints for loopback addresses, where a node runs from its folder. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { Child } from '../../support/processes/child.js';
+import { fencepost } from '../../support/processes/package.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
 import { loopbackNetwork } from '../../support/loopback.js';
 import { until } from '../../support/until.js';
@@ -12,7 +13,7 @@ test('one node is marked as started, backed up, moved, restored and recovered by
   const env = { PATH: process.env['PATH'], FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };
   const program = `'${process.execPath}' '${resolve('dist/cli/main.js')}' `;
   const shell = (line: string): Child =>
-    new Child('sh', ['-ec', `[ ! -e shop ] || . shop/admin/env; ${line.replaceAll('fencepost ', program)}`], {
+    new Child('sh', ['-ec', `export FENCEPOST_CLIENT_DIR=shop/admin; ${line.replaceAll('fencepost ', program)}`], {
       cwd,
       env,
     });
@@ -32,6 +33,11 @@ test('one node is marked as started, backed up, moved, restored and recovered by
   expect(await sh('fencepost health')).toContain('--started');
   await follow(`--started --backup ${network}1`);
   await until('the warning ends without a restart', async () => !(await sh('fencepost health')).includes('warning'));
+  const status = (request: object): Promise<string> =>
+    sh(`curl -fsS --cacert shop/admin/ca.pem --oauth2-bearer "$(cat shop/admin/token)" -H content-type:application/json \
+      -d '${JSON.stringify(request)}' https://${network}1:7401/fencepost.v1.ClusterService/GetStatus`);
+  expect(await status({ includeWarnings: true })).not.toContain('initRun');
+  expect(await status({ includeInitRun: true })).toContain('initRun');
   let token = await acquire();
   await follow(`--move --node n1=${network}2`);
   await sh(`fencepost verify job ${token}`);
@@ -44,3 +50,25 @@ test('one node is marked as started, backed up, moved, restored and recovered by
     expect(await sh('fencepost health')).not.toContain('warning');
   }
 }, 180_000);
+
+test('a node that boots before its clock is set waits, and then serves', async () => {
+  const cwd = temporaryFolder();
+  await fencepost(['init', '--dir', 'shop', '--node', `n1=${loopbackNetwork()}1`], { cwd }).success();
+  const clock = `const now = Date.now; Date.now = () => (require('fs').existsSync('clock-is-set') ? now() : 1e12);`;
+  writeFileSync(join(cwd, 'clock.cjs'), clock);
+  const env = { NODE_OPTIONS: '--require ./clock.cjs', FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };
+  const boot = async (): Promise<Child> => {
+    const node = endWithTest(fencepost(['start', '--config', 'shop/n1/node.yaml'], { cwd, env }));
+    await node.until('the wait', () => node.output.includes('waiting until the certificates are valid'));
+    return node;
+  };
+
+  const stopped = await boot();
+  await stopped.kill('SIGTERM');
+  expect(stopped.exit).toBe(0);
+
+  const node = await boot();
+  node.signal('SIGHUP');
+  writeFileSync(join(cwd, 'clock-is-set'), '');
+  await fencepost(['health', '--wait', '1m'], { cwd, env: { FENCEPOST_CLIENT_DIR: 'shop/admin' } }).success();
+}, 120_000);

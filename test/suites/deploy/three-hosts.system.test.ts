@@ -55,13 +55,15 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   const database = postgres.pool();
   await expect(database.query('insert into invoices values (1)')).rejects.toThrow('billing/run');
   expect(await sh('fencepost snapshot inspect shop.backup')).toMatch(/cluster +shop/);
-  await expect(sh('. shop/billing/env; fencepost acquire orders/eu')).rejects.toThrow('PERMISSION_DENIED');
+  await expect(sh('export FENCEPOST_CLIENT_DIR=shop/billing; fencepost acquire orders/eu')).rejects.toThrow(
+    'PERMISSION_DENIED',
+  );
   expect(await sh(`curl -fsS --cacert shop/admin/ca.pem https://${NETWORK}1:7401/`)).toContain('<title>');
 
   await sh(`fencepost init --dir shop\n${STARTED.replace('--started', '--client orders=orders/')}`);
   await untilLogged('certificates reloaded', 1);
   await untilLogged('access file loaded', 2);
-  await sh('. shop/orders/env; fencepost acquire orders/eu --ttl 1h --holder survivor');
+  await sh('export FENCEPOST_CLIENT_DIR=shop/orders; fencepost acquire orders/eu --ttl 1h --holder survivor');
 
   const [corrected, first] = ['corrected.tgz', `root@${NETWORK}1`];
   const program = (): Promise<string> => sh(`ssh ${first} readlink /usr/local/bin/fencepost`);
@@ -82,11 +84,11 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   await expect(install('shop/n1')).rejects.toThrow('access.yaml was edited on this host');
 
   const leader = await until('a leader', async () => {
-    const { stdout } = await start('. shop/admin/env; fencepost status --json').result();
+    const { stdout } = await start('export FENCEPOST_CLIENT_DIR=shop/admin; fencepost status --json').result();
     return /"leader": ?"n(\d)"/.exec(stdout)?.[1];
   });
   hosts[Number(leader) - 1]?.powerOff();
-  await sh(`. shop/billing/env\n${WRITE.slice(WRITE.indexOf('fencepost run'))}`);
+  await sh(`export FENCEPOST_CLIENT_DIR=shop/billing\n${WRITE.slice(WRITE.indexOf('fencepost run'))}`);
   expect((await database.query('select amount from invoices')).rows).toEqual([{ amount: 100 }, { amount: 100 }]);
   expect(await sh('. shop/orders/env; fencepost get orders/eu')).toContain('survivor');
 
@@ -98,6 +100,6 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   expect(hosts[3]?.runsNode).toBe(false);
   expect(await sh(`stat -c %a ${NETWORK}4/etc/fencepost/keys.json ${NETWORK}4/var/lib/fencepost`)).toBe('640\n700\n');
   await sh(`ssh root@${NETWORK}4 systemctl enable --now fencepost`);
-  await sh(`. shop/admin/env\n${/fencepost member replace.*/.exec(steps)?.[0] ?? 'false'}`);
-  expect(await sh('. shop/admin/env; fencepost member list')).toContain(`${NETWORK}4:7201`);
+  await sh(`export FENCEPOST_CLIENT_DIR=shop/admin\n${/fencepost member replace.*/.exec(steps)?.[0] ?? 'false'}`);
+  expect(await sh('export FENCEPOST_CLIENT_DIR=shop/admin; fencepost member list')).toContain(`${NETWORK}4:7201`);
 }, 300_000);

@@ -1,6 +1,7 @@
 /** The steps that give the clients, and the host of the backups, their new files. */
 import { isLoopback } from '../../../base/address.js';
 import { BACKUP_DOMAIN } from '../../../base/domain.js';
+import { FOLDER_VARIABLE } from '../../../client/client-folder.js';
 import { ADMIN, BACKUP, type Schedule } from '../deployment.js';
 import type { Plan } from '../plan.js';
 import { install, ssh } from './systemd.js';
@@ -48,7 +49,7 @@ function backupSteps({ before, after, clients, task, schedules }: Plan, path: Pa
     ...(before !== undefined && isHere(backup) && clients.tokens.has(BACKUP) ? awaitToken(path) : []),
     ...(isHere(backup)
       ? step(`Save ${what}. Give this command to your scheduler, or run ${path(`${BACKUP}/install.sh`)} as root:`, [
-          `(. ${path(`${BACKUP}/env`)} && fencepost snapshot save ${path(`${after.cluster}.backup`)} --keep ${backup.keep})`,
+          `${FOLDER_VARIABLE}=${path(BACKUP)} fencepost snapshot save ${path(`${after.cluster}.backup`)} --keep ${backup.keep}`,
         ])
       : step(`Save ${what}, and keep the latest ${backup.keep} in /var/lib/fencepost-backup:`, [
           install(path, { name: BACKUP, hosts: [backup.host] }, { program }),
@@ -58,9 +59,9 @@ function backupSteps({ before, after, clients, task, schedules }: Plan, path: Pa
 
 /** Nodes that run from their folders poll the access file. Once one has the token, `health` waits for the others. */
 function awaitToken(path: Path): string[] {
-  const get = `fencepost get ${BACKUP_DOMAIN} >/dev/null 2>&1`;
+  const get = `${FOLDER_VARIABLE}=${path(BACKUP)} fencepost get ${BACKUP_DOMAIN} >/dev/null 2>&1`;
   return step("Wait until the nodes have read the backup's token:", [
-    `(. ${path(`${BACKUP}/env`)} && for try in $(seq 60); do ${get} && break; sleep 1; done)`,
+    `for try in $(seq 60); do ${get} && break; sleep 1; done`,
     WAIT,
   ]);
 }

@@ -2,17 +2,16 @@
 import { addressOf, membersOf, type Node } from '../deployment.js';
 import { formerly, type NodeChanges } from '../nodes.js';
 import type { Plan } from '../plan.js';
+import type { Run } from '../run.js';
 import { isRebuild, type Rebuild } from '../task.js';
 import type { Hosts, Source } from './hosts.js';
 import { namesOf, step } from './text.js';
 
-/** The wrong id in `--replace` must not empty a member that the quorum needs. */
-const QUORUM_READ = 'fencepost list quorum-check/';
-
-/** `stamp` makes the names of this run's files unique. */
-export function nodeSteps({ before, nodes, task, certified }: Plan, hosts: Hosts, stamp: string): string[] {
+export function nodeSteps(run: Run, hosts: Hosts): string[] {
+  const { before, nodes, task } = run.plan;
+  const { certified } = run.remaining;
   if (before === undefined) return hosts.start(nodes.all);
-  if (isRebuild(task)) return rebuild(task, nodes, hosts, stamp);
+  if (isRebuild(task)) return rebuild(task, run, hosts);
   const type = task?.type;
   if (type === 'move' || type === 'readdress') return move(type === 'move', nodes, hosts);
   // Only a restart ends the connections that a stolen key of the old CA has opened.
@@ -30,38 +29,47 @@ function changeMembers(nodes: NodeChanges, hosts: Hosts, renews: boolean): strin
       old.filter((node) => !replaced.includes(node)),
       renews,
     ),
-    ...replaced.flatMap((node) => [
-      ...hosts.stop(`Stop ${node.name}, if it still runs.`, [formerly(nodes, node)]),
-      ...(emptied.includes(node)
-        ? hosts.startFrom([[node, { type: 'empty', onlyAfter: QUORUM_READ }]])
-        : hosts.start([node])),
-      ...step('Replace the member:', [`fencepost member replace ${node.name} ${addressOf(node, 'peer')}`]),
-    ]),
+    ...replaced.flatMap((node) => replace(node, nodes, hosts)),
     ...hosts.start(added),
-    ...step('Change the members:', [
-      ...added.flatMap((node) => [
+    ...step(
+      'Change the members:',
+      added.flatMap((node) => [
         `fencepost member add ${node.name} ${addressOf(node, 'peer')}`,
         `fencepost member promote ${node.name}`,
       ]),
-      ...removed.map(({ name }) => `fencepost member remove ${name}`),
-    ]),
-    ...hosts.stop(`Stop ${namesOf(removed)} for good.`, removed),
+    ),
+    // The cluster rejects a removal that would cost its majority, and the node must then keep running.
+    ...removed.flatMap((node) =>
+      hosts.stop(`Stop ${node.name} for good, once it is removed.`, [node], `fencepost member remove ${node.name}`),
+    ),
   ];
 }
 
-function rebuild(task: Rebuild, nodes: NodeChanges, hosts: Hosts, stamp: string): string[] {
+/** A wrong id must neither stop nor empty a member that the majority needs. */
+function replace(node: Node, nodes: NodeChanges, hosts: Hosts): string[] {
+  const onlyAfter = `fencepost member can-stop ${node.name}`;
+  return [
+    ...hosts.stop(`Stop ${node.name}, unless the majority needs it.`, [formerly(nodes, node)], onlyAfter),
+    ...(nodes.emptied.includes(node) ? hosts.startFrom([[node, { type: 'empty', onlyAfter }]]) : hosts.start([node])),
+    ...step('Replace the member:', [`fencepost member replace ${node.name} ${addressOf(node, 'peer')}`]),
+  ];
+}
+
+function rebuild(task: Rebuild, { plan: { nodes }, stamp, repeats }: Run, hosts: Hosts): string[] {
   const flags = ['--floor', `${task.floor}`, '--grant-freeze-ms', `${task.freezeMs}`];
   const file = task.type === 'restore' ? task.file : `recovered-${stamp}.backup`;
   const first: Node[] = task.type === 'recover' ? [task.survivor] : [];
   const sourceOf = (node: Node): Source =>
-    task.type === 'bootstrap' ? { type: 'empty' } : { type: first.includes(node) ? 'recover' : 'restore', file, flags };
-  const old = [...nodes.all.filter((node) => !nodes.added.includes(node)), ...nodes.removed];
+    task.type === 'bootstrap'
+      ? { type: 'bootstrap', floor: task.floor }
+      : { type: first.includes(node) ? 'recover' : 'restore', file, flags };
+  const staying = nodes.all.filter((node) => !nodes.added.includes(node)).map((node) => formerly(nodes, node));
+  // An earlier attempt may have started nodes on the new hosts.
+  const started = new Set([...staying, ...nodes.removed, ...(repeats ? nodes.all : [])]);
   return [
     `New tokens will be above ${task.floor}. If "fencepost fence doctor" prints a higher floor for a resource, repeat this command with that --floor.`,
-    ...stopAll(
-      hosts,
-      old.map((node) => formerly(nodes, node)),
-    ),
+    ...hosts.check(staying),
+    ...stopAll(hosts, [...started]),
     ...hosts.startFrom([...new Set([...first, ...nodes.all])].map((node) => [node, sourceOf(node)])),
   ];
 }
@@ -70,6 +78,7 @@ function move(copies: boolean, nodes: NodeChanges, hosts: Hosts): string[] {
   const flags = ['--members', membersOf(nodes.all)];
   const withData = (node: Node): Node => (copies ? formerly(nodes, node) : node);
   return [
+    ...hosts.check(nodes.all.map(withData)),
     ...stopAll(hosts, nodes.all.map(withData)),
     ...hosts.startFrom(nodes.all.map((node) => [node, { type: 'move', from: withData(node), flags }])),
   ];

@@ -12,10 +12,12 @@ export function processHosts(path: Path, stamp: string): Hosts {
     );
   const fill = ([{ name }, source]: readonly [Node, Source]): string[] => {
     const [data, old] = [path(`${name}/data`), path(`${name}/data.old-${stamp}`)];
-    const setAside = `if [ -e ${data} ]; then mv ${data} ${old}; fi`;
+    // A step that is pasted twice must keep the data that it has written.
+    const setAside = `if [ ! -e ${old} ]; then mkdir -p ${data} && mv ${data} ${old}; fi`;
+    if (source.type === 'bootstrap') return [setAside];
     if (source.type === 'empty') return [chain(source.onlyAfter, setAside)];
     const flags = `--data-dir ${data} ${source.flags.map(shellWord).join(' ')}`;
-    if (source.type === 'move') return [setAside, `fencepost move --from ${old} ${flags}`];
+    if (source.type === 'move') return [setAside, `[ -e ${old}/RETIRED ] || fencepost move --from ${old} ${flags}`];
     const command = source.type === 'restore' ? 'snapshot restore' : `recover --from ${old} --save`;
     return [setAside, `fencepost ${command} ${pathWord(source.file)} ${flags}`];
   };
@@ -28,7 +30,11 @@ export function processHosts(path: Path, stamp: string): Hosts {
       ...step('Set any old data aside, and prepare the new:', sources.flatMap(fill)),
       ...start(sources.map(([node]) => node)),
     ],
-    stop: (title, nodes) => (nodes.length === 0 ? [] : [title]),
+    stop: (title, nodes, onlyAfter) => [
+      ...step('Go on only if this command succeeds:', onlyAfter === undefined ? [] : [onlyAfter]),
+      ...(nodes.length === 0 ? [] : [title]),
+    ],
+    check: () => [],
     restart: (nodes) => [
       ...update(nodes),
       ...nodes.flatMap((node) => [

@@ -1,36 +1,48 @@
 /** Tells the operator what `init` did, and what remains to do. */
 import { join } from 'node:path';
-import { timeStamp } from '../../backup/series.js';
+import { ENDPOINTS_VARIABLE } from '../../../base/endpoints.js';
+import { FOLDER_VARIABLE } from '../../../client/client-folder.js';
+import { VARIABLES } from '../../../client/environment.js';
 import { VALID_DAYS } from '../../cert/authority.js';
 import type { Changes } from '../../cert/changes.js';
 import { CA_DIRECTORY } from '../../cert/names.js';
+import { TOKEN_COMMAND } from '../../connection/token-command.js';
 import { flagAfter } from '../ca-change.js';
 import { addressOf, ADMIN, isLocal, isOperator } from '../deployment.js';
 import type { Plan } from '../plan.js';
-import { isRebuild, type Rebuild } from '../task.js';
+import type { Run } from '../run.js';
+import { isRebuild, type Rebuild, type Task } from '../task.js';
 import { clientSteps } from './clients.js';
+import { heading } from './heading.js';
 import { nodeSteps, quorumAdvice } from './nodes.js';
 import { processHosts } from './processes.js';
 import { systemdHosts } from './systemd.js';
 import { namesOf, type Path, pathWord, step, WAIT } from './text.js';
 
-/** A repeated command would find its change already made, so the steps of every run are kept. */
+/** These variables override a client's folder, and a shell may still have those of another cluster. */
+const OVERRIDES = [ENDPOINTS_VARIABLE, ...Object.values(VARIABLES), TOKEN_COMMAND.variable];
+
+/** Only the latest command can be repeated, so the steps of every run are kept. */
 export const STEPS_LOG = 'steps.log';
 
 /** `dir` is the directory as the operator typed it. */
-export function remainingSteps(changes: Changes, dir: string, plan: Plan): string {
+export function remainingSteps(changes: Changes, dir: string, run: Run): string {
+  const { plan, stamp } = run;
   const advice = quorumAdvice(plan);
-  if (advice !== undefined) return advice;
-  const { before, after, certified, nodes, clients, task } = plan;
+  if (advice !== undefined) return [...heading(run), advice].join('\n\n');
+  const { before, after, task } = plan;
+  const { certified, nodes, clients } = run.remaining;
   const path: Path = (name) => pathWord(join(dir, name));
-  const stamp = timeStamp();
   // The unit runs one node for each host.
   const shared = after.nodes.some((node) => isLocal(node) || node.portOffset > 0);
   const operators = after.clients.filter(isOperator).map(({ name }) => name);
   const operator = operators.find((name) => changes.read(`${name}/token`) !== undefined) ?? operators[0] ?? ADMIN;
   const steps = [
-    ...step('Act as an operator:', [`. ${path(`${operator}/env`)}`]),
-    ...nodeSteps(plan, (shared ? processHosts : systemdHosts)(path, stamp), stamp),
+    ...step('Act as an operator:', [
+      `unset ${OVERRIDES.join(' ')}`,
+      `export ${FOLDER_VARIABLE}=${pathWord(changes.path(operator))}`,
+    ]),
+    ...nodeSteps(run, (shared ? processHosts : systemdHosts)(path, stamp)),
     ...(isRebuild(task)
       ? afterRebuild(task, `${after.cluster}-${stamp}.backup`)
       : step('Wait until the cluster is healthy:', [WAIT])),
@@ -42,6 +54,7 @@ export function remainingSteps(changes: Changes, dir: string, plan: Plan): strin
       `The dashboard is at https://${addressOf(node, 'api')}/. Its certificate is from ${path(`${ADMIN}/ca.pem`)}. Sign in with the text of ${path(`${ADMIN}/token`)}.`,
   );
   return [
+    ...heading(run),
     ...sentence('Created the folders of', [...nodes.added, ...clients.added]),
     ...sentence('Deleted the files of', [...nodes.removed, ...clients.revoked]),
     ...sentence(
@@ -51,12 +64,23 @@ export function remainingSteps(changes: Changes, dir: string, plan: Plan): strin
     ...(after.started === true && before?.started !== true
       ? [`Empty nodes now wait for the cluster. If it has never run, delete ${path('.')} and begin again.`]
       : []),
+    ...fateOfHistory(task),
     ...steps.map((text, at) => `${at + 1}. ${text}`),
     ...dashboard,
     `${path(STEPS_LOG)} has the steps of every run.
 Keep ${path('.')} private and back it up. ${path(CA_DIRECTORY)} has the CA keys, and belongs on no node.
 Certificates are valid for ${VALID_DAYS} days. To renew them, run: fencepost init --dir ${path('.')}`,
   ].join('\n\n');
+}
+
+function fateOfHistory(task: Task | undefined): string[] {
+  if (task?.type === 'move' || task?.type === 'readdress') return ['Each node keeps its leases and its history.'];
+  if (task?.type === 'recover')
+    return [`${task.survivor.name} keeps its history of leases, and the other nodes ask it.`];
+  if (!isRebuild(task)) return [];
+  return [
+    'The new cluster has no history of leases, so the last run of each job is unknown until it runs again. Any old history stays in the data that is set aside. See docs/operations/history.md#disk.',
+  ];
 }
 
 /** A cluster is healthy only after its grant freeze. */

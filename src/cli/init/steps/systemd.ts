@@ -21,17 +21,21 @@ interface Installation {
 /** `stamp` makes the names of this run's files unique. */
 export function systemdHosts(path: Path, stamp: string): Hosts {
   const copyOf = ({ name }: Node): string => `${name}-data-${stamp}`;
-  const copy = ([node, source]: readonly [Node, Source]): string[] =>
-    source.type === 'move' && source.from !== node
-      ? [
-          chain(
-            `${ssh(source.from)} tar -cC ${DATA} . | ssh root@${node.hosts[0]} 'mkdir -p ${copyOf(node)} && tar -xC ${copyOf(node)}'`,
-            // No node starts on a retired directory, and a repeated move cannot bring its outdated data back.
-            `${ssh(source.from)} 'echo it was moved to another host >${DATA}/RETIRED'`,
-          ),
-        ]
-      : [];
+  const copy = ([node, source]: readonly [Node, Source]): string[] => {
+    if (source.type !== 'move' || source.from === node) return [];
+    const from = ssh(source.from);
+    const done = `${copyOf(node)}.copied`;
+    const transfer = chain(
+      `${from} tar -cC ${DATA} . | ssh root@${node.hosts[0]} 'mkdir -p ${copyOf(node)} && tar -xC ${copyOf(node)}'`,
+      // No node starts on a retired directory, and a later move cannot bring its outdated data back.
+      `${from} 'echo it was moved to another host >${DATA}/RETIRED && touch ${done}'`,
+    );
+    // A second transfer would retire the copy too.
+    return [`${from} test -e ${done} || { ${transfer}; }`];
+  };
   const startFrom = ([node, source]: readonly [Node, Source]): string[] => {
+    if (source.type === 'bootstrap')
+      return [install(path, node, { program: true, words: [`--bootstrap=${source.floor}`] })];
     if (source.type === 'empty')
       return [chain(source.onlyAfter, install(path, node, { program: true, words: ['--empty'] }))];
     const filled = (words: readonly string[], more: Installation = {}): string =>
@@ -58,10 +62,15 @@ export function systemdHosts(path: Path, stamp: string): Hosts {
         // The copies come first, because a node may move to the old host of another.
         [...sources.flatMap(copy), ...sources.flatMap(startFrom)],
       ),
-    stop: (title, nodes) =>
+    stop: (title, nodes, onlyAfter) =>
       step(
-        `${title} The command fails on a host that is down or empty:`,
-        nodes.map((node) => `${ssh(node)} systemctl disable --now fencepost`),
+        `${title} ssh fails on a host that is down or empty:`,
+        nodes.map((node) => chain(onlyAfter, `${ssh(node)} systemctl disable --now fencepost`)),
+      ),
+    check: (nodes) =>
+      step(
+        'Check that this directory is up to date. Skip a host that is down, but do not go on if one rejects its folder:',
+        nodes.map((node) => install(path, node, { words: ['--check'] })),
       ),
     restart: (nodes, program) =>
       step(

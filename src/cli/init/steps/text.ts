@@ -16,7 +16,7 @@ export function chain(...commands: readonly (string | undefined)[]): string {
 }
 
 export function namesOf(named: readonly { readonly name: string }[]): string {
-  return named.map(({ name }) => name).join(', ');
+  return [...new Set(named.map(({ name }) => name))].join(', ');
 }
 
 export function shellWord(text: string): string {

@@ -1,0 +1,96 @@
+/**
+ * Plans one run of `init`. After a lost terminal, people type their command again. Its change is then already in the
+ * directory, but perhaps on no host, so it must print the same task.
+ */
+import { randomBytes } from 'node:crypto';
+import { RUNS_FILE } from '../../config/init-runs.js';
+import type { OptionSpec } from '../arguments/command.js';
+import type { Input } from '../arguments/input.js';
+import { timeStamp } from '../backup/series.js';
+import type { Changes } from '../cert/changes.js';
+import { type Deployment, readDeployment } from './deployment.js';
+import { asksForTask, type Plan, readPlan } from './plan.js';
+import { shellWord } from './steps/text.js';
+
+const RUNS_HEADER = '# The runs of fencepost init, oldest first. A host rejects a folder that lacks its latest run.';
+
+export interface Run {
+  /** The flags except `--dir`, in a fixed order. */
+  readonly flags: string;
+  /** Whether the previous run had the same flags. */
+  readonly repeats: boolean;
+  /** Makes the names of the task's files unique. */
+  readonly stamp: string;
+  /** The whole task, whose steps are printed. */
+  readonly plan: Plan;
+  /** The part of the task that the directory still needs. */
+  readonly remaining: Plan;
+}
+
+/** Records all problems in `input`. The run is valid only without any. */
+export async function readRun(
+  input: Input,
+  options: readonly OptionSpec[],
+  changes: Changes,
+  cwd: string,
+): Promise<Run> {
+  const planFrom = (before: Deployment | undefined): Promise<Plan> =>
+    readPlan(input, before && { before, changes, cwd });
+  const flags = flagsOf(input, options);
+  const newRun = (plan: Plan): Run => ({ flags, repeats: false, stamp: timeStamp(), plan, remaining: plan });
+  const recorded = readDeployment(changes);
+  if (recorded === undefined) return newRun(await planFrom(undefined));
+  const { latest, ...current } = recorded;
+  if (flags === '' || latest?.flags !== flags) return newRun(await planFrom(current));
+
+  // The earlier attempt at a rebuild may have granted leases, so the next floor must exceed its floor.
+  const plan = await planFrom(latest.before && { ...latest.before, floor: current.floor });
+  // A move retires the old data, so it can only continue with the copies that it has made.
+  const continues = plan.task?.type === 'move' || plan.task?.type === 'readdress';
+  const stamp = continues ? latest.stamp : timeStamp();
+  return { flags, repeats: true, stamp, plan, remaining: remainingOf(input, plan, current) };
+}
+
+/** A repeated `--rotate` still makes a new token, because the previous one may have leaked too. */
+function remainingOf(input: Input, plan: Plan, current: Deployment): Plan {
+  const { nodes, clients, task } = plan;
+  const tokens = new Map(clients.tokens);
+  for (const { name } of clients.added) tokens.delete(name);
+  // A script may renew the certificates with the command that describes the whole deployment.
+  const describesAll = nodes.given.length === nodes.all.length && !asksForTask(input);
+  const renews = plan.renews || describesAll || task?.type === 'switch-ca';
+  return {
+    ...plan,
+    before: current,
+    nodes: { ...nodes, added: [], removed: [] },
+    clients: { ...clients, added: [], revoked: [], tokens },
+    certified: renews ? nodes.all : [],
+  };
+}
+
+function flagsOf(input: Input, options: readonly OptionSpec[]): string {
+  return options
+    .filter(({ flag }) => flag !== 'dir' && input.has(flag))
+    .flatMap(({ flag }) => {
+      const value = input.value(flag);
+      if (value === true) return `--${flag}`;
+      const values = value === undefined ? input.texts(flag).toSorted() : [value];
+      return values.map((each) => `--${flag} ${shellWord(each)}`);
+    })
+    .join(' ');
+}
+
+/**
+ * Adds the run to the list, and gives that list to each folder that has an installer. Call this after the folders are
+ * filled: a repeat that changed nothing is not added, so the hosts that have their folders stay up to date.
+ */
+export function listRun(changes: Changes, { flags, repeats, plan: { after } }: Run): void {
+  const earlier = changes.read(RUNS_FILE);
+  if (repeats && changes.isEmpty && earlier !== undefined) return;
+  const id = `${timeStamp().replace(/\.\d+/, '')}-${randomBytes(4).toString('hex')}`;
+  const line = `${id} init ${flags}`.trimEnd();
+  const text = `${earlier?.trimEnd() ?? RUNS_HEADER}\n${line}\n`;
+  changes.write(RUNS_FILE, text);
+  for (const { name } of [...after.nodes, ...after.clients])
+    if (changes.read(`${name}/install.sh`) !== undefined) changes.write(`${name}/${RUNS_FILE}`, text);
+}

@@ -1,0 +1,60 @@
+/** Names the task above its steps, so that the operator notices a wrong one before following them. */
+import { ownVersion } from '../../../node/version.js';
+import { formerly } from '../nodes.js';
+import type { Plan } from '../plan.js';
+import type { Run } from '../run.js';
+import { isRebuild, type Task } from '../task.js';
+import { namesOf } from './text.js';
+
+/** Returns paragraphs. */
+export function heading({ plan, repeats, remaining }: Run): string[] {
+  const parts = plan.before === undefined ? [`deploy ${namesOf(plan.nodes.all)}`] : partsOf(plan);
+  const title = `Task for the cluster ${plan.after.cluster}: ${parts.join('; ')}.`;
+  return repeats && !plan.renews ? [title, `This command repeats the previous run. ${adviceFor(remaining)}`] : [title];
+}
+
+function adviceFor({ task, clients }: Plan): string {
+  if (isRebuild(task)) {
+    const advice = 'It begins a new attempt with a higher floor, which drops all leases again, so follow every step.';
+    if (task.type !== 'recover') return advice;
+    return `${advice} If the earlier attempt has written its backup but has not started the cluster, follow its steps in steps.log instead.`;
+  }
+  if (clients.tokens.size > 0) return 'It has made another new token, so follow every step.';
+  return 'If that task is unfinished, follow the steps from the first. Each is safe to repeat.';
+}
+
+function partsOf({ task, nodes, clients, renews, schedules }: Plan): string[] {
+  const oldClients = clients.all.filter((client) => !clients.added.includes(client));
+  const renamed = nodes.changed.filter((node) => !nodes.added.includes(node) && formerly(nodes, node) === node);
+  const changed = {
+    'replace the host of': task === undefined ? nodes.former : [],
+    'replace the data of': nodes.emptied,
+    'add certificate names for': renamed,
+    add: [...nodes.added, ...clients.added.filter(({ role }) => role !== 'backup')],
+    remove: nodes.removed,
+    revoke: clients.revoked,
+    'rotate the token of': oldClients.filter(({ name }) => clients.tokens.has(name)),
+    'drop the old tokens of': oldClients.filter(({ name }) => clients.kept.has(name)),
+  };
+  const parts = [
+    ...(task === undefined ? [] : [nameOf(task)]),
+    ...Object.entries(changed).flatMap(([verb, named]) => (named.length === 0 ? [] : `${verb} ${namesOf(named)}`)),
+    ...(schedules ? ['schedule the backups'] : []),
+    ...(renews ? ['renew the certificates'] : []),
+  ];
+  return parts.length > 0 ? parts : ['record that it runs'];
+}
+
+function nameOf(task: Task): string {
+  if (task.type === 'restore') return `restore it from ${task.file}`;
+  if (task.type === 'recover') return `recover it from ${task.survivor.name}`;
+  return {
+    bootstrap: 'bootstrap it again, without any data',
+    move: 'move it to new machines',
+    readdress: 'change its addresses',
+    upgrade: `upgrade it to ${ownVersion()}`,
+    'rotate-ca': 'trust new CAs (stage 1 of 3)',
+    'switch-ca': 'switch to the new CAs (stage 2 of 3)',
+    'drop-old ca': 'drop the old CAs (stage 3 of 3)',
+  }[task.type];
+}
