@@ -1,7 +1,9 @@
 /** A person who types the commands that `fencepost init` prints, and knows nothing else. */
+import assert from 'node:assert/strict';
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Child, type Result } from '../../../support/processes/child.js';
+import type { Interruption } from './plan.js';
 
 /** The directory of `init`. */
 export const SHOP = 'shop';
@@ -16,6 +18,8 @@ export interface Program {
 
 /** Longer than any wait that the steps print. */
 const COMMAND_LIMIT_MS = 180_000;
+/** The exit code of ssh and scp. */
+const HOST_IS_DOWN = 255;
 
 /** Adds a line to the transcript, with the time in the form of the nodes' logs. */
 export function note(text: string): void {
@@ -24,6 +28,8 @@ export function note(text: string): void {
 
 export class Operator {
   program: Program;
+  /** What happens during the next task. */
+  interruption: Interruption | undefined;
   /** A copy of the directory from after each run of `init`, oldest first. */
   readonly #copies: string[] = [];
   readonly #giveFolders: (restart: boolean) => Promise<void>;
@@ -35,15 +41,27 @@ export class Operator {
 
   /** Runs `init` in a new shell, and follows its steps. */
   async task(...flags: string[]): Promise<void> {
+    const init = ['fencepost init --dir', SHOP, ...flags].join(' ');
     await using shell = this.#shell();
-    const commands = await this.#follow(shell, ['fencepost init --dir', SHOP, ...flags].join(' '));
+    let printed = await this.#init(shell, init);
+    const { interruption } = this;
+    this.interruption = undefined;
+    if (interruption !== undefined) {
+      await this.#followPart(printed, interruption.share);
+      if (interruption.resume === 'same command') {
+        const [heading] = printed.split('\n');
+        printed = await this.#init(shell, init);
+        assert.equal(printed.split('\n')[0], heading);
+      }
+    }
+    const commands = await this.#follow(shell, actionsIn(printed));
     note(`TASK ${commands} printed commands: init ${flags.join(' ')}`);
   }
 
   /** Runs a command with the credentials of a client's folder. */
   async try(command: string, client = 'admin'): Promise<Result> {
     await using shell = this.#shell();
-    return await type(shell, `. ${SHOP}/${client}/env && ${command}`);
+    return await type(shell, `export FENCEPOST_CLIENT_DIR=${SHOP}/${client} && ${command}`);
   }
 
   /** Like {@link try}, for a command that must succeed. Returns its output. */
@@ -61,31 +79,55 @@ export class Operator {
     return new Child('sh', [], { stdio: 'pipe', env });
   }
 
-  async #follow(shell: Child, init: string): Promise<number> {
+  async #init(shell: Child, init: string): Promise<string> {
     const printed = outputOf(init, await type(shell, init));
     const copy = `copies/${this.#copies.length}`;
     cpSync(SHOP, copy, { recursive: true });
     this.#copies.push(copy);
+    return printed;
+  }
+
+  /** Stops before a later run of `init`, which is another task. */
+  async #followPart(printed: string, share: number): Promise<void> {
+    const own = actionsIn(printed).filter(({ command }) => !command.startsWith('fencepost init '));
+    await using shell = this.#shell();
+    await this.#follow(shell, own.slice(0, Math.round(share * own.length)));
+    note('the terminal is lost');
+  }
+
+  /** Returns the number of commands. */
+  async #follow(shell: Child, actions: readonly Action[]): Promise<number> {
     let count = 0;
-    for (const [, title = '', lines = ''] of printed.matchAll(/^\d+\. (.*(?:\n(?! {5}|\d+\. ).+)*)((?:\n {5}.*)*)/gm)) {
-      // Under these titles, 0.4.0 indents lines that are no commands for the operator.
-      if (title.startsWith('Open the dashboard')) continue;
-      if (/^Give (each|every) client/.test(title)) {
-        await this.#giveFolders(/restart|file env/i.test(title));
+    for (const { title, command } of actions) {
+      if (command === '') {
+        await this.#giveFolders(title.includes('restart'));
         continue;
       }
-      for (const command of lines.match(/\S.*/g) ?? []) {
-        count++;
-        if (command.startsWith('fencepost init ')) count += await this.#follow(shell, command);
-        else {
-          const result = await type(shell, command);
-          // 0.4.0 shows the status without waiting for a leader.
-          if (!title.startsWith('Stop') && command !== 'fencepost status') outputOf(command, result);
-        }
+      count++;
+      if (command.startsWith('fencepost init '))
+        count += await this.#follow(shell, actionsIn(await this.#init(shell, command)));
+      else {
+        const result = await type(shell, command);
+        const mayFail = title.startsWith('Stop') || (title.startsWith('Check') && result.code === HOST_IS_DOWN);
+        if (!mayFail) outputOf(command, result);
       }
     }
     return count;
   }
+}
+
+/** One command of a step. It is empty for a step that gives the clients their folders. */
+interface Action {
+  readonly title: string;
+  readonly command: string;
+}
+
+export function actionsIn(printed: string): Action[] {
+  const steps = [...printed.matchAll(/^\d+\. (.*)((?:\n {5}.*)*)/gm)];
+  return steps.flatMap(([, title = '', lines = '']) => {
+    const commands = title.startsWith('Give each client') ? [''] : (lines.match(/\S.*/g) ?? []);
+    return commands.map((command) => ({ title, command }));
+  });
 }
 
 async function type(shell: Child, command: string): Promise<Result> {

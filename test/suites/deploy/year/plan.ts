@@ -11,7 +11,21 @@ export type Losses = Readonly<Record<string, Loss>>;
 
 type PlainTask = 'upgrade' | 'restart' | 'renew' | 'rotate CA' | 'schedule backups' | 'move' | 'readdress';
 
-export type Event =
+/** The operator loses the terminal during the event's first task. */
+export interface Interruption {
+  /** The share of the printed commands that have run by then. At 1, a finished task is repeated. */
+  readonly share: number;
+  readonly resume: 'same command' | 'same steps';
+}
+
+type Mishap =
+  | { readonly type: 'use older copy'; readonly newerIsLost: boolean }
+  | { readonly type: 'certificates run out'; readonly expired: boolean }
+  | { readonly type: 'replace wrong node' };
+
+export type Event = (Occurrence | Mishap) & { readonly interruption?: Interruption };
+
+type Occurrence =
   | { readonly type: PlainTask }
   | { readonly type: 'boot old hosts'; readonly successorIsDown: boolean }
   | { readonly type: 'deploy'; readonly nodes: readonly string[]; readonly lastRelease: boolean }
@@ -24,7 +38,7 @@ export type Event =
   | { readonly type: 'add operator' | 'add client' | 'revoke'; readonly name: string }
   | { readonly type: 'restore' | 'recover' | 'bootstrap'; readonly losses: Losses; readonly floorAhead: boolean };
 
-type Type = Event['type'];
+type Type = Occurrence['type'];
 
 /** The events that are most likely to expose what an event has left behind. */
 const SEQUELS: Partial<Record<Type, readonly Type[]>> = {
@@ -67,15 +81,36 @@ export function drawYear(seed: number): Event[] {
     hasOldHosts: false,
     hasBackups: false,
   };
-  let last: Event = { type: 'deploy', nodes, lastRelease };
+  let last: Occurrence = { type: 'deploy', nodes, lastRelease };
   const events: Event[] = [last];
-  while (events.length <= EVENTS) {
+  // With a stream of their own, the mishaps leave the other events of a seed as they are.
+  const luck = stream(seed, 'mishaps');
+  const mishaps = drawMishaps(luck);
+  for (let left = EVENTS; left > 0; left--) {
     const sequels: readonly Type[] = SEQUELS[last.type] ?? [];
     const choices = weights(state).map(([type, weight]) => [type, weight * (sequels.includes(type) ? 4 : 1)] as const);
     last = draw(weighted(random, choices), state, random);
-    events.push(last);
+    // The last release survives neither.
+    const isInterrupted = !state.lastRelease && chance(luck, 350);
+    events.push(isInterrupted ? { ...last, interruption: drawInterruption(last, luck) } : last);
+    if (!state.lastRelease && chance(luck, (1000 * mishaps.length) / left)) events.push(...mishaps.splice(0, 1));
   }
   return events;
+}
+
+function drawMishaps(random: Random): Mishap[] {
+  const mishaps: Mishap[] = [
+    { type: 'use older copy', newerIsLost: chance(random, 500) },
+    { type: 'certificates run out', expired: chance(random, 500) },
+    { type: 'replace wrong node' },
+  ];
+  return pickSome(random, mishaps, 2);
+}
+
+function drawInterruption({ type }: Occurrence, random: Random): Interruption {
+  // A repeated `--recover` tells the operator to finish the earlier steps.
+  const resume = type === 'recover' || chance(random, 250) ? 'same steps' : 'same command';
+  return { share: pick(random, [0, 0.4, 0.55, 0.7, 0.85, 1]), resume };
 }
 
 function weights({
@@ -117,7 +152,7 @@ function weights({
 }
 
 /** Draws the details of an event, and applies it to `state`. */
-function draw(type: Exclude<Type, 'deploy'>, state: State, random: Random): Event {
+function draw(type: Exclude<Type, 'deploy'>, state: State, random: Random): Occurrence {
   const { nodes } = state;
   const minority = Math.floor((nodes.length - 1) / 2);
   // The oldest nodes have the oldest settings, so they are the usual victims.

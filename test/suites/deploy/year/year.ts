@@ -5,6 +5,7 @@ import { basename } from 'node:path';
 import { until } from '../../../support/until.js';
 import { Application, GRANT_FREEZE } from './application.js';
 import { Checker, type Site } from './checker.js';
+import { ageCertificates, replaceWrongNode, useOlderCopy } from './mishaps.js';
 import { type Machine, Network } from './network.js';
 import { note, Operator, type Program, SHOP } from './operator.js';
 import type { Event, Losses } from './plan.js';
@@ -45,6 +46,7 @@ export class Year implements Site {
   }
 
   async live(event: Event): Promise<void> {
+    this.operator.interruption = event.interruption;
     if (interruptsClients(event)) await this.#happen(event);
     else await this.application.keepLeaseDuring(() => this.#happen(event));
     await this.#checker.whole();
@@ -76,6 +78,13 @@ export class Year implements Site {
         return this.#upgrade();
       case 'renew':
         return this.#renew();
+      case 'certificates run out':
+        await ageCertificates(this, this.#checker, event.expired);
+        return event.expired ? operator.task() : this.#seamlessTask();
+      case 'use older copy':
+        return useOlderCopy(this, this.#checker, event.newerIsLost);
+      case 'replace wrong node':
+        return replaceWrongNode(this, this.#checker);
       case 'add operator':
         await this.#seamlessTask(`--operator ${event.name}`);
         await operator.run(`fencepost snapshot save ${event.name}.backup`, event.name);
@@ -284,5 +293,6 @@ export class Year implements Site {
 
 function interruptsClients(event: Event): boolean {
   if (event.type === 'rotate token') return event.leaked && event.name === 'billing';
-  return ['deploy', 'restore', 'recover', 'bootstrap', 'move', 'readdress'].includes(event.type);
+  if (event.type === 'certificates run out') return event.expired;
+  return ['deploy', 'use older copy', 'restore', 'recover', 'bootstrap', 'move', 'readdress'].includes(event.type);
 }
