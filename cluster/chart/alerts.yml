@@ -285,3 +285,12 @@ groups:
         annotations:
           summary: '{{ $labels.domain }} has been held for longer than its limit.'
           description: 'Run fencepost get {{ $labels.domain }}, and stop the holder if it hangs.'
+      # One node that knows the last run is enough, so the lowest value counts.
+      - alert: FencepostLastRunUnknown
+        expr: min by (namespace, job, domain) (fencepost_domain_last_run_unknown) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'No run of {{ $labels.domain }} within its limit is on record, and the history has a gap.'
+          description: 'Run fencepost history {{ $labels.domain }}, and check in the log of the job whether it has run.'

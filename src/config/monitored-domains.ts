@@ -4,16 +4,19 @@ import { domainProblem } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { DURATION_FORM, parseDuration } from '../base/units.js';
 
-/** Each name adds up to seven series to every node. */
+/** Each name adds up to eight series to every node. */
 export const MAX_MONITORED_DOMAINS = 100;
 
-const LIMITS = ['every', 'hold', 'vacancy'];
+const LIMITS = ['every', 'hold', 'vacancy'] as const;
+
+/** The name of a limit of a monitored domain. */
+export type DomainLimit = (typeof LIMITS)[number];
 
 /** A domain or semaphore that has its own metrics. */
 export interface MonitoredDomain {
   readonly name: Domain;
   /** The thresholds of the alert rules, in milliseconds. */
-  readonly limits: ReadonlyMap<string, number>;
+  readonly limits: ReadonlyMap<DomainLimit, number>;
 }
 
 /** Parses an item, or returns what is wrong with it. */
@@ -24,10 +27,11 @@ export function parseMonitoredDomain(text: string): MonitoredDomain | string {
   // A domain may contain =, so a limit after a comma would otherwise become a domain, and its alert would be lost.
   if (LIMITS.some((limit) => name.startsWith(`${limit}=`)))
     return 'must begin with a domain; separate its limits with spaces, not commas';
-  const limits = new Map<string, number>();
+  const limits = new Map<DomainLimit, number>();
   for (const pair of pairs) {
-    const [, limit = '', duration = ''] = /^(\w+)=(.*)$/.exec(pair) ?? [];
-    if (!LIMITS.includes(limit) || limits.has(limit))
+    const [, key, duration = ''] = /^(\w+)=(.*)$/.exec(pair) ?? [];
+    const limit = LIMITS.find((each) => each === key);
+    if (limit === undefined || limits.has(limit))
       return 'must have only the limits every=, hold= and vacancy= after its domain, each at most once';
     const ms = parseDuration(duration);
     if (ms === undefined) return `must give ${limit} as ${DURATION_FORM}`;

@@ -17,13 +17,14 @@ import { lastUse } from '../history/last-use.js';
 import { type HistorySettings, LocalHistory } from '../history/local.js';
 import type { Log } from '../log/log.js';
 import { createCallMeter } from './metrics/calls.js';
-import { DomainGauges } from './metrics/domains.js';
+import { addDomainGauges } from './metrics/domains.js';
 import { addGauges } from './metrics/gauges.js';
 import { addHistogram } from './metrics/histogram.js';
 import { createMeter } from './metrics/meter.js';
 import { addProcessMetrics } from './metrics/process.js';
 import { scraped } from './metrics/scraped.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
+import { MonitoredDomains } from './monitored-domains.js';
 import { PeerStatuses } from './peer-status.js';
 import { notReadyReasons, notVotingReasons } from './readiness.js';
 import { StateComparison } from './state-comparison.js';
@@ -50,7 +51,7 @@ interface Attached {
   readonly comparison: StateComparison;
   readonly statuses: PeerStatuses;
   readonly history: LeaseHistory;
-  readonly domains: DomainGauges;
+  readonly domains: MonitoredDomains;
 }
 
 const OK: Page = { status: 200, body: 'ok\n' };
@@ -151,6 +152,7 @@ export class Monitor {
   async close(): Promise<void> {
     this.#attached?.comparison.stop();
     this.#attached?.hasher.stop();
+    this.#attached?.domains.stop();
     await this.#server?.close();
   }
 
@@ -175,12 +177,14 @@ export class Monitor {
     this.warnings.add(() => local.warnings);
     const isBehind = (): boolean => notReadyReasons(context, this.#leaderCommit).length > 0;
     const history = new LeaseHistory(context, local, peers, isBehind);
-    const domains = new DomainGauges(this.registry, settings.monitoredDomains, {
+    const domains = new MonitoredDomains(settings.monitoredDomains, {
       state: () => context.lease,
       ready: () => !isBehind(),
       recall: (name) => lastUse(history, name),
       unixMs: Date.now,
     });
+    addDomainGauges(this.registry, domains);
+    domains.start();
     this.#attached = { context, hasher, comparison, history, domains, statuses: new PeerStatuses(context, peers) };
     addGauges(
       this.registry,

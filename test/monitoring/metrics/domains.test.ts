@@ -3,16 +3,20 @@ import { expect, it } from 'vitest';
 import type { HistoryGap, TenureView } from '../../../src/base/history.js';
 import type { Domain } from '../../../src/base/ids.js';
 import { type LastUse, lastUse } from '../../../src/history/last-use.js';
-import { DomainGauges } from '../../../src/monitoring/metrics/domains.js';
+import { addDomainGauges } from '../../../src/monitoring/metrics/domains.js';
 import { createMeter } from '../../../src/monitoring/metrics/meter.js';
+import { MonitoredDomains } from '../../../src/monitoring/monitored-domains.js';
 import { acquireOf, granted, refOf, release } from '../../replica/helpers.js';
 import { scene, TTL_MS, wait } from '../../replica/waiters/kit.js';
 import { START_UNIX_MS } from '../../support/memory-cluster.js';
 import { samplesOf } from '../../support/samples.js';
 
+const between = (recordedUnixMs: number, notAfterUnixMs = recordedUnixMs) => ({ recordedUnixMs, notAfterUnixMs });
+const UNKNOWN: LastUse = { grant: between(0, Infinity), end: between(0, Infinity) };
+
 /** Monitors `d` on a follower. */
 async function monitored() {
-  const gauges = new Map<string, DomainGauges>();
+  const gauges = new Map<string, MonitoredDomains>();
   const made = await scene({
     meter: (name) => createMeter(new Registry(), (_, applied, command) => gauges.get(name)?.applied(applied, command)),
   });
@@ -21,7 +25,7 @@ async function monitored() {
     followers: [node],
   } = made;
   const registry = new Registry();
-  const world = { ready: true, state: cluster.replica(node).context.lease, recalled: undefined as LastUse | undefined };
+  const world = { ready: true, state: cluster.replica(node).context.lease, recalled: UNKNOWN };
   const unixMs = () => START_UNIX_MS + cluster.now;
   const sources = {
     state: () => world.state,
@@ -29,7 +33,9 @@ async function monitored() {
     recall: () => Promise.resolve(world.recalled),
     unixMs,
   };
-  gauges.set(node, new DomainGauges(registry, ['d every=1h30m'], sources));
+  const domains = new MonitoredDomains(['d every=1h30m'], sources);
+  addDomainGauges(registry, domains);
+  gauges.set(node, domains);
   const scrape = async () => samplesOf(await registry.metrics());
   /** Returns the seconds since the grant, and of the hold, the vacancy and the wait, rounded down to tens. */
   const after = async (ms: number) => {
@@ -39,7 +45,7 @@ async function monitored() {
       (name) => Math.floor((samples[`domain_${name}_seconds{domain="d"}`] ?? NaN) / 10) * 10,
     );
   };
-  return { ...made, node, world, unixMs, scrape, after };
+  return { ...made, node, domains, world, unixMs, scrape, after };
 }
 
 it('follows a hold and a wait through a leader change', async () => {
@@ -70,9 +76,26 @@ it('forgets what it saw at a snapshot, and asks the history until it has the res
   world.state = { ...world.state };
   expect(await after(0)).toEqual([0, 0, 0, 0]);
   expect(await after(0)).toEqual([0, 0, 0, 0]);
-  world.recalled = { grantedAtUnixMs: unixMs() - 20_000, endedAtUnixMs: unixMs() - 10_000 };
+  world.recalled = { grant: between(unixMs() - 20_000), end: between(unixMs() - 10_000) };
   await after(300_000);
   expect(await after(0)).toEqual([320, 0, 310, 0]);
+});
+
+it.for([
+  { runHoursAgo: 1, gapHoursAgo: 0, verdict: 'met' },
+  { runHoursAgo: 3, gapHoursAgo: 1, verdict: 'unknown' },
+  { runHoursAgo: 3, gapHoursAgo: 2, verdict: 'exceeded' },
+])('never counts a gap as a run: %o', async ({ runHoursAgo, gapHoursAgo, verdict }) => {
+  const { cluster, leader, domains, world, unixMs, scrape, after } = await monitored();
+  const last = between(unixMs() - runHoursAgo * 3_600_000, unixMs() - gapHoursAgo * 3_600_000);
+  world.recalled = { grant: last, end: last };
+  expect(domains.checks()).toMatchObject([{ verdict: 'pending' }]);
+  await after(0);
+  expect(domains.checks()).toMatchObject([{ domain: 'd', limit: 'every', verdict }]);
+  expect((await scrape())['domain_last_run_unknown{domain="d"}']).toBe(Number(verdict === 'unknown'));
+  await granted(cluster, leader, acquireOf('d'));
+  await after(0);
+  expect(domains.checks()).toMatchObject([{ verdict: 'met' }]);
 });
 
 it('reports only the limits while the node may be stale', async () => {
@@ -84,14 +107,17 @@ it('reports only the limits while the node may be stale', async () => {
 const held = (domain: string, grantedAtUnixMs: number, endedAtUnixMs: number) => ({
   tenures: [{ domain, grantedAtUnixMs, endedAtUnixMs } as TenureView],
 });
-const gap = (toUnixMs: number): { gaps: HistoryGap[] } => ({ gaps: [{ fromUnixMs: 0, toUnixMs, reason: 'pruned' }] });
+const gap = (toUnixMs: number, reason = 'pruned'): { gaps: HistoryGap[] } => ({
+  gaps: [{ fromUnixMs: 0, toUnixMs, reason }],
+});
 
 it.for([
-  ['a lock after an empty page', [{}, held('d', 5, 7)], [5, 7]],
-  ['slots that overlap', [held('d#0', 2, 9), held('d#1', 5, 6), held('d#1', 3, 4)], [5, 9]],
-  ['a name whose use a gap may hide', [gap(8)], [8, 8]],
-  ['no name on a node that is behind', [gap(0)], undefined],
-] as const)('finds the last use of %s', async ([, pages, times]) => {
+  ['a lock after an empty page', [{}, held('d', 5, 7)], between(5), between(7)],
+  ['slots that overlap', [held('d#0', 2, 9), held('d#1', 5, 6), held('d#1', 3, 4)], between(5), between(9)],
+  ['a name whose use a gap may hide', [gap(8), held('d', 2, 3)], between(2, 8), between(3, 8)],
+  ['a name that was used before an outage', [gap(8, 'outage'), held('d', 2, 3)], between(2), between(3)],
+  ['a name without any record', [{ ...gap(0), nextPageToken: '' }], UNKNOWN.grant, UNKNOWN.end],
+] as const)('finds the last use of %s', async ([, pages, grant, end]) => {
   const left = [...pages];
   const page = () =>
     Promise.resolve({
@@ -101,7 +127,5 @@ it.for([
       nextPageToken: 'more',
       ...(left.shift() ?? expect.unreachable()),
     });
-  expect(await lastUse({ page }, 'd' as Domain)).toEqual(
-    times && { grantedAtUnixMs: times[0], endedAtUnixMs: times[1] },
-  );
+  expect(await lastUse({ page }, 'd' as Domain)).toEqual({ grant, end });
 });

@@ -667,3 +667,20 @@ tests:
             exp_annotations:
               summary: 'late has been held for longer than its limit.'
               description: 'Run fencepost get late, and stop the holder if it hangs.'
+  # After a restore, no node knows the last run of lost. Node b has the history of kept.
+  - interval: 1m
+    input_series:
+      - series: 'fencepost_domain_last_run_unknown{domain="lost", instance="a"}'
+        values: 1x3
+      - series: 'fencepost_domain_last_run_unknown{domain="kept", instance="a"}'
+        values: 1x3
+      - series: 'fencepost_domain_last_run_unknown{domain="kept", instance="b"}'
+        values: 0x3
+    alert_rule_test:
+      - alertname: FencepostLastRunUnknown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, domain: lost }
+            exp_annotations:
+              summary: 'No run of lost within its limit is on record, and the history has a gap.'
+              description: 'Run fencepost history lost, and check in the log of the job whether it has run.'
