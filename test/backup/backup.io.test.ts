@@ -1,6 +1,6 @@
 /** Runs the backup commands against nodes with real disks and sockets. */
 import { randomUUID } from 'node:crypto';
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, truncate } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -240,6 +240,62 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   await rm(join(home, 'copy/database/LOCK'));
   await mkdir(join(home, 'copy/database/LOCK'));
   expect(await failure('recover --from copy --save c.backup --data-dir c')).toContain('recover from a writable copy');
+});
+
+/** Returns a stopped single node on which `job` has run once. */
+async function afterOneRun(): Promise<TestNode> {
+  const [old] = await nodes('old', 'n1');
+  await old.start();
+  const job = acquire('job');
+  await old.call({ type: 'release', lease: { domain: job.domain, token: await old.token(job) } });
+  await old.stop();
+  return old;
+}
+
+async function historyOfJob(node: TestNode): Promise<unknown> {
+  await node.token(acquire(randomUUID()));
+  return await until('the node is up to date', async () => {
+    const { out } = await run(`history job --json --endpoints ${node.config.clientAddress}`, undefined, { connect });
+    return !out.includes('behind') && (JSON.parse(out) as object);
+  });
+}
+
+it('move copies the history', async () => {
+  await afterOneRun();
+  const [next] = await nodes('new', 'n1');
+  await fencepost(`move --from old-n1 --data-dir new-n1 --members n1=${next.config.peerAddress}`);
+  await next.start();
+  expect(await historyOfJob(next)).toMatchObject({ tenures: [{ reason: 'released' }], gaps: [{ reason: 'outage' }] });
+});
+
+it('move succeeds with a warning if it cannot copy the history', async () => {
+  const folder = join((await afterOneRun()).config.dataDir, 'history');
+  await rm(folder, { recursive: true });
+  await writeFile(folder, '');
+  const { history } = await fencepost('move --from old-n1 --data-dir new-n1 --members n1=127.0.0.1:1');
+  expect(history).toEqual({ files: 0, problem: expect.stringContaining('ENOTDIR') as string });
+});
+
+it('recover copies the history, which outlasts a repeated restore, and every member serves it', async () => {
+  await afterOneRun();
+  await fencepost('recover --from old-n1 --save r.backup --data-dir new-n1');
+  for (const name of ['n1', 'n2']) await fencepost(`snapshot restore r.backup --data-dir new-${name} --hold-ms 0`);
+  const recovered = await nodes('new', 'n1', 'n2');
+  for (const node of recovered) await node.start();
+  const gap = { reason: 'before_bootstrap' };
+  for (const node of recovered)
+    expect(await historyOfJob(node)).toMatchObject({ tenures: [{ reason: 'released' }], gaps: [gap, gap] });
+});
+
+it("the restore of another cluster's backup removes a recovered history", async () => {
+  for (const name of ['a', 'b']) {
+    const { dataDir } = (await afterOneRun()).config;
+    await fencepost(`recover --from old-n1 --save ${name}.backup --data-dir ${name}`);
+    await rm(dataDir, { recursive: true });
+  }
+  expect(await readdir(join(home, 'a'))).toContain('history');
+  await fencepost('snapshot restore b.backup --data-dir a');
+  expect(await readdir(join(home, 'a'))).toEqual(['RESTORE']);
 });
 
 it('recover keeps its directories apart if a symbolic link names one of them', async () => {

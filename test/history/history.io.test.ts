@@ -14,6 +14,9 @@ import { temporaryFolder } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 
 const START = 1_700_000_000_000;
+const MINUTE = 60_000;
+/** A skew with which an Advance moves the revision. */
+const AFTER_BASE = BASE / 1_000 - START + MINUTE;
 const ALL: GetHistoryCall = {
   type: 'getHistory',
   domain: '',
@@ -25,11 +28,13 @@ const ALL: GetHistoryCall = {
   pageToken: '',
 };
 
-/** A state machine with its history. Entry n has the time START + n. */
+/** A state machine with its history. Entry n has the time START + n, unless the leader's clock is skewed. */
 class Member {
   readonly context = {
     lease: emptyState(),
     applied: 0,
+    appliedTerm: 1,
+    genesis: { numbering: { base: BASE }, stateDigest: '' },
     health: { diskFree: Infinity },
     options: { diskFloorBytes: 1_000 },
   };
@@ -39,6 +44,7 @@ class Member {
   local: LocalHistory;
   /** While this is false, entries arrive as if in a snapshot. */
   records = true;
+  skewMs = 0;
 
   constructor(historyBytes = 2 ** 26, dataDir = temporaryFolder()) {
     this.dataDir = dataDir;
@@ -59,7 +65,7 @@ class Member {
   }
 
   apply(command: Command): readonly Lease[] {
-    const timed = { ...command, atUnixMs: START + ++this.context.applied };
+    const timed = { ...command, atUnixMs: START + this.skewMs + ++this.context.applied };
     const applied = next(this.context.lease, timed);
     if (this.records) this.local.applied(this.context.applied, applied, timed);
     return applied.granted;
@@ -67,6 +73,15 @@ class Member {
 
   grant(name: string, more: Partial<AcquireCommand> = {}): Lease {
     return this.apply(acquire(this.context.lease, name, this.context.applied + 1, more))[0] ?? expect.unreachable();
+  }
+
+  /** Applies the Advance of a new leader. */
+  elect(): this {
+    this.context.appliedTerm++;
+    const to = ((START + this.skewMs + ++this.context.applied) * 1_000) as typeof BASE;
+    const command = { type: 'advance', to } as const;
+    this.local.applied(this.context.applied, next(this.context.lease, command), command);
+    return this;
   }
 
   cycle(...names: string[]): this {
@@ -222,14 +237,79 @@ it('ends a gap at the time of the next entry, although its own clock is slow', a
   expect((await member.ask({ sinceUnixMs: START + 3 })).gaps).toMatchObject([{ toUnixMs: START + 5 }]);
 });
 
-it('keeps the forgotten tenures if its folder outlives a rollback', async () => {
-  const first = new Member().cycle('a', 'forgotten');
-  await first.local.close();
-  const second = new Member(undefined, first.dataDir).cycle('a');
-  second.apply({ type: 'raiseVersion', version: 2 });
-  second.apply({ type: 'advance', to: (BASE + 1_000) as typeof BASE });
-  await second.cycle('b').restart();
-  expect(await second.ask()).toMatchObject({ names: 'b forgotten a', gaps: [] });
+const moment = (ms: number) => ({ sinceUnixMs: START + ms, untilUnixMs: START + ms });
+
+it('leaves a gap open until a logged time bounds it, although its own clock is slow', async () => {
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(START - 10 * MINUTE);
+  const member = new Member().miss('job');
+  member.context.applied++;
+  member.local.applied(member.context.applied, next(member.context.lease, undefined), undefined);
+  await member.restart();
+  clock.mockRestore();
+  expect((await member.ask(moment(1))).gaps).toMatchObject([{ toUnixMs: 0 }]);
+  expect(await member.ask(moment(1), [new Member().cycle('job').local.read])).toMatchObject({ names: 'job', gaps: [] });
+});
+
+it('asks a peer for what it missed, although the next leader has a slow clock', async () => {
+  const member = new Member().miss('job');
+  member.skewMs = -10 * MINUTE;
+  expect((await member.cycle('b').ask(moment(1), [new Member().cycle('job').local.read])).names).toBe('job');
+});
+
+it('reports a gap around a tenure that ends before it starts, and for all names where the clock repeats', async () => {
+  const member = new Member();
+  const lease = member.grant('job');
+  await member.restart();
+  member.skewMs = -MINUTE;
+  member.apply(release(lease));
+  await member.restart();
+  const reasons = async (domain: string, ms: number) => (await member.ask({ domain, ...moment(ms) })).gaps[0]?.reason;
+  expect(await reasons('job', 5 * MINUTE)).toBe('clock_step');
+  expect(await reasons('other', -MINUTE / 2)).toBe('clock_step');
+  expect(await reasons('other', 5 * MINUTE)).toBeUndefined();
+  expect(await member.ask()).toMatchObject({ names: 'job', gaps: [] });
+});
+
+it('reports a gap for a live lease whose grant is in the future', async () => {
+  const member = new Member();
+  const nowMs = Date.now() - START;
+  member.skewMs = nowMs + 60 * MINUTE;
+  member.grant('job');
+  expect((await member.ask({ domain: 'job', ...moment(nowMs) })).gaps).toMatchObject([{ reason: 'clock_step' }]);
+  expect((await member.ask({ domain: 'other', ...moment(nowMs) })).gaps).toEqual([]);
+});
+
+function untilTheCopy(member: Member): Member {
+  member.skewMs = AFTER_BASE;
+  member.apply({ type: 'raiseVersion', version: 2 });
+  member.elect().cycle('a').skewMs += MINUTE;
+  return member;
+}
+
+it.each([
+  ['is rolled back too', false, 'b a'],
+  ['is kept', true, 'b forgotten a'],
+])('reports what a rollback may have erased if the folder %s', async (_, isKept, names) => {
+  const first = untilTheCopy(new Member());
+  const { token } = first.grant('live');
+  first.skewMs += MINUTE;
+  await first.cycle('forgotten').local.close();
+  const second = untilTheCopy(new Member(undefined, isKept ? first.dataDir : undefined));
+  second.skewMs += 5 * MINUTE;
+  await second.elect().cycle('b').restart();
+  const gaps = [{ fromUnixMs: START + AFTER_BASE + 4, reason: 'outage' }];
+  expect(await second.ask()).toMatchObject({ names, gaps });
+  expect(await second.ask({ token })).toMatchObject({ gaps });
+  expect(await second.ask(moment(AFTER_BASE + 1.5 * MINUTE))).toMatchObject({ gaps });
+  for (const ms of [-MINUTE, 10 * MINUTE]) expect((await second.ask(moment(AFTER_BASE + ms))).gaps).toEqual([]);
+});
+
+it('reports no outage if a peer was running before the election, even one that had just restarted', async () => {
+  const peer = untilTheCopy(new Member());
+  await peer.restart();
+  peer.local.heardLeader(peer.context.appliedTerm);
+  const member = untilTheCopy(new Member()).elect();
+  expect(await member.ask({}, [peer.elect().local.read])).toMatchObject({ names: 'a', gaps: [] });
 });
 
 it('leaves an emptied data directory empty', async () => {

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { formatTime, parseTime } from '../../../src/cli/arguments/times.js';
+import { formatTime, readingsOf } from '../../../src/cli/arguments/times.js';
 
 /** Berlin's clocks went forward on the day before. */
 const NOW = Date.parse('2026-03-30T09:00+02:00');
@@ -20,15 +20,69 @@ it.each([
   ['2h ago', '03-30 07:00:00.000+02:00', 1],
   ['90 minutes', '03-30 07:30:00.000+02:00', 1],
   [String(NOW / 1_000), '03-30 09:00:00.000+02:00', 1_000],
+  [`${NOW / 1_000}.250000`, '03-30 09:00:00.250+02:00', 1],
+  ['Mon Jan  5 03:12:07 UTC 2026', '01-05 04:12:07.000+01:00', 1_000],
+  ['Mon Jan  5 03:12:07 PM EST 2026', '01-05 21:12:07.000+01:00', 1_000],
+  ['Mon Jan  5 03:12:07 -03 2026', '01-05 07:12:07.000+01:00', 1_000],
+  ['Mon 05 Jan 2026 03:12:07 AM CET', '01-05 03:12:07.000+01:00', 1_000],
+  ['Mon  5 Jan 03:12:07 GMT 2026', '01-05 04:12:07.000+01:00', 1_000],
+  ['Mon, 05 Jan 2026 03:12:07 -0400', '01-05 08:12:07.000+01:00', 1_000],
+  ['Jan 05 03:12:07', '01-05 03:12:07.000+01:00', 1_000],
+  ['Mon 2026-01-05 03:12:07 CET', '01-05 03:12:07.000+01:00', 1_000],
+  ['January 5th, 2026, 3 p.m.', '01-05 15:00:00.000+01:00', 60_000],
+  ['5.1.2026', '01-05 00:00:00.000+01:00', 86_400_000],
+  ['1/25/2026 noon', '01-25 12:00:00.000+01:00', 60_000],
+  ['03:12 CEST', '03-30 03:12:00.000+02:00', 60_000],
+  ['03:12 Asia/Tokyo', '03-29 20:12:00.000+02:00', 60_000],
+  ['midnight', '03-30 00:00:00.000+02:00', 60_000],
+  ['11pm yesterday', '03-29 23:00:00.000+02:00', 60_000],
+  ['friday 3am', '03-27 03:00:00.000+01:00', 60_000],
+  ['last Monday 3am', '03-23 03:00:00.000+01:00', 60_000],
+  ['an hour ago', '03-30 08:00:00.000+02:00', 1],
+  ['02:00 to 04:00', '03-30 02:00:00.000+02:00', 121 * 60_000],
+  ['08:00..10:00', '03-30 08:00:00.000+02:00', 121 * 60_000],
+  ['14:00-16:00 UTC', '03-29 16:00:00.000+02:00', 121 * 60_000],
+  ['02:00-02:10', '03-30 02:00:00.000+02:00', 11 * 60_000],
+  ['2026-01-05 11pm - 1am', '01-05 23:00:00.000+01:00', 121 * 60_000],
+  ['2:00-4:00pm', '03-29 14:00:00.000+02:00', 121 * 60_000],
+  ['2h ago to now', '03-30 07:00:00.000+02:00', 7_200_001],
+  ['02:00+04:00', '03-30 00:00:00.000+02:00', 60_000],
+  ['02:00-0400', '03-30 08:00:00.000+02:00', 60_000],
+  ['02:00:00-04:00', '03-30 08:00:00.000+02:00', 1_000],
+  ['2026-01-05T02:00-04:00', '01-05 07:00:00.000+01:00', 60_000],
+  ['2026-01-05-04:00', '01-05 05:00:00.000+01:00', 86_400_000],
 ])('reads %s', (typed, shown, ms) => {
-  const { from, to } = parseTime(typed, NOW) ?? expect.unreachable();
-  expect([formatTime(from), to - from + 1]).toEqual([`2026-${shown}`, ms]);
-  expect(parseTime(formatTime(from), NOW)).toEqual({ from, to: from });
+  const readings = readingsOf(typed, NOW);
+  expect(readings.map(({ from, to }) => [formatTime(from), to - from + 1])).toEqual([[`2026-${shown}`, ms]]);
+  for (const { from } of readings) expect(readingsOf(formatTime(from), NOW)).toMatchObject([{ from, to: from }]);
 });
 
-it.each(['', '3', '24:00', '13pm', '2026-02-30', '2026-13-01', '04/05/2026', '03:12 CST', '1960-01-01', 'utc'])(
-  'rejects "%s"',
-  (typed) => {
-    expect(parseTime(typed, NOW)).toBeUndefined();
-  },
-);
+it('reads a day without a year as the latest one', () => {
+  expect(readingsOf('Dec 31 23:59:59', NOW)).toMatchObject([{ from: Date.parse('2025-12-31T22:59:59Z') }]);
+});
+
+it.each([
+  ['02:00-04:00', '02:00 UTC-04:00', '02:00 to 04:00'],
+  ['02/03/2026', '2026-02-03 UTC+01:00', '2026-03-02 UTC+01:00'],
+  ['2025-10-26 02:30', '2025-10-26 02:30 UTC+02:00', '2025-10-26 02:30 UTC+01:00'],
+  ['Jan 5 03:12 CST', '2026-01-05 03:12 UTC-06:00', '2026-01-05 03:12 UTC+08:00'],
+  ['03:12 CET', '2026-03-30 03:12 UTC+01:00', '2026-03-30 03:12 UTC+02:00'],
+  ['friday midnight', '2026-03-27 00:00 UTC+01:00', '2026-03-28 00:00 UTC+01:00'],
+  ['monday 3am', '2026-03-30 03:00 UTC+02:00', '2026-03-23 03:00 UTC+01:00'],
+])('gives both readings of %s, each with a spelling that means only that', (typed, ...spellings) => {
+  const readings = readingsOf(typed, NOW);
+  expect(readings.map(({ spelling }) => spelling)).toEqual(spellings);
+  for (const { from, to, spelling } of readings) expect(readingsOf(spelling, NOW)).toMatchObject([{ from, to }]);
+});
+
+it('takes an abbreviation for the local zone if it fits', () => {
+  vi.stubEnv('TZ', 'Asia/Shanghai');
+  expect(readingsOf('Jan 5 08:00 CST', NOW)).toMatchObject([{ from: Date.parse('2026-01-05T00:00Z') }]);
+});
+
+it.each([
+  ...['', '3', '24:00', '13pm', '2026-02-30', '2026-13-01', '1960-01-01', 'utc', '03:12 XYZ', '03:12 Mars/Base'],
+  ...['Tue Jan 5 2026', 'today 3am yesterday', 'today to yesterday', '03:12 2026', '99999999d'],
+])('rejects "%s"', (typed) => {
+  expect(readingsOf(typed, NOW)).toEqual([]);
+});

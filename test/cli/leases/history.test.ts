@@ -63,6 +63,33 @@ it('prints JSON up to the limit', async () => {
   });
 });
 
+it('counts one tenure in the singular', async () => {
+  const { out } = await run('history --limit 1', pages({ tenures: [LIVE, { ...ENDED, token: 5 }] }));
+  expect(out).toContain('More than 1 tenure matches.');
+});
+
+it('suggests --prefix for a name that only has domains below it', async () => {
+  const replies: Replies = (call, endpoint) =>
+    pages({ tenures: 'prefix' in call && call.prefix === 'h/' ? [LIVE] : [] })(call, endpoint);
+  expect((await run('history h', replies)).out).toContain('--prefix h/');
+});
+
+it('rejects what may be a range or an offset, but only warns a program', async () => {
+  const rejected = await run('history job --at 02:00-12:00', pages({}));
+  expect(rejected).toMatchObject({ code: 2, calls: [] });
+  expect(rejected.err).toMatch(/ambiguous.*"02:00 UTC-12:00".*"02:00 to 12:00"/s);
+  for (const flags of ['--at 02:00-12:00 --json', '--since 02:00-12:00']) {
+    const { code, err, calls } = await run(`history job ${flags}`, pages({}));
+    const hours = calls.map((call) => 'sinceUnixMs' in call && new Date(call.sinceUnixMs).getUTCHours());
+    expect([code, hours[0], err.includes('ambiguous')]).toEqual([0, 14, flags.includes('--at')]);
+  }
+});
+
+it('keeps an outage beside a tenure that spans it, which a rollback may have revived', async () => {
+  const gaps = [{ fromUnixMs: AT - 1, toUnixMs: AT + 70_000, reason: 'outage' }];
+  expect((await run('history job --at 2020-05-04T03:12Z', pages({ tenures: [ENDED], gaps }))).out).toContain('Gap');
+});
+
 it('names the release that older nodes need', async () => {
   const { err } = await run('history', () => {
     throw new UnexpectedAnswerError('the endpoint is not a Fencepost node (UNIMPLEMENTED: GetHistory).');
@@ -73,6 +100,9 @@ it('names the release that older nodes need', async () => {
 it.each([
   ['job --prefix j', 'either a domain or --prefix'],
   ['--at 1h --since 2h', 'either --at or --since'],
+  ['h/', '--prefix h/'],
+  ['--at 04/05/2020', 'ambiguous'],
+  ['--since 02:00..04:00', 'give a range to --at'],
   ['--at soon', 'must be like 03:12'],
   ['--since 2999-01-01', 'in the future'],
 ])('rejects %s', async (words, problem) => {
