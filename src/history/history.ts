@@ -14,6 +14,7 @@ import { otherNodes } from '../replica/membership/current.js';
 import { type Context, failed } from '../replica/state.js';
 import type { CallResult } from '../replica/types.js';
 import type { PeerMonitor } from '../transport/monitor.js';
+import { CLOCK_STEP } from './gaps.js';
 import type { LocalHistory } from './local.js';
 import { readPage, type Source } from './page.js';
 
@@ -21,9 +22,12 @@ import { readPage, type Source } from './page.js';
 const MAX_OPEN_CALLS = 8;
 const MAX_OPEN_PEER_CALLS = 32;
 
+/** The part of a node's own history that queries read. */
+export type OwnHistory = Pick<LocalHistory, 'read' | 'earliestUnixMs' | 'latestUnixMs' | 'awaitsAdvance'>;
+
 /** The history of the cluster, as this node can obtain it. See `docs/internals/history.md`. */
-export class LeaseHistory {
-  readonly local: LocalHistory;
+export class LeaseHistory<Own extends OwnHistory = LocalHistory> {
+  readonly local: Own;
   readonly #context: Readonly<Context>;
   readonly #peers: Pick<PeerMonitor, 'history'>;
   readonly #isBehind: () => boolean;
@@ -32,7 +36,7 @@ export class LeaseHistory {
 
   constructor(
     context: Readonly<Context>,
-    local: LocalHistory,
+    local: Own,
     peers: Pick<PeerMonitor, 'history'>,
     isBehind: () => boolean,
   ) {
@@ -44,12 +48,12 @@ export class LeaseHistory {
 
   /** Reads one page. Rejects if the node is out of file descriptors. */
   async page(call: GetHistoryCall): Promise<GetHistoryAnswer> {
-    const isBehind = this.#isBehind() || call.token > this.#context.lease.revision;
+    const isBehind = this.#isBehind() || this.local.awaitsAdvance || call.token > this.#context.lease.revision;
     const isFirstPage = call.pageToken === '';
     const latest =
       isBehind && isFirstPage ? [{ fromUnixMs: this.local.latestUnixMs, toUnixMs: 0, reason: 'behind' }] : [];
     const peers = otherNodes(this.#context).map((peer) => this.#sourceOf(peer));
-    const page = await readPage(this.#context.lease, this.local.read, peers, call, validCursor(call.pageToken));
+    const page = await readPage(this.#context, this.local.read, peers, call, validCursor(call.pageToken));
     const isLastPage = page.nextPageToken === '';
     const earliest = isLastPage ? this.#beforeBootstrap(call) : [];
     return { ...page, gaps: [...latest, ...page.gaps, ...earliest] };
@@ -78,26 +82,26 @@ export class LeaseHistory {
     if (this.#openPeerCalls >= MAX_OPEN_PEER_CALLS)
       throw new Error(`it is already serving ${MAX_OPEN_PEER_CALLS} reads`);
     this.#openPeerCalls++;
-    const { tenures, gap, next } = await this.local.read(call, from, stopRevision).finally(() => this.#openPeerCalls--);
-    return { type: 'getHistory', tenures, gaps: gap ? [gap] : [], nextPageToken: pageTokenOf(next) };
+    const { tenures, gap, clockGaps, next } = await this.local.read(call, from, stopRevision).finally(() => this.#openPeerCalls--);
+    return { type: 'getHistory', tenures, gaps: gap ? [gap, ...clockGaps] : clockGaps, nextPageToken: pageTokenOf(next) };
   }
 
   #sourceOf(peer: MemberAddress): Source {
     return async (call, from, stopRevision) => {
       const page = await this.#peers.history(peer, { ...call, pageToken: pageTokenOf(from) }, stopRevision);
-      return { tenures: page.tenures, gap: page.gaps[0], next: validCursor(page.nextPageToken) };
+      return { tenures: page.tenures, gap: page.gaps.find(({ reason }) => reason !== CLOCK_STEP), clockGaps: page.gaps.filter(({ reason }) => reason === CLOCK_STEP), next: validCursor(page.nextPageToken) };
     };
   }
 
-  /** A restored cluster certainly had a past. Any other may have had one, which matters if the call asks about it. */
+  /** A new cluster may have had a past, which matters if the call asks about it. A page reads that of a restored one. */
   #beforeBootstrap({ token, sinceUnixMs, untilUnixMs }: GetHistoryCall): HistoryGap[] {
     const { numbering, stateDigest } = this.#context.genesis;
-    // The base is the time of the bootstrap in microseconds, unless a floor or a restore has raised it.
+    if (stateDigest !== '') return [];
+    // The base is the time of the bootstrap in microseconds, unless a floor has raised it.
     const toUnixMs = Math.min(Math.floor(numbering.base / 1_000), this.local.earliestUnixMs);
     if (token > numbering.base || sinceUnixMs > toUnixMs) return [];
     const asked = token > 0 || sinceUnixMs > 0 || (untilUnixMs > 0 && untilUnixMs <= toUnixMs);
-    const wasRestored = stateDigest !== '';
-    return asked || wasRestored ? [{ fromUnixMs: 0, toUnixMs, reason: 'before_bootstrap' }] : [];
+    return asked ? [{ fromUnixMs: 0, toUnixMs, reason: 'before_bootstrap' }] : [];
   }
 }
 

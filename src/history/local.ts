@@ -48,15 +48,20 @@ export class LocalHistory {
       });
     });
     if (historyBytes === 0) return;
-    this.#recorder = new Recorder(context.applied, context.lease.revision);
+    this.#recorder = new Recorder(context);
     this.#flushSoon();
     this.#timer = setInterval(this.#flushSoon.bind(this), FLUSH_MS).unref();
   }
 
-  /** The time at which this node's history begins. */
+  /** The first logged time in this node's history, or Infinity. */
   get earliestUnixMs(): number {
-    const oldest = this.#store.blocks[0] ?? this.#recorder?.waiting[0] ?? this.#recorder?.open;
-    return oldest?.span.fromUnixMs ?? Date.now();
+    const blocks = [...this.#store.blocks, ...(this.#recorder?.unstored() ?? [])];
+    return blocks.find(({ span }) => span.fromUnixMs > 0)?.span.fromUnixMs ?? Infinity;
+  }
+
+  /** See {@link Recorder.awaitsAdvance}. */
+  get awaitsAdvance(): boolean {
+    return this.#recorder?.awaitsAdvance ?? false;
   }
 
   /** The latest time in an applied entry, or 0 if it is unknown. */
@@ -72,16 +77,17 @@ export class LocalHistory {
   /** Records the entry that was just applied. */
   applied(index: number, applied: Applied, command: Command | undefined): void {
     if (this.#recorder === undefined) return;
-    this.#recorder.add(index, this.#context.lease.revision, applied, command);
+    this.#recorder.add(index, applied, command);
     if (this.#recorder.waiting.length > 0 && this.#problem === undefined) this.#flushSoon();
   }
 
+  /** Notes a message from the leader of `term`. */
+  heardLeader(term: number): void {
+    this.#recorder?.witness.heardLeader(term);
+  }
+
   readonly read: Source = (call, from, stopRevision) =>
-    this.#inTurn(() => {
-      const recorder = this.#recorder;
-      recorder?.skipTo(this.#context.applied, this.#context.lease.revision);
-      return readStretch(this.#store, recorder ? [...recorder.waiting, recorder.open] : [], call, from, stopRevision);
-    });
+    this.#inTurn(() => readStretch(this.#store, this.#recorder?.unstored() ?? [], call, from, stopRevision));
 
   /** Stores what is left, and stops. It never rejects. */
   async close(): Promise<void> {

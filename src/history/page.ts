@@ -11,8 +11,11 @@ import {
 } from '../base/history.js';
 import type { Domain } from '../base/ids.js';
 import { leaseOf, listNames } from '../lease/lookup.js';
-import type { State } from '../lease/state.js';
+import type { Context } from '../replica/state.js';
 import { UnsupportedByPeer } from '../transport/monitor.js';
+import { stepsBack } from './block.js';
+import { gapBetween, impossibleTimes, joinedSteps, reachesPeriod } from './gaps.js';
+import { bootstrapRevision } from './recorder.js';
 import { PAGE_WEIGHT, type Stretch } from './stretch.js';
 import { matches, tenureOf, totalWeight, weightOf } from './tenure.js';
 
@@ -24,33 +27,45 @@ const PAGE_MS = 1_000;
 /** Reads a stretch of one member's history. */
 export type Source = (call: GetHistoryCall, from: HistoryCursor, stopRevision: number) => Promise<Stretch>;
 
+/** The parts of a replica that a page reads. */
+type Replica = Readonly<Pick<Context, 'lease' | 'genesis' | 'time'>>;
+
 /** Reads the page at `from`. */
 export async function readPage(
-  state: State,
+  replica: Replica,
   own: Source,
   peers: readonly Source[],
   call: GetHistoryCall,
   from: HistoryCursor,
 ): Promise<GetHistoryAnswer> {
   const endAt = performance.now() + PAGE_MS;
-  const { base } = state.numbering;
-  const tenures: TenureView[] = [];
+  const bootstrap = bootstrapRevision(replica.genesis);
+  // A member of a restored cluster may have the history from before the restore.
+  const lowest = replica.genesis.stateDigest === '' ? bootstrap : 0;
+  const live = from.revision === LIVE ? readLive(replica, call, from.after) : undefined;
+  const tenures = [...(live?.tenures ?? [])];
+  const clockGaps = [...(live?.clockGaps ?? [])];
   const gaps: HistoryGap[] = [];
-  let next = from.revision === LIVE ? addLive(state, call, from.after, tenures) : from;
-  for (let count = 0; count < MAX_STRETCHES && next.revision !== LIVE && next.revision > base; count++) {
+  let next = live?.next ?? from;
+  for (let count = 0; count < MAX_STRETCHES && next.revision !== LIVE && next.revision > lowest; count++) {
     const rest = { ...call, pageSize: call.pageSize - tenures.length };
     if (rest.pageSize === 0 || totalWeight(tenures) >= PAGE_WEIGHT || performance.now() > endAt) break;
-    const ownStretch = await own(rest, next, base);
-    const stretch = await improved(ownStretch, peers, rest, next);
+    const isInherited = next.revision <= bootstrap;
+    const ownStretch = await own(rest, next, isInherited ? lowest : bootstrap);
+    const stretch = await improved(ownStretch, peers, rest, next, isInherited);
     tenures.push(...stretch.tenures);
+    clockGaps.push(...stretch.clockGaps);
     if (stretch.gap !== undefined) gaps.push(stretch.gap);
     ({ next } = stretch);
   }
-  return { type: 'getHistory', tenures, gaps, nextPageToken: next.revision > base ? pageTokenOf(next) : '' };
+  const nextPageToken = next.revision > lowest ? pageTokenOf(next) : '';
+  return { type: 'getHistory', tenures, gaps: [...joinedSteps(clockGaps), ...gaps], nextPageToken };
 }
 
-/** Appends the matching live leases to `tenures`, and returns the position after them. */
-function addLive(state: State, call: GetHistoryCall, after: string, tenures: TenureView[]): HistoryCursor {
+/** Reads the matching live leases whose names come after `after`. */
+function readLive({ lease: state, time }: Replica, call: GetHistoryCall, after: string): Omit<Stretch, 'gap'> {
+  const tenures: TenureView[] = [];
+  const clockGaps: HistoryGap[] = [];
   const { domain, prefix } = call;
   const names =
     domain === ''
@@ -64,18 +79,22 @@ function addLive(state: State, call: GetHistoryCall, after: string, tenures: Ten
       tenures.push(tenure);
       weight += weightOf(tenure);
     }
+    // This node's clock may be the wrong one, so it can only add a gap.
+    if (tenure !== undefined && stepsBack(tenure.grantedAtUnixMs, time.unixMs))
+      clockGaps.push(...impossibleTimes(tenure, time.unixMs, call));
     if (tenures.length === call.pageSize || weight >= PAGE_WEIGHT || at + 1 === MAX_LIVE_NAMES)
-      return { revision: LIVE, after: name };
+      return { tenures, clockGaps, next: { revision: LIVE, after: name } };
   }
-  return { revision: state.revision, after: '' };
+  return { tenures, clockGaps, next: { revision: state.revision, after: '' } };
 }
 
-/** Returns the first complete stretch of any member, or else a pruned one, or else the gap that all members share. */
+/** Returns the first complete stretch of any member, or else a recorded one, or else the gap that all members share. */
 async function improved(
   own: Stretch,
   peers: readonly Source[],
   call: GetHistoryCall,
   from: HistoryCursor,
+  isInherited: boolean,
 ): Promise<Stretch> {
   if (own.gap === undefined) return own;
   const endsInsideRevision = own.next.after !== '';
@@ -97,17 +116,17 @@ async function improved(
     };
     Promise.all(asked).then(done, done);
   });
-  const best = complete ?? stretches.find(({ gap }) => gap?.reason === 'pruned');
+  const best = complete ?? stretches.find(({ gap }) => gap?.reason !== 'not_recorded');
   if (best !== undefined) return best;
   const gaps = stretches.flatMap(({ gap }) => gap ?? []);
   const ends = gaps.map(({ toUnixMs }) => toUnixMs).filter((time) => time > 0);
+  const fromUnixMs = Math.max(...gaps.map((gap) => gap.fromUnixMs));
+  const toUnixMs = ends.length === 0 ? 0 : Math.min(...ends);
+  const shared = gapBetween(fromUnixMs, toUnixMs, isInherited ? 'before_bootstrap' : reason);
   return {
     tenures: [],
-    gap: {
-      fromUnixMs: Math.max(...gaps.map(({ fromUnixMs }) => fromUnixMs)),
-      toUnixMs: ends.length === 0 ? 0 : Math.min(...ends),
-      reason,
-    },
+    gap: reachesPeriod(shared, call) ? shared : undefined,
+    clockGaps: own.clockGaps,
     next: { revision: Math.max(...stretches.map(({ next }) => next.revision)), after: '' },
   };
 }

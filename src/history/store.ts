@@ -5,7 +5,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorMessage } from '../base/error-message.js';
 import { IDENTITY_FILE } from '../storage/directory.js';
 import { nodeFiles } from '../storage/files.js';
-import { type Block, BLOCK_WEIGHT, decodeBlock, decodeSummary, encodeBlock, joined, type Summary } from './block.js';
+import { HISTORY_FOLDER } from '../storage/restore.js';
+import { type Block, BLOCK_WEIGHT, decodeBlock, decodeSummary, encodeBlock, joined, mayJoin, partAfter, type Summary } from './block.js';
 import { familiesOf, patternOfFamily } from './families.js';
 import { totalWeight } from './tenure.js';
 
@@ -32,7 +33,7 @@ export class HistoryStore {
   /** `damaged` is called for each file that the store discards. */
   constructor(dataDir: string, base: number, damaged: (file: string, error: string) => void) {
     this.#dataDir = dataDir;
-    this.#folder = join(dataDir, 'history');
+    this.#folder = join(dataDir, HISTORY_FOLDER);
     this.#base = base;
     this.#damaged = damaged;
   }
@@ -46,8 +47,7 @@ export class HistoryStore {
   async load(): Promise<void> {
     if (this.#loaded) return;
     this.#splice(0, this.blocks.length);
-    const names = (await nodeFiles.list(this.#folder)) ?? [];
-    for (const name of names.filter((each) => BLOCK_FILE.test(each)).sort()) {
+    for (const name of await blockFiles(this.#folder)) {
       const file = join(this.#folder, name);
       const summary = await this.#decode(file, (bytes) => decodeSummary(this.#base, bytes));
       if (summary === undefined) continue;
@@ -69,19 +69,10 @@ export class HistoryStore {
     return block;
   }
 
-  /** Stores the part of `block` that is new. A restarted node applies some entries a second time. */
-  async append({ span, tenures }: Block): Promise<void> {
-    const after = Math.max(span.after, this.through);
-    if (span.through <= after) return;
-    const last = this.blocks.at(-1);
-    const isPartlyStored = after > span.after;
-    const storedUntilUnixMs = isPartlyStored ? (last?.span.toUnixMs ?? 0) : 0;
-    const fromUnixMs = Math.max(span.fromUnixMs, storedUntilUnixMs);
-    const block = {
-      span: { ...span, after, fromUnixMs },
-      tenures: tenures.filter((each) => each.endedRevision > after),
-    };
-    await this.#put(this.blocks.length, 0, block);
+  /** Stores the part of `block` that is new. */
+  async append(block: Block): Promise<void> {
+    const part = partAfter(this.blocks.at(-1)?.span, block);
+    if (part !== undefined) await this.#put(this.blocks.length, 0, part);
   }
 
   /** Removes the largest family from the oldest block that has it. */
@@ -104,13 +95,13 @@ export class HistoryStore {
     await this.#put(at, 1, { span, tenures: all.filter((each) => !removed.has(each)) });
   }
 
-  /** Replaces `count` blocks at `at`. Small neighbours merge, unless that would widen a gap over a complete block. */
+  /** Replaces `count` blocks at `at`. Small neighbours merge. */
   async #put(at: number, count: number, block: Block): Promise<void> {
     const previous = this.blocks[at - 1];
     const merges =
-      previous?.span.through === block.span.after &&
+      previous !== undefined &&
       previous.weight + totalWeight(block.tenures) <= MERGED_WEIGHT &&
-      isPruned(previous) === isPruned(block);
+      mayJoin(previous.span, block.span);
     if (!merges) return this.#write(at, count, block);
     const first = await this.read(previous);
     return first === undefined
@@ -167,8 +158,10 @@ export class HistoryStore {
   }
 }
 
-function isPruned({ span }: Block | Summary): boolean {
-  return span.pruned.length > 0;
+/** Lists the files of blocks in a folder, in the order of their spans. */
+export async function blockFiles(folder: string): Promise<string[]> {
+  const names = (await nodeFiles.list(folder)) ?? [];
+  return names.filter((name) => BLOCK_FILE.test(name)).sort();
 }
 
 function weightsOf({ families }: Summary): Summary['families'] {

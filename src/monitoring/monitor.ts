@@ -230,11 +230,12 @@ export class Monitor {
     };
   }
 
-  /** Tracks the leader's commit index in the events from peers. */
+  /** Tracks the leader's commit index and term in the events from peers. */
   observe(event: Event): void {
-    if (event.type === 'message' && event.message.type === 'append')
+    if (event.type === 'message' && event.message.type === 'append') {
       this.#leaderCommit = Math.max(this.#leaderCommit, event.message.commit);
-    else if (event.type === 'chunk') this.#leaderCommit = Math.max(this.#leaderCommit, event.chunk.meta.index);
+      this.#attached?.history.local.heardLeader(event.message.term);
+    } else if (event.type === 'chunk') this.#leaderCommit = Math.max(this.#leaderCommit, event.chunk.meta.index);
   }
 
   get #parts(): Attached {

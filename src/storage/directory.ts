@@ -7,6 +7,7 @@ import { decodeIdentity, encodeIdentity, type Identity } from './format/identity
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { adviceFor, DirectoryRefused, REPLACE_MEMBER, WRONG_DIRECTORY } from './refused.js';
 import {
+  HISTORY_FOLDER,
   readRestore,
   RESTORE_AGAIN,
   RESTORE_FILE,
@@ -62,7 +63,7 @@ export async function inspectDirectory(
   if (names.length === 0) return { type: 'empty' };
   if (names.includes(UNFINISHED_RESTORE_FILE))
     throw new DirectoryRefused(path, 'holds a restore that did not finish', RESTORE_AGAIN);
-  if (names.length === 1 && names[0] === RESTORE_FILE)
+  if (names.includes(RESTORE_FILE) && names.every((name) => name === RESTORE_FILE || name === HISTORY_FOLDER))
     return { type: 'empty', restored: await inspectRestore(path, expected, files) };
   const identity = await readIdentity(path, names, files);
   checkOwner(path, identity, expected);

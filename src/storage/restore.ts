@@ -1,5 +1,5 @@
 /**
- * The RESTORE file of a data directory. A restore writes only this file, atomically. The directory gets its identity at
+ * The RESTORE file of a data directory. A restore writes this one file, atomically. The directory gets its identity at
  * the node's first start, and its database when bootstrap has agreed on the new incarnation.
  */
 import { join } from 'node:path';
@@ -13,6 +13,8 @@ import { adviceFor, DirectoryRefused } from './refused.js';
 export const RESTORE_FILE = 'RESTORE';
 /** Name of that file while it is being written. */
 export const UNFINISHED_RESTORE_FILE = `${RESTORE_FILE}.tmp`;
+/** Name of the folder of the lease history. A recovery puts the survivor's beside {@link RESTORE_FILE}. */
+export const HISTORY_FOLDER = 'history';
 
 /** Advice for a directory whose restored state is unusable. It holds no votes or entries yet. */
 export const RESTORE_AGAIN = 'Empty this directory, and run "fencepost snapshot restore" again';
@@ -26,12 +28,14 @@ export interface RestoreInfo extends Omit<RestoredState, 'summary' | 'records'> 
 
 /**
  * Throws {@link DirectoryRefused} unless a backup may be restored into `path`. The directory must be missing or empty,
- * or hold only a restore on which no node has started.
+ * or hold only a restore on which no node has started. Returns whether that restore has a history.
  */
-export async function checkRestoreTarget(path: string, files: Files): Promise<void> {
+export async function checkRestoreTarget(path: string, files: Files): Promise<boolean> {
+  const all = (await files.list(path)) ?? [];
   const replaceable = ['lost+found', RESTORE_FILE, UNFINISHED_RESTORE_FILE];
-  const names = ((await files.list(path)) ?? []).filter((name) => !replaceable.includes(name));
-  if (names.length === 0) return;
+  if (all.includes(RESTORE_FILE)) replaceable.push(HISTORY_FOLDER);
+  const names = all.filter((name) => !replaceable.includes(name));
+  if (names.length === 0) return all.includes(HISTORY_FOLDER);
   throw new DirectoryRefused(
     path,
     `is not empty (it contains ${names.slice(0, 3).join(', ')}), and a restore never replaces data`,
@@ -41,7 +45,12 @@ export async function checkRestoreTarget(path: string, files: Files): Promise<vo
 
 /** Durably writes `state` into the directory at `path`. Throws as {@link checkRestoreTarget} does. */
 export async function writeRestore(path: string, state: RestoredState, files: Files): Promise<void> {
-  await checkRestoreTarget(path, files);
+  const hasHistory = await checkRestoreTarget(path, files);
+  if (hasHistory) {
+    // An operator may repeat a restore with another floor. The history is wrong only for another cluster's backup.
+    const replaced = await readRestore(path, files).catch(() => undefined);
+    if (replaced?.incarnation !== state.incarnation) await files.remove(join(path, HISTORY_FOLDER));
+  }
   await files.makeDirectory(path);
   await replaceFile(files, path, RESTORE_FILE, encodeRestore(state));
 }

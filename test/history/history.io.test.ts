@@ -34,6 +34,7 @@ class Member {
     lease: emptyState(),
     applied: 0,
     appliedTerm: 1,
+    time: { unixMs: Date.now() },
     genesis: { numbering: { base: BASE }, stateDigest: '' },
     health: { diskFree: Infinity },
     options: { diskFloorBytes: 1_000 },
@@ -101,7 +102,7 @@ class Member {
     let [pageToken, pages] = ['', 0];
     do {
       const from = cursorOf(pageToken) ?? expect.unreachable();
-      const page = await readPage(this.context.lease, this.local.read, peers, { ...ALL, ...filter }, from);
+      const page = await readPage(this.context as unknown as Context, this.local.read, peers, { ...ALL, ...filter }, from);
       tenures.push(...page.tenures);
       gaps.push(...page.gaps);
       pageToken = page.nextPageToken;
