@@ -4,11 +4,12 @@ import type { MemberAddress } from '../../base/generated/internal.js';
 import { isNodeId } from '../../base/ids.js';
 import { moveMember } from '../../backup/files.js';
 import { parseSetting } from '../../config/values.js';
+import { copyHistory } from '../../history/copy.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { JSON_OPTION } from '../connection/options.js';
 import { isWithin, required } from './options.js';
-import { printOutcome } from './views.js';
+import { printOutcome, withHistory } from './views.js';
 
 const NEXT = 'move every other member, check that all print this incarnation, and start them at their new addresses';
 
@@ -22,8 +23,9 @@ export const spec: CommandSpec = {
     JSON_OPTION,
   ],
   notes: `Use this command if the peer addresses of a majority change at once. Stop all members, and run it on each with the
-same --members. All leases and tokens are kept. The moved members form a new incarnation, which rejects all members that
-were not moved. No node starts on --from again. For a single member, use "fencepost member set-address".
+same --members. All leases, tokens and the history are kept. The moved members form a new incarnation, which rejects
+all members that were not moved. No node starts on --from again.
+For a single member, use "fencepost member set-address".
 
 See docs/operations/membership.md.`,
   exitCodes: 'Exit codes: 0 success; 1 a directory was rejected, or cannot be read or written; 2 usage error.',
@@ -37,7 +39,8 @@ See docs/operations/membership.md.`,
     return await printOutcome(io, input.has('json'), 'move', async () => {
       const { cluster, node, incarnation } = await moveMember(from, dataDir, addresses);
       const rows = Object.entries({ cluster, node, incarnation, 'moved into': dataDir, next: NEXT });
-      return { json: { cluster, node, incarnation, dataDir }, rows };
+      const json = { cluster, node, incarnation, dataDir };
+      return withHistory({ json, rows }, await copyHistory(from, dataDir, 'move'));
     });
   },
 };

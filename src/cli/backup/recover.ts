@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
 import { recoverMember } from '../../backup/survivor.js';
+import { copyHistory } from '../../history/copy.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { JSON_OPTION } from '../connection/options.js';
 import { backupPath, isWithin, readRestoreOptions, required, RESTORE_OPTIONS } from './options.js';
-import { printOutcome, restoredView } from './views.js';
+import { printOutcome, restoredView, withHistory } from './views.js';
 
 /** `fencepost recover`. */
 export const spec: CommandSpec = {
@@ -21,6 +22,7 @@ export const spec: CommandSpec = {
   notes: `Use this command only if a majority of the members has lost its disks for good. It saves the survivor's snapshot and
 log as a backup, and restores that backup as "fencepost snapshot restore" does. The survivor's data is kept. Restore the
 same file on every other member, and start all of them with --form. All leases and waiters are dropped.
+The survivor's history is copied into --data-dir.
 
 See docs/operations/backup.md.`,
   exitCodes:
@@ -36,8 +38,9 @@ See docs/operations/backup.md.`,
         input.addProblem('--save must be outside both data directories');
     }
     input.finish();
-    return await printOutcome(io, input.has('json'), 'recover', async () =>
-      restoredView(file, options.dataDir, await recoverMember(survivor, file, options)),
-    );
+    return await printOutcome(io, input.has('json'), 'recover', async () => {
+      const view = restoredView(file, options.dataDir, await recoverMember(survivor, file, options));
+      return withHistory(view, await copyHistory(survivor, options.dataDir, 'recover'));
+    });
   },
 };

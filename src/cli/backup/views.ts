@@ -1,6 +1,7 @@
 /** The output of the commands that save, inspect and restore backups. */
 import { fileFailure, type VerifiedBackup } from '../../backup/files.js';
 import type { InspectedBackup } from '../../backup/restore.js';
+import type { CopiedHistory } from '../../history/copy.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
 import { printable, printableJson } from '../output/printable.js';
@@ -79,6 +80,14 @@ export function restoredView(file: string, dataDir: string, backup: InspectedBac
       ['next', 'restore this file on every other member, then start all members with --form'],
     ],
   };
+}
+
+/** Adds the result of copying the history, before the last row, which names the next step. */
+export function withHistory({ json, rows }: View, history: CopiedHistory): View {
+  const { files, problem } = history;
+  const copied = `${files} ${files === 1 ? 'file' : 'files'} copied`;
+  const text = problem === null ? copied : `only ${copied}, so it will have a gap; leases are not affected: ${problem}`;
+  return { json: { ...json, history }, rows: rows.toSpliced(-1, 0, ['history', text]) };
 }
 
 /** Prints the view that `work` returns, or the reason why a file or directory was rejected. Returns the exit code. */
