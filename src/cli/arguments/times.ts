@@ -1,77 +1,96 @@
-/** Reads times as people type them, and prints them with their zone. */
+/** Reads times as people, `date` and `journalctl` write them, and prints them with their zone. */
 import { parseDuration } from '../../base/units.js';
+import { calendarReadings, millisecondsOf, partsOf, type Reading } from './calendar-time.js';
+import { DAY_MS, formatOffset, localZone } from './zones.js';
 
 /** How a time is written, for help and error messages. */
-export const TIME_FORM = '03:12, "yesterday 11pm", "2026-05-04 03:12 UTC", "2h ago" or a Unix time';
+export const TIME_FORM = '03:12, "yesterday 11pm", "2026-05-04 03:12 UTC", "May 04 03:12:07", "2h ago" or a Unix time';
 
-/** The period that a typed time names, in Unix milliseconds. `03:12` is a whole minute, and a date a whole day. */
-export interface Period {
-  readonly from: number;
-  readonly to: number;
+const RANGE = /^(?:from |between )?(.+?)(?: (?:to|until|and|-) | ?(?:\.\.|–) ?)(.+)$/;
+const HYPHENATED_RANGE = /^(.+(?::\d\d|[ap]m))-(\d\d?(?::| ?[ap]m).*)$/;
+/** Seconds or a `T` before the hyphen are the mark of a program's timestamp, whose offset is not in doubt. */
+const RANGE_OR_OFFSET = /^(?:.* )?\d\d?:\d\d-\d\d?:\d\d$/;
+const EXISTING_OFFSET = /-(?:(?:0?\d|1[0-2]):00|0?[239]:30)$/;
+const HALF_OF_DAY = /[ap]m$/;
+
+/**
+ * Returns every period after 1970 that `text` may name: none if it is not a time, and several if it is ambiguous. A time
+ * without a zone is local. A reading in the future counts only if there is no other.
+ */
+export function readingsOf(text: string, now: number): Reading[] {
+  const typed = text
+    .trim()
+    .toLowerCase()
+    .replace(/,?\s+/g, ' ')
+    .replace(/([ap])\.m\./g, '$1m');
+  const all = allReadings(typed, now).filter(({ from }) => from > 0);
+  const distinct = all.filter((each, at) => at === all.findIndex(({ from, to }) => from === each.from && to === each.to));
+  const past = distinct.filter(({ from }) => from <= now);
+  return past.length > 0 ? past : distinct.slice(0, 1);
 }
 
-const DAY = /(?<day>today|yesterday|\d{4}[-/]\d\d[-/]\d\d)/.source;
-const CLOCK =
-  /(?<hour>\d\d?)(?=:| ?[ap]m)(?::(?<minute>[0-5]\d)(?::(?<second>[0-5]\d)(?:[.,](?<part>\d+))?)?)? ?(?<half>[ap]m)?/
-    .source;
-const ZONE = /(?<utc>z|utc|gmt)?(?:(?<sign>[+-])(?<hours>0?\d|1[0-4])(?::?(?<minutes>[0-5]\d))?)?/.source;
-const TIME = new RegExp(`^${DAY}?(?:(?:^|t| | at )${CLOCK})? ?${ZONE}$`);
-const MINUTE_MS = 60_000;
-
-/** Returns undefined unless `text` is a time after 1970. A time without a zone is local, and without a day the latest. */
-export function parseTime(text: string, now: number): Period | undefined {
-  const typed = text.trim().toLowerCase().replace(/\s+/g, ' ');
-  const ago = typed === 'now' ? 0 : parseDuration(typed.replace(/^-| ago$/, ''));
-  const period = ago === undefined ? (unixTime(typed) ?? calendarTime(typed, now)) : lasting(now - ago, 1);
-  return period !== undefined && period.from > 0 ? period : undefined;
-}
-
-/** Formats a time in the local zone, such as `2026-05-04 03:12:07.250+02:00`. {@link parseTime} accepts the result. */
+/** Formats a time in the local zone, such as `2026-05-04 03:12:07.250+02:00`. {@link readingsOf} accepts the result. */
 export function formatTime(unixMs: number): string {
-  const offsetMs = localOffsetMs(unixMs);
+  const offsetMs = localZone(unixMs);
   const local = new Date(unixMs + offsetMs).toISOString().replace('T', ' ');
-  const offset = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
-  return offsetMs === 0 ? local : local.replace('Z', `${offsetMs < 0 ? '-' : '+'}${offset}`);
+  return offsetMs === 0 ? local : local.replace('Z', formatOffset(offsetMs));
 }
 
-function unixTime(typed: string): Period | undefined {
-  const digits = /^@?(\d{10}|\d{13})$/.exec(typed)?.[1];
-  if (digits === undefined) return undefined;
-  const unitMs = digits.length === 10 ? 1_000 : 1;
-  return lasting(Number(digits) * unitMs, unitMs);
+function allReadings(typed: string, now: number): Reading[] {
+  const single = singleReadings(typed, now);
+  const [, start, end] = RANGE.exec(typed) ?? HYPHENATED_RANGE.exec(typed) ?? [];
+  if (start === undefined || end === undefined) return single;
+  if (single.length > 0 && !RANGE_OR_OFFSET.test(typed)) return single;
+  const ranges = rangeReadings(start, end, now);
+  if (single.length === 0 || !EXISTING_OFFSET.test(typed)) return ranges;
+  return [...respelled(single, `${start} UTC-${end}`), ...respelled(ranges, `${start} to ${end}`)];
 }
 
-function calendarTime(typed: string, now: number): Period | undefined {
-  const fields: Partial<Record<string, string>> = TIME.exec(typed)?.groups ?? {};
-  const { day, hour, minute = 0, second, part, half, utc, sign, hours = 0, minutes = 0 } = fields;
-  if (day === undefined && hour === undefined) return undefined;
-  if (Number(hour) > (half === undefined ? 23 : 12)) return undefined;
-  const local = utc === undefined && sign === undefined;
-  const zoneMinutes = Number(hours) * 60 + Number(minutes);
-  const zoneOffsetMs = (sign === '-' ? -1 : 1) * zoneMinutes * MINUTE_MS;
-  const offsetMs = local ? localOffsetMs(now) : zoneOffsetMs;
-  const written = /^\d/.test(day ?? '') ? day?.replaceAll('/', '-') : undefined;
-  const date = new Date(written ?? now + offsetMs);
-  // Date would read 30 February as a day in March.
-  if (written !== undefined && date.getUTCDate() !== Number(written.slice(-2))) return undefined;
-  const hour24 = half === undefined ? Number(hour ?? 0) : (Number(hour) % 12) + (half === 'pm' ? 12 : 0);
-  const millisecond = Number((part ?? '').padEnd(3, '0').slice(0, 3));
-  const clock = [hour24, Number(minute), Number(second ?? 0), millisecond] as const;
-  const onDay = (shift: number): number => {
-    const parts = [date.getUTCFullYear(), date.getUTCMonth(), date.getUTCDate() + shift, ...clock] as const;
-    return local ? new Date(...parts).getTime() : Date.UTC(...parts) - offsetMs;
-  };
-  const isYesterday = day === 'yesterday' || (day === undefined && onDay(0) > now);
-  const shift = isYesterday ? -1 : 0;
-  if (hour === undefined) return { from: onDay(shift), to: onDay(shift + 1) - 1 };
-  if (second === undefined) return lasting(onDay(shift), MINUTE_MS);
-  return lasting(onDay(shift), part === undefined ? 1_000 : 1);
+/** Prefers a spelling that is close to the typed one, if that is enough to identify the reading. */
+function respelled(readings: Reading[], spelling: string): Reading[] {
+  return readings.length === 1 ? readings.map((reading) => ({ ...reading, spelling })) : readings;
 }
 
-function lasting(from: number, ms: number): Period {
-  return { from, to: from + ms - 1 };
+function singleReadings(typed: string, now: number): Reading[] {
+  const lasting = (from: number, ms: number): Reading[] => [{ from, to: from + ms - 1, spelling: typed }];
+  const agoMs = typed === 'now' ? 0 : parseDuration(typed.replace(/^-| ago$/, '').replace(/^an? /, '1 '));
+  if (agoMs !== undefined) return lasting(now - agoMs, 1);
+  if (/^@?\d{13}$/.test(typed)) return lasting(Number(typed.replace('@', '')), 1);
+  const [, seconds, fraction] = /^@?(\d{10})(?:\.(\d+))?$/.exec(typed) ?? [];
+  if (seconds !== undefined)
+    return lasting(Number(seconds) * 1_000 + millisecondsOf(fraction), fraction === undefined ? 1_000 : 1);
+  const parts = partsOf(typed);
+  return parts === undefined ? [] : calendarReadings(parts, now);
 }
 
-function localOffsetMs(unixMs: number): number {
-  return -new Date(unixMs).getTimezoneOffset() * MINUTE_MS;
+/** Each end of a range takes what it lacks from the other, as in "2:00 to 4:00pm UTC yesterday". */
+function rangeReadings(start: string, end: string, now: number): Reading[] {
+  const [first, last] = [partsOf(start), partsOf(end)];
+  if (first === undefined || last === undefined)
+    return singleReadings(start, now).flatMap((reading) => rangesFrom(reading, singleReadings(end, now)));
+  const clock = withHalfOf(last.clock, first.clock);
+  const starts = calendarReadings({ day: first.day || last.day, clock, zone: first.zone || last.zone }, now);
+  const endParts = { ...last, zone: last.zone || first.zone };
+  return starts.filter(({ from }) => from > 0).flatMap((reading) => {
+    if (last.day !== '') return rangesFrom(reading, calendarReadings(endParts, now));
+    // The end is the next such time. Two steps also find it if a clock change has made the day shorter.
+    const within = (ms: number): Reading[] => rangesFrom(reading, calendarReadings(endParts, reading.from + ms));
+    const soon = within(DAY_MS / 2);
+    return soon.length > 0 ? soon : within(DAY_MS);
+  });
+}
+
+/** Gives the start of "2:00 to 4:00pm" the end's half of the day, but not that of "11:00 to 1:00pm". */
+function withHalfOf(endClock: string, clock: string): string {
+  const half = HALF_OF_DAY.exec(endClock)?.[0];
+  if (half === undefined || !/^(?:[1-9]|1[0-2]):[\d:]+$/.test(clock)) return clock;
+  const isSameHalf = parseInt(clock) % 12 <= parseInt(endClock) % 12;
+  const otherHalf = half === 'am' ? 'pm' : 'am';
+  return clock + (isSameHalf ? half : otherHalf);
+}
+
+function rangesFrom({ from, spelling }: Reading, ends: readonly Reading[]): Reading[] {
+  return ends
+    .filter(({ to }) => to >= from)
+    .map((end) => ({ from, to: end.to, spelling: `${spelling} to ${end.spelling}`, isRange: true }));
 }

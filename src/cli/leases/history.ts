@@ -1,12 +1,15 @@
+import { isDeepStrictEqual } from 'node:util';
+import { prefixProblem } from '../../base/domain.js';
 import type { GetHistoryCall, HistoryGap, TenureView } from '../../base/history.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
-import { UnexpectedAnswerError } from '../../client/errors.js';
+import { FencepostError, UnexpectedAnswerError } from '../../client/errors.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
-import { formatTime, parseTime, type Period, TIME_FORM } from '../arguments/times.js';
+import { readTime } from '../arguments/time-flag.js';
+import { formatTime, TIME_FORM } from '../arguments/times.js';
 import type { Cluster } from '../connection/cluster.js';
 import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
-import { EXIT } from '../io.js';
+import { EXIT, type Io } from '../io.js';
 import { roughDuration } from '../../base/rough-duration.js';
 import { printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
@@ -32,6 +35,8 @@ const GAP_REASONS: Readonly<Record<string, string>> = {
   unreachable: 'a member that may have them did not respond; see fencepost status',
   behind: 'the node has no leader or is catching up, so it may also lack grants; try another endpoint',
   before_bootstrap: 'the cluster was bootstrapped or restored then',
+  outage: 'all members may have been down then, which loses tenures only if their directories were rolled back',
+  clock_step: 'a clock was set back, so the recorded times are unreliable; search without --at and --since',
 };
 
 type Query = Omit<GetHistoryCall, 'pageSize' | 'pageToken'>;
@@ -48,47 +53,54 @@ export const spec: CommandSpec = {
   operands: '[domain]',
   options: [
     { flag: 'prefix', value: 'PREFIX', about: 'show all domains under this prefix, in place of one domain' },
-    { flag: 'at', value: 'TIME', about: 'show who held it at this time; 03:12 means that whole minute' },
+    { flag: 'at', value: 'TIME', about: 'show who held it at this time, such as the minute 03:12 or "02:00 to 04:00"' },
     { flag: 'since', value: 'TIME', about: 'show who held it at this time or later' },
     { flag: 'token', value: 'TOKEN', about: "show the tenure of a fencing token, such as one from a guard's error" },
     { flag: 'limit', value: 'N', about: `show at most this many tenures (default ${DEFAULT_LIMIT})` },
     { flag: 'encode', about: 'accept any text as the domain, and encode it' },
     ...CLUSTER_OPTIONS,
   ],
-  notes: `Shows the live leases, and then the ended ones, latest end first. A name includes its slots and shares.\nTIME is like ${TIME_FORM}. The default zone is the local one (TZ).`,
+  notes: `Shows the live leases, and then the ended ones, latest end first. A name includes its slots and shares.\nTIME is like ${TIME_FORM}.\nThe output of date and journalctl works too. The default zone is the local one (TZ).`,
   exitCodes:
     'Exit codes: 0 success, even with no tenure or with gaps; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {
-    const query = readQuery(input);
+    const query = readQuery(input, io);
     const limit = input.integer('limit', 1, MAX_LIMIT) ?? DEFAULT_LIMIT;
     return await runOnCluster(input, io, async (cluster) => {
       const found = await search(cluster, query, limit).catch(explainOldNodes);
       if (input.has('json')) io.out(printableJson(asJson(found)));
-      else await printLines(io, asLines(query, found, io.colour));
+      else {
+        await printLines(io, asLines(query, found, io.colour));
+        if (found.tenures.length === 0) await suggestPrefix(cluster, query, io);
+      }
       return EXIT.ok;
     });
   },
 };
 
-function readQuery(input: Input): Query {
+function readQuery(input: Input, io: Io): Query {
   const domain = input.optionalLeasedDomain() ?? '';
   const prefix = input.text('prefix') ?? '';
   if (domain !== '' && input.has('prefix')) input.addProblem('give either a domain or --prefix, not both');
+  else if (domain.endsWith('/') && prefixProblem(domain) === undefined)
+    input.addProblem(`for all domains under ${domain}, use --prefix ${domain}`);
   if (input.has('at') && input.has('since')) input.addProblem('give either --at or --since, not both');
-  const [at, since] = [readTime(input, 'at'), readTime(input, 'since')];
+  const [at, since] = [readTime(input, io, 'at'), readTime(input, io, 'since')];
   const token = input.revision('token') ?? 0;
   return { type: 'getHistory', domain, prefix, token, sinceUnixMs: (at ?? since)?.from ?? 0, untilUnixMs: at?.to ?? 0 };
 }
 
-function readTime(input: Input, flag: string): Period | undefined {
-  const text = input.text(flag);
-  if (text === undefined) return undefined;
-  const now = Date.now();
-  const period = parseTime(text, now);
-  if (period === undefined) input.addProblem(`--${flag} must be like ${TIME_FORM}, not ${JSON.stringify(text)}`);
-  else if (period.from > now)
-    input.addProblem(`--${flag} is ${formatTime(period.from)}, which is in the future; check the date and the zone`);
-  return period;
+/** Points to the domains below a name that has no tenure itself. */
+async function suggestPrefix(cluster: Cluster, query: Query, io: Io): Promise<void> {
+  const prefix = `${query.domain}/`;
+  if (prefixProblem(prefix) !== undefined) return;
+  try {
+    const { more } = await search(cluster, { ...query, domain: '', prefix }, 0);
+    if (more) io.out(`Domains under ${prefix} have matching tenures. To see them, use --prefix ${prefix}`);
+  } catch (error) {
+    // The result is already printed, and is complete without the hint.
+    if (!(error instanceof FencepostError)) throw error;
+  }
 }
 
 async function search(cluster: Cluster, query: Query, limit: number): Promise<Found> {
@@ -101,6 +113,7 @@ async function search(cluster: Cluster, query: Query, limit: number): Promise<Fo
     const { answer } = await cluster.call({ ...query, pageSize, pageToken });
     for (const tenure of answer.tenures) tenures.set(`${tenure.token} ${tenure.domain}`, tenure);
     for (const gap of answer.gaps) {
+      if (gaps.some((known) => isDeepStrictEqual(known, gap))) continue;
       // Each page reports its own part of a pruned period.
       const later = gap.reason === 'pruned' && gaps.at(-1)?.reason === 'pruned' ? gaps.pop() : undefined;
       gaps.push({ ...gap, toUnixMs: (later ?? gap).toUnixMs });
@@ -109,9 +122,11 @@ async function search(cluster: Cluster, query: Query, limit: number): Promise<Fo
   } while (pageToken !== '' && tenures.size <= limit);
   const all = [...tenures.values()];
   const settled = all.some((tenure) => excludesOthers(query, tenure));
+  // A rollback can revive a lease that had ended, and a step of the clock can give two tenures the same time.
+  const lasting = query.token === 0 ? ['behind', 'outage', 'clock_step'] : ['behind'];
   return {
     tenures: all.slice(0, limit),
-    gaps: gaps.filter(({ reason }) => !settled || reason === 'behind'),
+    gaps: gaps.filter(({ reason }) => !settled || lasting.includes(reason)),
     more: all.length > limit,
   };
 }
@@ -151,7 +166,8 @@ function* asLines(query: Query, { tenures, gaps, more }: Found, colour: boolean)
     const why = GAP_REASONS[reason] ?? reason;
     yield toned(`Gap: tenures that ended ${during(fromUnixMs, toUnixMs)} may be missing: ${why}.`, 'bad', colour);
   }
-  if (more) yield `More than ${tenures.length} tenures match. Raise --limit, or use --at.`;
+  const matching = tenures.length === 1 ? '1 tenure matches' : `${tenures.length} tenures match`;
+  if (more) yield `More than ${matching}. Raise --limit, or use --at.`;
 }
 
 function during(from: number, to: number): string {
