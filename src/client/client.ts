@@ -259,7 +259,10 @@ export class Client implements AsyncDisposable {
     } while (after !== '');
   }
 
-  /** Returns the lease and the waiters of a domain. An unused domain has neither, which is not an error. */
+  /**
+   * Returns the lease and the waiters of a domain. An unused domain has neither, which is not an error. A semaphore's
+   * name never has a lease, even if it is full: `list('gpu#')` returns the held slots of `gpu`.
+   */
   async get(domain: string, freshness: Freshness = 'linearizable'): Promise<DomainInfo> {
     return domainInfo(await this.#request({ type: 'get', domain: checkedDomain(domain), freshness }));
   }

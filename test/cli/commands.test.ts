@@ -4,7 +4,7 @@ import type { NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import { errorWith, type FencepostError } from '../../src/client/errors.js';
 import { domainAnswer, notGranted } from '../support/answers.js';
-import { ENDED, HEADER, LEASE, type Replies, REQUEST, type Run, run, TOKEN } from './kit.js';
+import { ENDED, HEADER, LEASE, type Replies, REQUEST, type Run, run, TOKEN, withoutSlots } from './kit.js';
 
 /** The request id that was sent. The command prints this id, not the one in the response. */
 function askedId({ calls }: Run): string {
@@ -136,7 +136,7 @@ describe('renew, verify, release, get', () => {
     }));
     expect(live).toMatchObject({ code: 0, calls: [{ type: 'renew', leases: [ref] }] });
     expect(live.out).toBe(`renewed  yes\ndomain   orders/eu\ntoken    ${TOKEN}\nttl      9000 ms`);
-    const ended = await run(`renew orders/eu ${TOKEN}`, () => ({
+    const ended = await run(`renew orders/eu ${TOKEN}`, withoutSlots({
       type: 'renew',
       results: [{ type: 'ended', ended: ENDED }],
     }));
@@ -181,7 +181,7 @@ describe('renew, verify, release, get', () => {
     const held = await run('get orders/eu', () => domainAnswer(LEASE.domain, LEASE, 1_234.5));
     expect(held.code).toBe(0);
     expect(held.out).toContain('time left   1235 ms without a renewal');
-    const free = await run('get orders/eu --json', () => domainAnswer(LEASE.domain));
+    const free = await run('get orders/eu --json', withoutSlots(domainAnswer(LEASE.domain)));
     expect(free.code).toBe(0);
     const nobody = { queueLength: 0, waiters: [], coolDownLeftMs: 0 };
     expect(JSON.parse(free.out)).toEqual({ domain: 'orders/eu', lease: null, leftMs: null, ...nobody });

@@ -52,6 +52,11 @@ export type Replies = (
 ) => (Answer & { readonly header?: Header }) | FencepostError;
 export const NOTHING: Replies = () => errorWith('UNREACHABLE', 'nobody there');
 
+/** Responds with `answer` about a domain that is not a semaphore. */
+export function withoutSlots(answer: Answer): Replies {
+  return (call) => (call.type === 'list' ? { type: 'list', domains: [], next: '' } : answer);
+}
+
 /** Produces the events of a watch. */
 export type Observed = () => AsyncIterable<Observation>;
 

@@ -3,6 +3,7 @@ import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
+import { nowLive } from './slots.js';
 
 /** `fencepost force-release <domain> <token> --note TEXT`. */
 export const spec: CommandSpec = {
@@ -25,10 +26,11 @@ export const spec: CommandSpec = {
       const { answer } = await cluster.call({ type: 'forceRelease', domain, token, note });
       const { released, currentToken } = answer;
       const live = currentToken === 0 ? null : String(currentToken);
+      const liveText = released || input.has('json') ? '' : await nowLive(cluster, { domain, token }, currentToken);
       print(io, input.has('json'), { released, domain, token: String(token), currentToken: released ? null : live }, [
         ['released', released ? { text: 'yes', tone: 'good' } : { text: 'no, this lease was not live', tone: 'bad' }],
         ['domain', domain],
-        ...(released ? [] : [['now live', live === null ? 'none' : `token ${live}`] as const]),
+        ...(released ? [] : [['now live', liveText] as const]),
       ]);
       return released ? EXIT.ok : EXIT.no;
     });

@@ -1,21 +1,27 @@
+import type { DomainView } from '../../base/api.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
-import { leaseJson, leaseRows, waiterJson } from './views.js';
+import type { Cell } from '../output/table.js';
+import { slotCount, takenSlots } from './slots.js';
+import { domainJson, leaseJson, leaseRows, waiterJson } from './views.js';
 
 /** `fencepost get <domain>`. */
 export const spec: CommandSpec = {
   operands: '<domain>',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
+  notes:
+    'For a semaphore, it shows each slot that is held or in a cool-down. --json lists those in "slots", and "lease" is null.',
   exitCodes:
-    'Exit codes: 0 success, whether the domain is held or free (--json: lease is null when free); 2 usage error;\n3 the cluster was unreachable or returned an error.',
+    'Exit codes: 0 success, whether the domain is held or free; 2 usage error;\n3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const domain = input.leasedDomain();
     const freshness = readFreshness(input);
     return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'get', domain, freshness });
       const { lease, leftMs, queueLength, waiters, coolDownLeftMs } = answer;
+      const slots = lease === undefined ? await takenSlots(cluster, domain, freshness) : [];
       print(
         io,
         input.has('json'),
@@ -26,12 +32,13 @@ export const spec: CommandSpec = {
           queueLength,
           waiters: waiters.map(waiterJson),
           coolDownLeftMs,
+          ...(slots.length > 0 && { slots: slots.map(domainJson) }),
         },
         [
           ...(lease === undefined
             ? ([
                 ['domain', domain],
-                ['held', 'no'],
+                ...slotRows(slots),
               ] as const)
             : ([
                 ['held', { text: 'yes', tone: 'good' }],
@@ -44,9 +51,25 @@ export const spec: CommandSpec = {
             `waiter ${at + 1}`,
             `${holder}, since ${new Date(queuedAtUnixMs).toISOString()}`,
           ]),
+          ...(freshness === 'local' ? ([['note', "this is one node's local state, which may be stale"]] as const) : []),
         ],
       );
       return EXIT.ok;
     });
   },
 };
+
+/** Describes a name that has no lease of its own. */
+function slotRows(slots: readonly DomainView[]): (readonly [string, Cell])[] {
+  const held = slots.filter(({ lease }) => lease !== undefined).length;
+  return [
+    ['held', held === 0 ? 'no' : { text: `yes, ${slotCount(held)} of this semaphore`, tone: 'good' }],
+    ...slots.map((slot) => [slot.domain, slotText(slot)] as const),
+  ];
+}
+
+function slotText({ lease, coolDownLeftMs }: DomainView): string {
+  if (lease === undefined) return coolDownLeftMs === 0 ? 'closed' : `closed for ${coolDownLeftMs} ms more`;
+  const grant = `${lease.holder}, token ${lease.token}, since ${new Date(lease.grantedAtUnixMs).toISOString()}`;
+  return lease.lifeline === undefined ? grant : `${grant}; ${lease.lifeline.explanation}`;
+}

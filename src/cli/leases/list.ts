@@ -11,7 +11,7 @@ import { roughDuration } from '../../base/rough-duration.js';
 import { printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
 import { type Cell, type Column, tableLines } from '../output/table.js';
-import { leaseJson } from './views.js';
+import { domainJson } from './views.js';
 
 const COLUMNS: readonly Column[] = [
   { title: 'domain' },
@@ -76,7 +76,7 @@ export const spec: CommandSpec = {
       for await (const { domains, scan } of shownPages) {
         if (input.has('json')) {
           const lines = domains.map((view) =>
-            printableJson({ ...asJson(view), ...(scan && detailsOf(view, scan.nowUnixMs)) }),
+            printableJson({ ...domainJson(view), ...(scan && detailsOf(view, scan.nowUnixMs)) }),
           );
           await printLines(io, lines);
         } else rows.push(...domains.map((view) => (scan ? asDetailedRow(view, scan.nowUnixMs) : asRow(view))));
@@ -129,10 +129,6 @@ async function* merged(pages: AsyncIterable<ListAnswer>, sort: ListSort): AsyncG
     nowUnixMs = scan?.nowUnixMs ?? nowUnixMs;
   }
   yield { type: 'list', domains: ranking.rows, next: '', scan: { nowUnixMs, truncated: ranking.truncated } };
-}
-
-function asJson({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainView): object {
-  return { domain, lease: lease === undefined ? null : leaseJson(lease), leftMs, queueLength, coolDownLeftMs };
 }
 
 function asRow({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainView): readonly Cell[] {

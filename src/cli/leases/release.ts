@@ -4,6 +4,7 @@ import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
+import { nowLive } from './slots.js';
 import { endedJson, endedRows } from './views.js';
 
 /** `fencepost release <domain> <token>`. */
@@ -29,11 +30,12 @@ export const spec: CommandSpec = {
         token: String(lease.token),
         ended: ended === undefined ? null : endedJson(ended),
       };
+      const live = ended === undefined || input.has('json') ? '' : await nowLive(cluster, lease, ended.currentToken);
       print(io, input.has('json'), json, [
         ['released', released ? { text: 'yes', tone: 'good' } : { text: 'no', tone: 'bad' }],
         ...(ended === undefined
           ? [['domain', lease.domain] as const, ['token', String(lease.token)] as const]
-          : endedRows(ended)),
+          : endedRows(ended, live)),
       ]);
       return released ? EXIT.ok : EXIT.no;
     });

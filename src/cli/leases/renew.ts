@@ -1,5 +1,6 @@
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
+import { nowLive } from './slots.js';
 import { showLeaseState } from './views.js';
 
 /** `fencepost renew <domain> <token>`. */
@@ -12,7 +13,7 @@ export const spec: CommandSpec = {
       const { answer } = await cluster.call({ type: 'renew', leases: [lease] });
       const [result] = answer.results;
       if (result === undefined) throw new TypeError('the Renew response has no result');
-      return showLeaseState(io, input.has('json'), 'renewed', lease, result);
+      return await showLeaseState(io, input.has('json'), 'renewed', lease, result, (token) => nowLive(cluster, lease, token));
     });
   },
 };

@@ -1,5 +1,6 @@
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
+import { nowLive } from './slots.js';
 import { showLeaseState } from './views.js';
 
 /** `fencepost verify <domain> <token>`. */
@@ -13,7 +14,7 @@ export const spec: CommandSpec = {
     const freshness = readFreshness(input);
     return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'verify', lease, freshness });
-      return showLeaseState(io, input.has('json'), 'live', lease, answer.outcome);
+      return await showLeaseState(io, input.has('json'), 'live', lease, answer.outcome, (token) => nowLive(cluster, lease, token, freshness));
     });
   },
 };

@@ -1,5 +1,5 @@
 /** Formats live and ended leases as text and as JSON. */
-import type { EndedView, LeaseRef, LeaseState, LeaseView, NotGrantedReason, WaiterView } from '../../base/api.js';
+import type { DomainView, EndedView, LeaseRef, LeaseState, LeaseView, NotGrantedReason, WaiterView } from '../../base/api.js';
 import { CRASH_END } from '../../base/lifeline.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
@@ -86,8 +86,8 @@ function sharingRows({ domain, shared, share }: LeaseView): (readonly [string, C
   return shared ? [['shared', `yes; fencepost list '${nameOf(domain)}#' shows all readers. ${READER_RULES}`]] : [];
 }
 
-/** Describes an ended lease as rows for `pairs`. */
-export function endedRows(ended: EndedView): (readonly [string, Cell])[] {
+/** Describes an ended lease as rows for `pairs`. `live` says what holds its domain now. */
+export function endedRows(ended: EndedView, live: string): (readonly [string, Cell])[] {
   return [
     ...(ended.lease === undefined
       ? []
@@ -95,7 +95,7 @@ export function endedRows(ended: EndedView): (readonly [string, Cell])[] {
     ['ended', reasonOf(ended)],
     ...(ended.by === '' ? [] : [['by', ended.by] as const]),
     ...(ended.note === '' ? [] : [['note', ended.note] as const]),
-    ['now live', ended.currentToken === 0 ? 'none' : `token ${ended.currentToken}`],
+    ['now live', live],
   ];
 }
 
@@ -112,6 +112,11 @@ export function leaseJson(lease: LeaseView): Readonly<Record<string, unknown>> {
     ...(lease.share && { share: { domain: lease.share.domain, token: String(lease.share.token) } }),
     ...(lease.lifeline && { lifeline: lease.lifeline }),
   };
+}
+
+/** Formats a domain or slot for `--json`. */
+export function domainJson({ domain, lease, leftMs, queueLength, coolDownLeftMs }: DomainView): object {
+  return { domain, lease: lease === undefined ? null : leaseJson(lease), leftMs, queueLength, coolDownLeftMs };
 }
 
 /** Formats a waiter for `--json`. */
@@ -132,7 +137,7 @@ export function endedJson(ended: EndedView): Readonly<Record<string, unknown>> {
 }
 
 /** Prints the state of one lease, labelled `renewed` or `live`, and returns the exit code. */
-export function showLeaseState(io: Io, json: boolean, label: string, lease: LeaseRef, state: LeaseState): number {
+export async function showLeaseState(io: Io, json: boolean, label: string, lease: LeaseRef, state: LeaseState, describeLive: (currentToken: number) => Promise<string>): Promise<number> {
   switch (state.type) {
     case 'live':
       print(io, json, { [label]: true, domain: lease.domain, token: String(lease.token), ttlMs: state.ttlMs }, [
@@ -142,13 +147,15 @@ export function showLeaseState(io: Io, json: boolean, label: string, lease: Leas
         ['ttl', `${state.ttlMs} ms`],
       ]);
       return EXIT.ok;
-    case 'ended':
+    case 'ended': {
+      const rows = json ? [] : endedRows(state.ended, await describeLive(state.ended.currentToken));
       print(
         io,
         json,
         { [label]: false, domain: lease.domain, token: String(lease.token), ended: endedJson(state.ended) },
-        [[label, { text: 'no', tone: 'bad' }], ...endedRows(state.ended)],
+        [[label, { text: 'no', tone: 'bad' }], ...rows],
       );
       return EXIT.no;
+    }
   }
 }

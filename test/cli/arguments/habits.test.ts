@@ -47,7 +47,7 @@ it('acquire --token-only prints the token or nothing', async () => {
 });
 
 it('--encode accepts any text as the domain, and the error without it says so', async () => {
-  expect((await run('get /locks/x --encode', outcomes())).calls).toMatchObject([{ domain: '=2Flocks/x' }]);
+  expect((await run('get /locks/x --encode')).calls).toMatchObject([{ domain: '=2Flocks/x' }]);
   expect((await run('get /locks/x')).err).toContain('encodeDomain(text), or --encode');
 });
 

@@ -4,7 +4,7 @@ import type { Domain } from '../../../src/base/ids.js';
 import { COMMANDS } from '../../../src/cli/program.js';
 import { errorWith } from '../../../src/client/errors.js';
 import { domainAnswer } from '../../support/answers.js';
-import { NOTHING, run } from '../kit.js';
+import { NOTHING, run, withoutSlots } from '../kit.js';
 
 describe('usage', () => {
   it('reports every problem of a command line in one message, and makes no call', async () => {
@@ -176,8 +176,8 @@ describe('usage', () => {
   });
 
   it('reads an argument after -- as an operand', async () => {
-    const result = await run('get -- -x', () => domainAnswer('-x' as Domain));
-    expect(result.calls).toEqual([{ type: 'get', domain: '-x', freshness: 'linearizable' }]);
+    const result = await run('get -- -x', withoutSlots(domainAnswer('-x' as Domain)));
+    expect(result.calls[0]).toEqual({ type: 'get', domain: '-x', freshness: 'linearizable' });
   });
 
   it.each(COMMANDS.map(({ name }) => name))('%s --help shows flags and exit codes', async (name) => {

@@ -5,7 +5,7 @@ import type { AcquireAnswer, Call, NotGrantedReason } from '../../../src/base/ap
 import type { Domain } from '../../../src/base/ids.js';
 import { errorWith, FencepostError } from '../../../src/client/errors.js';
 import { domainAnswer, notGranted } from '../../support/answers.js';
-import { ENDED, LEASE, type Replies, type Run, run } from '../kit.js';
+import { ENDED, LEASE, type Replies, type Run, run, withoutSlots } from '../kit.js';
 
 type Outcome = AcquireAnswer['outcome'];
 
@@ -155,7 +155,7 @@ it('get shows the waiters in order and the remaining cool-down', async () => {
       { holder: 'worker-c', metadata: [], queuedAtUnixMs: at + 1 },
     ],
   } as const;
-  const result = await run('get orders/eu', () => view);
+  const result = await run('get orders/eu', withoutSlots(view));
   expect(result.out).toContain('closed for  900 ms more');
   expect(result.out).toContain('waiting     120');
   expect(result.out).toContain('waiter 1    worker-b, since 2026-12-01T00:00:00.000Z');
