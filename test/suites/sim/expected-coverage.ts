@@ -272,6 +272,8 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'lifeline takeover checked',
   'lifeline records checked',
   'lifeline successor checked',
+  'tenure found',
+  ...['unreachable', 'before_bootstrap', 'outage', 'clock_step'].map((reason) => `tenure in a gap: ${reason}`),
   ...Object.keys(EPISODES),
   ...SCENARIOS.map(({ name }) => name),
 ];

@@ -348,7 +348,10 @@ export class SimMember implements Server {
       limits: parameters.limits,
       seed: nextUint32(this.streams('replica')),
     };
-    const replica = createReplica(options, codec, store.loaded, lifelineMeter(this.#ports.coverage));
+    const replica = createReplica(options, codec, store.loaded, {
+      ...lifelineMeter(this.#ports.coverage),
+      applied: (...entry) => observer.applied?.(process, ...entry),
+    });
     const watched: Replica = {
       context: replica.context,
       step: (time, events) => {

@@ -1,4 +1,5 @@
 /** What the checkers observe: every start, step and end of a member's process, in the order of true time. */
+import type { Meter } from '../../../src/replica/metrics.js';
 import type { Member } from '../../../src/raft/types.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { Effect, Event, Genesis, Loaded, Time } from '../../../src/replica/types.js';
@@ -29,6 +30,8 @@ export interface Step {
 export interface Observer {
   /** A process has loaded its disk. Its first step comes later. */
   started(process: Process, loaded: Loaded, context: Readonly<Context>): void;
+  /** The process has applied an entry, in the middle of a step. */
+  applied?(process: Process, ...entry: Parameters<Meter['applied']>): void;
   stepped(step: Step): void;
   /** The process has ended through a crash, a stop or a failed write. */
   ended(process: Process): void;

@@ -129,6 +129,7 @@ class Run {
     await this.#expectWithin('no node keeps a watch', WATCH_SILENCE_MS, () => this.#unwatched());
     if (world.failure !== undefined) return;
     world.finish();
+    await world.tenures.finish();
   }
 
   threw(error: unknown): void {

@@ -20,6 +20,7 @@ import { PathCounter } from './checkers/safety/paths.js';
 import { SafetyChecker } from './checkers/safety/safety.js';
 import { checkSizes } from './checkers/sizes.js';
 import { StateChecker } from './checkers/state.js';
+import { TenureChecker } from './checkers/tenures.js';
 import { AFTER_ROLLBACK, HARM } from './checkers/violations.js';
 import { changesOf, WatchChecker } from './checkers/watches.js';
 import { Clients } from './clients/clients.js';
@@ -83,6 +84,7 @@ export class World {
     this.#fail('check', violation);
   };
   readonly lifelines = new LifelineChecker(this.report, this.coverage);
+  readonly tenures: TenureChecker;
   readonly #checkers: NonNullable<RunOptions['checkers']>;
   readonly #paths = new PathCounter(this.coverage);
   readonly #memberPaths = new MemberPathCounter(this.coverage);
@@ -109,6 +111,7 @@ export class World {
     this.parameters = parameters;
     this.#checkers = checkers;
     const { nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
+    this.tenures = new TenureChecker(this.report, this.coverage, stream(parameters.seed, 'tenures'));
     this.#watches = new WatchChecker(this.report, this.coverage);
     this.#polls = new PollChecker(this.report, this.coverage);
     this.#queues = new QueueChecker(this.report, this.coverage);
@@ -330,6 +333,7 @@ export class World {
       ]);
     return {
       started: (process, loaded, context) => {
+        this.tenures.started(process, loaded, context);
         this.#revisions.started(process, loaded, context);
         if (this.rolledBack) return;
         const begun = this.#bootstrapChecker.replicaStarted(process, this.#revision);
@@ -344,8 +348,12 @@ export class World {
         this.#safety(process).started(process, loaded, context);
         for (const each of all()) each.started(process, loaded, context);
       },
+      applied: (...entry) => {
+        this.tenures.applied(...entry);
+      },
       stepped: (step) => {
         this.trace.stepped(step);
+        this.tenures.stepped(step);
         this.#revisions.stepped(step);
         if (this.rolledBack) return;
         checkSizes(step, this.report, this.coverage);
@@ -356,6 +364,7 @@ export class World {
         this.stepTriggers.stepped(step);
       },
       ended: (process) => {
+        this.tenures.ended(process);
         this.#revisions.ended(process);
         if (this.rolledBack) return;
         this.#safety(process).ended();
@@ -402,6 +411,7 @@ export class World {
     const isMarked = command?.type === 'expire' && command.crashed === true;
     const withGrace = isMarked ? model.leases.filter(({ crashGraceMs }) => crashGraceMs !== undefined) : [];
     const result = model.apply(entry.term, command);
+    this.tenures.record.committed(model, command);
     for (const lease of withGrace) if (model.live(lease) === undefined) this.clients.crashed(lease);
     this.#watches.applied(incarnation, model.revision, changesOf(model, command));
     if (command !== undefined) countLeasePaths(command, result, model, this.parameters.limits, this.coverage);

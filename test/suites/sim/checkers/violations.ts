@@ -18,6 +18,7 @@ export const AFTER_ROLLBACK: ReadonlySet<string> = new Set([
   'LOWER',
   'REREAD',
   'ADVANCE',
+  'NOBODY',
   'NOCRASH',
   'LIVE',
 ]);

@@ -39,6 +39,7 @@ export class Copies {
     const isIntact = ({ wiped, corrupted, gone }: SimMember): boolean => !wiped && !corrupted && !gone;
     if (!members.every((member) => member.process !== undefined && isIntact(member))) return;
     const version = Math.max(...members.map(({ replica }) => replica?.context.lease.clusterVersion ?? 0));
+    const rollBackHistory = world.tenures.copyFolders();
     for (const member of members) {
       member.kill(KILLED);
       world.startLater(member, BACK_MS);
@@ -53,6 +54,7 @@ export class Copies {
       this.discard();
       for (const member of members) member.kill(KILLED);
       world.rollBack(version);
+      rollBackHistory();
       // The erased terms will be used again. Their real messages end with the connections of the stopped processes.
       world.network.forgetMessages();
       for (const [member, copy] of copies) {

@@ -47,6 +47,8 @@ export interface Mutant extends Patch {
     | 'VERSION'
     | 'TAKEOVER'
     | 'GRACE'
+    | 'NOBODY'
+    | 'TENURE'
     | `WATCH_${string}`;
   /** Part of `--quick`, which `npm run test:all` runs. */
   readonly quick?: true;

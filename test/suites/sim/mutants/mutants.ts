@@ -2,6 +2,7 @@ import { BOOTSTRAP_MUTANTS } from './bootstrap.js';
 import { CLIENT_MUTANTS } from './client.js';
 import { FLEET_MUTANTS } from './fleet.js';
 import { GRANT_MUTANTS } from './grants.js';
+import { HISTORY_MUTANTS } from './history.js';
 import { LEASE_MUTANTS } from './lease.js';
 import { LIFELINE_MUTANTS } from './lifelines.js';
 import { LIMITS_MUTANTS } from './limits.js';
@@ -34,6 +35,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SEMAPHORE_MUTANTS,
   ...SHARE_MUTANTS,
   ...WATCHING_MUTANTS,
+  ...HISTORY_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PIPELINE_MUTANTS,
   ...FLEET_MUTANTS,

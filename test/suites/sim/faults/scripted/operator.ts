@@ -35,6 +35,7 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       // An operator who does not trust the old clocks gives at least tomorrow's time.
       const tomorrow = chance(random, 500) ? Math.floor(first.machine.wallMs + 24 * HOUR_MS) * 1_000 : 0;
       const floor = Math.max(fenceFloor(world) ?? 0, tomorrow) as Revision;
+      if (how === 'recovered' && first.member !== undefined) world.tenures.recoverFrom(first.member);
       stage.lostDisks.loseAll(random, backup && new Restore(world, backup, undefined), floor);
       await stage.acquire(await stage.leader());
     },
