@@ -23,7 +23,8 @@ export function outageBefore(spans: readonly Span[], span: Span, call: GetHistor
   if (span.outage === undefined) return undefined;
   const { afterRevision, sinceUnixMs } = span.outage;
   const gap = gapBetween(sinceUnixMs || timeUpTo(spans, afterRevision), span.fromUnixMs, 'outage');
-  const mayHideToken = call.token === 0 || (call.token > afterRevision - REUSED_REVISIONS && call.token <= span.through);
+  const mayHideToken =
+    call.token === 0 || (call.token > afterRevision - REUSED_REVISIONS && call.token <= span.through);
   return mayHideToken && touchesPeriod(gap, call) ? gap : undefined;
 }
 
@@ -35,7 +36,12 @@ function timeUpTo(spans: readonly Span[], revision: number): number {
 }
 
 /** Returns the periods that the logged times repeat, for the steps between two revisions that matter to the call. */
-export function clockSteps(spans: readonly Span[], lowest: number, highest: number, call: GetHistoryCall): HistoryGap[] {
+export function clockSteps(
+  spans: readonly Span[],
+  lowest: number,
+  highest: number,
+  call: GetHistoryCall,
+): HistoryGap[] {
   if (!asksForTime(call)) return [];
   const timed = spans.filter(({ fromUnixMs }) => fromUnixMs > 0);
   return timed.flatMap((span, at) => {

@@ -34,12 +34,7 @@ export class LeaseHistory<Own extends OwnHistory = LocalHistory> {
   #openCalls = 0;
   #openPeerCalls = 0;
 
-  constructor(
-    context: Readonly<Context>,
-    local: Own,
-    peers: Pick<PeerMonitor, 'history'>,
-    isBehind: () => boolean,
-  ) {
+  constructor(context: Readonly<Context>, local: Own, peers: Pick<PeerMonitor, 'history'>, isBehind: () => boolean) {
     this.#context = context;
     this.local = local;
     this.#peers = peers;
@@ -82,14 +77,26 @@ export class LeaseHistory<Own extends OwnHistory = LocalHistory> {
     if (this.#openPeerCalls >= MAX_OPEN_PEER_CALLS)
       throw new Error(`it is already serving ${MAX_OPEN_PEER_CALLS} reads`);
     this.#openPeerCalls++;
-    const { tenures, gap, clockGaps, next } = await this.local.read(call, from, stopRevision).finally(() => this.#openPeerCalls--);
-    return { type: 'getHistory', tenures, gaps: gap ? [gap, ...clockGaps] : clockGaps, nextPageToken: pageTokenOf(next) };
+    const { tenures, gap, clockGaps, next } = await this.local
+      .read(call, from, stopRevision)
+      .finally(() => this.#openPeerCalls--);
+    return {
+      type: 'getHistory',
+      tenures,
+      gaps: gap ? [gap, ...clockGaps] : clockGaps,
+      nextPageToken: pageTokenOf(next),
+    };
   }
 
   #sourceOf(peer: MemberAddress): Source {
     return async (call, from, stopRevision) => {
       const page = await this.#peers.history(peer, { ...call, pageToken: pageTokenOf(from) }, stopRevision);
-      return { tenures: page.tenures, gap: page.gaps.find(({ reason }) => reason !== CLOCK_STEP), clockGaps: page.gaps.filter(({ reason }) => reason === CLOCK_STEP), next: validCursor(page.nextPageToken) };
+      return {
+        tenures: page.tenures,
+        gap: page.gaps.find(({ reason }) => reason !== CLOCK_STEP),
+        clockGaps: page.gaps.filter(({ reason }) => reason === CLOCK_STEP),
+        next: validCursor(page.nextPageToken),
+      };
     };
   }
 

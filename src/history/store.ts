@@ -6,7 +6,17 @@ import { errorMessage } from '../base/error-message.js';
 import { IDENTITY_FILE } from '../storage/directory.js';
 import { nodeFiles } from '../storage/files.js';
 import { HISTORY_FOLDER } from '../storage/restore.js';
-import { type Block, BLOCK_WEIGHT, decodeBlock, decodeSummary, encodeBlock, joined, mayJoin, partAfter, type Summary } from './block.js';
+import {
+  type Block,
+  BLOCK_WEIGHT,
+  decodeBlock,
+  decodeSummary,
+  encodeBlock,
+  joined,
+  mayJoin,
+  partAfter,
+  type Summary,
+} from './block.js';
 import { familiesOf, patternOfFamily } from './families.js';
 import { totalWeight } from './tenure.js';
 

@@ -136,10 +136,13 @@ describe('renew, verify, release, get', () => {
     }));
     expect(live).toMatchObject({ code: 0, calls: [{ type: 'renew', leases: [ref] }] });
     expect(live.out).toBe(`renewed  yes\ndomain   orders/eu\ntoken    ${TOKEN}\nttl      9000 ms`);
-    const ended = await run(`renew orders/eu ${TOKEN}`, withoutSlots({
-      type: 'renew',
-      results: [{ type: 'ended', ended: ENDED }],
-    }));
+    const ended = await run(
+      `renew orders/eu ${TOKEN}`,
+      withoutSlots({
+        type: 'renew',
+        results: [{ type: 'ended', ended: ENDED }],
+      }),
+    );
     expect(ended.code).toBe(1);
     expect(ended.out).toContain('ended     ended by an operator');
     expect(ended.out).toContain('note      stuck');

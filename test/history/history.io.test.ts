@@ -66,7 +66,8 @@ class Member {
   }
 
   apply(command: Command): readonly Lease[] {
-    const timed = { ...command, atUnixMs: START + this.skewMs + ++this.context.applied };
+    const atUnixMs = START + this.skewMs + ++this.context.applied;
+    const timed = 'atUnixMs' in command ? { ...command, atUnixMs } : command;
     const applied = next(this.context.lease, timed);
     if (this.records) this.local.applied(this.context.applied, applied, timed);
     return applied.granted;
@@ -102,7 +103,13 @@ class Member {
     let [pageToken, pages] = ['', 0];
     do {
       const from = cursorOf(pageToken) ?? expect.unreachable();
-      const page = await readPage(this.context as unknown as Context, this.local.read, peers, { ...ALL, ...filter }, from);
+      const page = await readPage(
+        this.context as unknown as Context,
+        this.local.read,
+        peers,
+        { ...ALL, ...filter },
+        from,
+      );
       tenures.push(...page.tenures);
       gaps.push(...page.gaps);
       pageToken = page.nextPageToken;

@@ -6,7 +6,8 @@ import { formatTime, readingsOf, TIME_FORM } from './times.js';
 import { formatOffset, localZone } from './zones.js';
 
 /** The forms that can be ambiguous, and for which 0.5.0 took the first reading. */
-const RELEASED_FORM = /^(?:today|yesterday|\d{4}[-/]\d\d[-/]\d\d)?(?:t|\s+at)?\s*\d[\d:.,]*\s*(?:[ap]m)?(?:-\d\d?:\d\d)?$/i;
+const RELEASED_FORM =
+  /^(?:today|yesterday|\d{4}[-/]\d\d[-/]\d\d)?(?:t|\s+at)?\s*\d[\d:.,]*\s*(?:[ap]m)?(?:-\d\d?:\d\d)?$/i;
 
 /** Returns the period that a flag names, or undefined if it is absent or has a problem. Only `--at` takes a range. */
 export function readTime(input: Input, io: Io, flag: 'at' | 'since'): Reading | undefined {

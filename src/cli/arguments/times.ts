@@ -24,7 +24,9 @@ export function readingsOf(text: string, now: number): Reading[] {
     .replace(/,?\s+/g, ' ')
     .replace(/([ap])\.m\./g, '$1m');
   const all = allReadings(typed, now).filter(({ from }) => from > 0);
-  const distinct = all.filter((each, at) => at === all.findIndex(({ from, to }) => from === each.from && to === each.to));
+  const distinct = all.filter(
+    (each, at) => at === all.findIndex(({ from, to }) => from === each.from && to === each.to),
+  );
   const past = distinct.filter(({ from }) => from <= now);
   return past.length > 0 ? past : distinct.slice(0, 1);
 }
@@ -71,13 +73,15 @@ function rangeReadings(start: string, end: string, now: number): Reading[] {
   const clock = withHalfOf(last.clock, first.clock);
   const starts = calendarReadings({ day: first.day || last.day, clock, zone: first.zone || last.zone }, now);
   const endParts = { ...last, zone: last.zone || first.zone };
-  return starts.filter(({ from }) => from > 0).flatMap((reading) => {
-    if (last.day !== '') return rangesFrom(reading, calendarReadings(endParts, now));
-    // The end is the next such time. Two steps also find it if a clock change has made the day shorter.
-    const within = (ms: number): Reading[] => rangesFrom(reading, calendarReadings(endParts, reading.from + ms));
-    const soon = within(DAY_MS / 2);
-    return soon.length > 0 ? soon : within(DAY_MS);
-  });
+  return starts
+    .filter(({ from }) => from > 0)
+    .flatMap((reading) => {
+      if (last.day !== '') return rangesFrom(reading, calendarReadings(endParts, now));
+      // The end is the next such time. Two steps also find it if a clock change has made the day shorter.
+      const within = (ms: number): Reading[] => rangesFrom(reading, calendarReadings(endParts, reading.from + ms));
+      const soon = within(DAY_MS / 2);
+      return soon.length > 0 ? soon : within(DAY_MS);
+    });
 }
 
 /** Gives the start of "2:00 to 4:00pm" the end's half of the day, but not that of "11:00 to 1:00pm". */

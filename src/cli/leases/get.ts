@@ -36,10 +36,7 @@ export const spec: CommandSpec = {
         },
         [
           ...(lease === undefined
-            ? ([
-                ['domain', domain],
-                ...slotRows(slots),
-              ] as const)
+            ? ([['domain', domain], ...slotRows(slots)] as const)
             : ([
                 ['held', { text: 'yes', tone: 'good' }],
                 ...leaseRows(lease),

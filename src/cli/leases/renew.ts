@@ -13,7 +13,9 @@ export const spec: CommandSpec = {
       const { answer } = await cluster.call({ type: 'renew', leases: [lease] });
       const [result] = answer.results;
       if (result === undefined) throw new TypeError('the Renew response has no result');
-      return await showLeaseState(io, input.has('json'), 'renewed', lease, result, (token) => nowLive(cluster, lease, token));
+      return await showLeaseState(io, input.has('json'), 'renewed', lease, result, (token) =>
+        nowLive(cluster, lease, token),
+      );
     });
   },
 };

@@ -14,7 +14,9 @@ export const spec: CommandSpec = {
     const freshness = readFreshness(input);
     return await runOnCluster(input, io, async (cluster) => {
       const { answer } = await cluster.call({ type: 'verify', lease, freshness });
-      return await showLeaseState(io, input.has('json'), 'live', lease, answer.outcome, (token) => nowLive(cluster, lease, token, freshness));
+      return await showLeaseState(io, input.has('json'), 'live', lease, answer.outcome, (token) =>
+        nowLive(cluster, lease, token, freshness),
+      );
     });
   },
 };

@@ -1,5 +1,13 @@
 /** Formats live and ended leases as text and as JSON. */
-import type { DomainView, EndedView, LeaseRef, LeaseState, LeaseView, NotGrantedReason, WaiterView } from '../../base/api.js';
+import type {
+  DomainView,
+  EndedView,
+  LeaseRef,
+  LeaseState,
+  LeaseView,
+  NotGrantedReason,
+  WaiterView,
+} from '../../base/api.js';
 import { CRASH_END } from '../../base/lifeline.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
@@ -137,7 +145,14 @@ export function endedJson(ended: EndedView): Readonly<Record<string, unknown>> {
 }
 
 /** Prints the state of one lease, labelled `renewed` or `live`, and returns the exit code. */
-export async function showLeaseState(io: Io, json: boolean, label: string, lease: LeaseRef, state: LeaseState, describeLive: (currentToken: number) => Promise<string>): Promise<number> {
+export async function showLeaseState(
+  io: Io,
+  json: boolean,
+  label: string,
+  lease: LeaseRef,
+  state: LeaseState,
+  describeLive: (currentToken: number) => Promise<string>,
+): Promise<number> {
   switch (state.type) {
     case 'live':
       print(io, json, { [label]: true, domain: lease.domain, token: String(lease.token), ttlMs: state.ttlMs }, [

@@ -1511,7 +1511,7 @@ export const OPENAPI: object = {
           },
           reason: {
             description:
-              '"pruned", "not_recorded" (by any member), "unreachable" (a member that may have it did not respond), "behind" (the\nnode may lack the latest changes) or "before_bootstrap". A newer server may add reasons.',
+              '"pruned", "not_recorded" (by any member), "unreachable" (a member that may have it did not respond), "behind" (the\nnode may lack the latest changes), "before_bootstrap", "outage" (the cluster may have been down and rolled back) or\n"clock_step" (a clock was set back, so a search by time may miss tenures). A newer server may add reasons.',
             type: 'string',
           },
         },
