@@ -129,7 +129,7 @@ class Run {
     await this.#expectWithin('no node keeps a watch', WATCH_SILENCE_MS, () => this.#unwatched());
     if (world.failure !== undefined) return;
     world.finish();
-    await world.tenures.finish();
+    await world.tenures.checkMembers();
   }
 
   threw(error: unknown): void {

@@ -130,7 +130,7 @@ export class TenureChecker implements Observer {
   }
 
   /** Checks every running member. */
-  async finish(): Promise<void> {
+  async checkMembers(): Promise<void> {
     for (const running of this.#running.values()) await this.#check(running);
   }
 

@@ -4,6 +4,7 @@ import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
 import { DIVERGENCE_SCENARIO } from './divergence.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
 import { FLEET_SCENARIOS } from './fleet.js';
+import { HISTORY_SCENARIO } from './history.js';
 import { HOLDER_SCENARIOS } from './holders.js';
 import { LEADER_SCENARIOS } from './leaders.js';
 import { LIFELINE_SCENARIO } from './lifelines/scenario.js';
@@ -24,6 +25,7 @@ export const SCENARIOS: readonly Scenario[] = [
   DIVERGENCE_SCENARIO,
   MOVE_SCENARIO,
   LIFELINE_SCENARIO,
+  HISTORY_SCENARIO,
 ];
 
 /** Starts the scenario that the parameters name. Throws if there is none. */
