@@ -115,6 +115,9 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 		worked = open
 		// Asking the parent makes the context of a lease read the clock.
 		if err := cmp.Or(c.runWork(ctx, cancel, tx, open), parent.Err()); err != nil {
+			if !c.readOnly() && c.dialect.isReadOnly(err) {
+				open.retire()
+			}
 			return worked, err
 		}
 	}

@@ -24,6 +24,8 @@ type dialect[Tx any] interface {
 	isLockTimeout(err error) bool
 	// isForbiddenWrite reports whether a read-only transaction tried to write.
 	isForbiddenWrite(err error) bool
+	// isReadOnly also covers a server that is read-only as a whole.
+	isReadOnly(err error) bool
 }
 
 // transaction is a transaction whose token was accepted.
@@ -40,6 +42,9 @@ type transaction struct {
 	commit    func() error
 	// release rolls the transaction back unless it has committed, and gives up its connection.
 	release func()
+	// retire makes release close a pool's connection. After a switchover, a connection to the standby stays healthy, so
+	// the pool would lend it out for ever.
+	retire func()
 	// mayHaveCommitted asks the server after the release. It is nil if the server cannot tell.
 	mayHaveCommitted func(context.Context) bool
 	// flush makes an early raise durable after failed work, and reports whether it did. It is nil without such a raise.

@@ -22,11 +22,13 @@ const (
 	snapshotConflict = 1020
 	lockWaitTimeout  = 1205
 	deadlock         = 1213
+	readOnlyOption   = 1290
 	// doesNotExist stands for both a missing procedure and a missing savepoint.
 	doesNotExist          = 1305
 	executeDenied         = 1370
 	transactionInProgress = 1568
 	readOnlyTransaction   = 1792
+	readOnlyMode          = 1836
 )
 
 // killTimeout is short, because a server that restarts gives the same id to another connection.
@@ -46,6 +48,11 @@ func (mysql) isLockTimeout(err error) bool { return errorNumber(err) == lockWait
 
 func (mysql) isForbiddenWrite(err error) bool { return errorNumber(err) == readOnlyTransaction }
 
+func (mysql) isReadOnly(err error) bool {
+	number := errorNumber(err)
+	return number == readOnlyOption || number == readOnlyTransaction || number == readOnlyMode
+}
+
 func (m mysql) begin(ctx context.Context, r request) (*sql.Tx, *transaction, error) {
 	conn, err := connect(ctx, r, m.db.Conn)
 	if err != nil {
@@ -64,13 +71,14 @@ func (m mysql) begin(ctx context.Context, r request) (*sql.Tx, *transaction, err
 		return nil, nil, err
 	}
 	session := &mysqlSession{ctx: ctx, db: m.db, conn: conn, tx: tx}
-	open := &transaction{commit: session.commit, release: session.release}
+	open := &transaction{commit: session.commit, release: session.release, retire: func() { session.retired = true }}
 	if r.kind == fencedCall {
 		err = session.start(r, open)
 	} else {
 		err = session.enter(r, open)
 	}
 	if err != nil {
+		session.retired = m.isReadOnly(err)
 		session.release()
 		if number := errorNumber(err); number == doesNotExist || number == executeDenied {
 			err = fmt.Errorf("%w: %w", ErrNotSetUp, err)
@@ -87,6 +95,7 @@ type mysqlSession struct {
 	conn      *sql.Conn
 	tx        *sql.Tx
 	committed bool
+	retired   bool
 	// stopKill, if set, returns false once the kill of this connection has begun.
 	stopKill func() bool
 }
@@ -149,7 +158,7 @@ func (s *mysqlSession) release() {
 	}
 	// A context that has ended may not have started its functions yet, and the kill must not be stopped then.
 	killed := s.stopKill != nil && (s.ctx.Err() != nil || !s.stopKill())
-	if killed || err != nil {
+	if killed || s.retired || err != nil {
 		discard(s.conn)
 	}
 	s.conn.Close()

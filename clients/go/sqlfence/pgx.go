@@ -45,6 +45,7 @@ var errInTransaction = errors.New("sqlfence: the connection is already in a tran
 // own, with a further call of BeginTx and three round trips.
 func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
 	borrow := borrower[Conn](pool)
+	isPool := reflect.ValueOf(pool).MethodByName("Acquire").IsValid()
 	begin := func(ctx context.Context, r request) (_ *postgresSession[Tx], err error) {
 		if inTransaction[Conn](pool) {
 			return nil, errInTransaction
@@ -70,6 +71,10 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 			return from.conn.(pgxPool[Tx, Options]).BeginTx(ctx, options)
 		})
 		if err != nil {
+			// A standby does not support the level serializable.
+			if isPool && commitChecks != nil && sqlState(err) == featureNotSupported {
+				from.close(ctx)
+			}
 			from.release()
 			return nil, err
 		}
@@ -90,12 +95,19 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		}
 		query := func(statement string, arguments ...any) row { return tx.QueryRow(ctx, statement, arguments...) }
 		exec := func(statement string, arguments ...any) error { return query(statement, arguments...).Scan(nil) }
+		retire := func() {
+			// The statement shows that tx still has its connection. Work that commits can return it to the pool.
+			if isPool && sqlState(exec("select 1")) == inFailedTransaction {
+				tx.Conn().PgConn().Conn().Close()
+			}
+		}
 		session := &postgresSession[Tx]{
 			tx:           tx,
 			query:        query,
 			exec:         exec,
 			commit:       commit,
 			release:      release,
+			retire:       retire,
 			commitChecks: commitChecks,
 		}
 		if borrow != nil {

@@ -110,8 +110,12 @@ func (b borrowedConn) rollBack(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if _, err := execPgx(ctx, b.conn, Statement{SQL: "rollback"}); err != nil {
-		_ = b.conn.(interface{ Close(context.Context) error }).Close(ctx)
+		b.close(ctx)
 	}
+}
+
+func (b borrowedConn) close(ctx context.Context) {
+	_ = b.conn.(interface{ Close(context.Context) error }).Close(ctx)
 }
 
 func execPgx[Target any](ctx context.Context, target Target, statement Statement) (int64, error) {

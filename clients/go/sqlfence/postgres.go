@@ -15,12 +15,13 @@ import (
 // lib/pq and pgx have. Without it the guard is still safe, but repeats no transaction.
 func Postgres(db *sql.DB) *Guard {
 	begin := func(ctx context.Context, r request) (*postgresSession[*sql.Tx], error) {
-		tx, err := connect(ctx, r, func(ctx context.Context) (*sql.Tx, error) {
-			return db.BeginTx(ctx, &sql.TxOptions{Isolation: r.isolation})
+		pooled, err := connect(ctx, r, func(ctx context.Context) (*pooledTx, error) {
+			return beginPooled(ctx, db, r.isolation)
 		})
 		if err != nil {
 			return nil, err
 		}
+		tx := pooled.tx
 		driver := fmt.Sprintf("%T", db.Driver())
 		query := func(statement string, arguments ...any) row {
 			// lib/pq needs a further round trip for parameters. pgx caches queries by their text, so literals would fill its cache.
@@ -33,13 +34,13 @@ func Postgres(db *sql.DB) *Guard {
 			_, err := tx.ExecContext(ctx, withLiterals(statement, arguments))
 			return err
 		}
-		// A rollback fails only if the transaction has ended or its connection is broken, which also ends it.
 		session := &postgresSession[*sql.Tx]{
 			tx:      tx,
 			query:   query,
 			exec:    exec,
 			commit:  tx.Commit,
-			release: func() { _ = tx.Rollback() },
+			release: pooled.release,
+			retire:  func() { pooled.retired = true },
 		}
 		if driver == "*pq.Driver" || driver == "*stdlib.Driver" {
 			session.raiseAndStart = func(r request, open *transaction) (string, error) {
@@ -69,6 +70,7 @@ func withLiterals(statement string, arguments []any) string {
 
 // The SQLSTATEs of the server.
 const (
+	featureNotSupported    = "0A000"
 	divisionByZero         = "22012"
 	readOnlySQLTransaction = "25006"
 	inFailedTransaction    = "25P02"
@@ -98,6 +100,7 @@ type postgresSession[Tx any] struct {
 	exec    func(statement string, arguments ...any) error
 	commit  func() error
 	release func()
+	retire  func()
 	// commitChecks reports whether commit can be left to call fencing.finish. It may be nil.
 	commitChecks func() bool
 	// raiseAndStart commits a raise, and then works like start. It is nil behind a wrapper, which may prepare each
@@ -137,6 +140,8 @@ func (postgres[Tx]) isLockTimeout(err error) bool { return sqlState(err) == lock
 
 func (postgres[Tx]) isForbiddenWrite(err error) bool { return sqlState(err) == readOnlySQLTransaction }
 
+func (p postgres[Tx]) isReadOnly(err error) bool { return p.isForbiddenWrite(err) }
+
 func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transaction, _ error) {
 	open := &transaction{}
 	if r.kind != fencedCall && !r.afterRaise {
@@ -160,10 +165,14 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 	}
 	id, err := lock(r, open)
 	if err != nil {
+		// A standby does not support the level serializable.
+		if p.isReadOnly(err) || sqlState(err) == featureNotSupported {
+			session.retire()
+		}
 		session.release()
 		return none, nil, withSetupAdvice(err)
 	}
-	open.commit, open.release = session.commit, session.release
+	open.commit, open.release, open.retire = session.commit, session.release, session.retire
 	if !open.onlyRaises && r.kind != openCall {
 		open.commit = func() error { return finish(id) }
 		open.mayHaveCommitted = func(ctx context.Context) bool { return p.mayHaveCommitted(ctx, r, id) }

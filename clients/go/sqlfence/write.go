@@ -135,7 +135,8 @@ func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int
 	late := time.Since(sent) >= c.limit.Truncate(time.Millisecond)
 	conn.rollBack(ctx, c.limit)
 	switch sqlState(err) {
-	case fenceNotReady, serializationFailure, deadlockDetected, lockNotAvailable, invalidSchema, undefinedFunction, insufficientPrivilege:
+	case fenceNotReady, serializationFailure, deadlockDetected, lockNotAvailable, invalidSchema, undefinedFunction, insufficientPrivilege,
+		readOnlySQLTransaction, featureNotSupported:
 		return nil, errLeftToFenced
 	case queryCanceled, idleTimeout, transactionTimeout:
 		if late {

@@ -1,6 +1,8 @@
 /** The drivers of `fenced` for a `mysql2` pool and for another library. */
 import type { TransactionAdapter } from '../core/adapter.js';
+import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
+import { showsReadOnly } from '../core/read-only.js';
 import { commitError, hasCode, joinThrough, RETRYABLE } from './enter.js';
 import { borrow, warnIfNested } from './open-transaction.js';
 import { type FencedTransaction, literal, type MysqlPool, rowsOf, TIMEOUTS, TransactionHandle } from './transaction.js';
@@ -9,6 +11,7 @@ const ignore = (): undefined => undefined;
 
 /** A pool may hand out a connection that an earlier call has closed, before it notices that. */
 const CLOSED = ['PROTOCOL_CONNECTION_LOST', 'ECONNRESET', 'EPIPE', 1927];
+const READ_ONLY_TRANSACTION = 1792;
 
 /** The work never runs twice, because these servers cannot tell whether it has committed before a deadlock. */
 function mayRepeat(error: unknown, worked: Report | undefined): boolean {
@@ -16,11 +19,17 @@ function mayRepeat(error: unknown, worked: Report | undefined): boolean {
   return hasCode(error, [...TIMEOUTS, ...RETRYABLE, ...CLOSED]) || String(error).includes('is in closed state');
 }
 
+/** Under a shared lease, the guard itself makes the transaction read-only, which is no reason to leave the connection. */
+function mustDisconnect(error: unknown, call: FencedCall): boolean {
+  const isOwnRule = call.readOnly === true && hasCode(error, [READ_ONLY_TRANSACTION]);
+  return showsReadOnly(error) && !isOwnRule;
+}
+
 export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTransaction> {
   return {
     source: pool,
     mayRepeat,
-    async transaction(body) {
+    async transaction(body, call) {
       const connection = await borrow(pool);
       const handle = new TransactionHandle(connection);
       const state = { reusable: true };
@@ -51,6 +60,7 @@ export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTra
       } catch (error) {
         handle.close();
         if (state.reusable) await rowsOf(connection, 'call fencing_leave(false)').catch(() => (state.reusable = false));
+        if (mustDisconnect(error, call)) state.reusable = false;
         throw error;
       } finally {
         if (state.reusable) connection.release();
@@ -68,7 +78,7 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
   return {
     source: adapter,
     mayRepeat,
-    transaction: (body) =>
+    transaction: (body, call) =>
       adapter.transaction(async (tx) => {
         await warnIfNested(adapter, tx);
         await body({
@@ -90,6 +100,8 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
         }).catch(async (error: unknown) => {
           // If this fails, the connection is lost or the library's rollback closes it.
           await execute(tx, 'call fencing_leave(false)').catch(ignore);
+          // An adapter cannot close its connection, so the server does that, as it does at the limit.
+          if (mustDisconnect(error, call)) await execute(tx, 'kill connection_id()').catch(ignore);
           throw error;
         });
       }),

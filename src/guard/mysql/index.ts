@@ -22,6 +22,7 @@ import { FencedCalls } from '../core/fenced.js';
 import { fencedSql } from '../core/fenced-sql.js';
 import type { Reached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
+import { showsReadOnly } from '../core/read-only.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { checkOptions, DEFAULT_LIMIT_MS, NoRowMatchedError, runWork, storedFence } from '../core/sql.js';
 import { WorkTimeoutError } from '../core/timeout.js';
@@ -254,6 +255,7 @@ async function runAttempt<T>(
         () => false,
       );
     }
+    if (showsReadOnly(error)) reusable = false;
     if (handle.failure instanceof NoRowMatchedError) return { status: 'missing' };
     // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
     // shorter, because the limit of those already locked is running.

@@ -1,5 +1,6 @@
 /** Runs one attempt of a guarded transaction on a connection from a `pg` pool. */
 import type { Reached } from '../core/moved-back.js';
+import { showsReadOnly } from '../core/read-only.js';
 import type { Attempt } from '../core/retry.js';
 import { NoRowMatchedError, runWork, workTimeout } from '../core/sql.js';
 import { WorkTimeoutError } from '../core/timeout.js';
@@ -99,6 +100,7 @@ export async function runAttempt<T>(pool: PostgresPool, request: Request, work: 
         () => false,
       );
     }
+    if (showsReadOnly(error, handle.failure)) reusable = false;
     // Part of the work may be committed, so neither a retry nor an outcome that means "nothing was changed" is right.
     if (handle.fatal instanceof MultiStatementError) throw handle.fatal;
     if (error instanceof NoRowMatchedError) return { status: 'missing' };

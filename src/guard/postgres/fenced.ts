@@ -3,6 +3,7 @@ import { codesOf } from '../../base/error-codes.js';
 import type { TransactionAdapter } from '../core/adapter.js';
 import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
+import { showsReadOnly, showsStandby } from '../core/read-only.js';
 import { destroy } from './attempt.js';
 import { borrow } from './borrow.js';
 import { LOCK_TIMEOUT } from './enter.js';
@@ -60,7 +61,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
         handle.failure ??= error;
       };
       connection.on('error', lost);
-      const state = { reusable: true, mustFlush: false };
+      const state = { reusable: true, mustFlush: false, started: false };
       try {
         await body({
           tx: handle.tx,
@@ -71,6 +72,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
             // The driver returns an array of results for a multi-statement query.
             const results = (await withSetupAdvice(connection.query(sql))) as unknown as readonly PostgresResult[];
             const report = reportOf(results.at(-1));
+            state.started = true;
             if (raise === undefined) return report;
             state.mustFlush = report.status === 'ready';
             return { ...report, earlier: reportOf(results[1]).earlier ?? report.earlier };
@@ -94,6 +96,9 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
         handle.close();
         if (state.reusable) await connection.query('rollback').catch(() => (state.reusable = false));
         if (state.reusable && state.mustFlush && (await flush(connection, call))) call.remember();
+        // Under a shared lease, the guard itself has made the work read-only.
+        const workFoundReadOnly = call.readOnly !== true && showsReadOnly(error, handle.failure);
+        if (state.started ? workFoundReadOnly : showsStandby(error)) state.reusable = false;
         throw error;
       } finally {
         if (state.reusable) {

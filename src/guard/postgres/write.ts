@@ -1,6 +1,7 @@
 /** The batch of `write`, as `docs/internals/fenced.md` specifies it. */
 import type { FencedCall } from '../core/fenced.js';
 import { leasesJson, limitError, raiseJson } from '../core/fenced-sql.js';
+import { showsStandby } from '../core/read-only.js';
 import type { Applied } from '../core/types.js';
 import { destroy } from './attempt.js';
 import { sendBatch } from './batch.js';
@@ -82,6 +83,7 @@ export async function writeBatch(
     const code = codeOf(cause) ?? '';
     if (LEFT_TO_FENCED.includes(code)) return undefined;
     if (raise !== undefined && state.reusable) await flush(connection, call);
+    if (showsStandby(cause)) state.reusable = false;
     throw late && TIMEOUTS.includes(code) ? limitError(limitMs, { cause }) : cause;
   } finally {
     if (state.reusable) {

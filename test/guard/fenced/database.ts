@@ -17,6 +17,8 @@ export interface Database extends AsyncDisposable {
   one(sql: string, database?: string): Promise<unknown>;
   /** Counts the sessions that wait for the fence of a domain. */
   waiting(domain: string): Promise<number>;
+  /** Provides a read-only server with the same data: a standby of PostgreSQL, or the MySQL server itself. */
+  readOnlyServer(): Promise<{ readonly port: number } & AsyncDisposable>;
 }
 
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
@@ -24,9 +26,10 @@ export const COUNTERS =
   'create table counters (id integer primary key, domain varchar(255) not null, n integer not null)';
 /** This table is not protected. */
 const PLAIN = 'create table plain (id integer primary key, n integer not null)';
+const POSTGRES_SETTINGS = ['fsync=off', 'max_connections=300'];
 
 async function startPostgres(kind: PostgresKind): Promise<Database> {
-  const started = await postgres.FencedDatabase.start(kind, ['fsync=off', 'max_connections=300']);
+  const started = await postgres.FencedDatabase.start(kind, POSTGRES_SETTINGS);
   // As the manual recommends, the schema's owner has no rights over the application's sessions.
   await started.pool.query(`drop schema fencing cascade; create role app login; create role keeper;
     grant create on database postgres to keeper; set role keeper; ${postgres.MIGRATION}; ${OUTBOX}; reset role;
@@ -46,6 +49,10 @@ async function startPostgres(kind: PostgresKind): Promise<Database> {
     one,
     waiting: async (domain) =>
       Number(await one(`select count(*) from pg_locks where not granted and objid = hashtext('${domain}')::oid`)),
+    async readOnlyServer() {
+      const standby = await started.server.standby(POSTGRES_SETTINGS);
+      return { port: standby.connection.port, [Symbol.asyncDispose]: () => standby[Symbol.asyncDispose]() };
+    },
     [Symbol.asyncDispose]: () => started[Symbol.asyncDispose](),
   };
 }
@@ -65,6 +72,15 @@ async function startMysql(kind: MariadbKind): Promise<Database> {
     fences: 'fencing_fence',
     url: (user, database = 'app') => `mysql://${user === 'app' ? user : 'root'}@${host}:${port}/${database}`,
     one,
+    async readOnlyServer() {
+      await one('set global read_only = on');
+      return {
+        port,
+        async [Symbol.asyncDispose]() {
+          await one('set global read_only = off');
+        },
+      };
+    },
     async waiting(domain) {
       const locks = `select count(*) from performance_schema.data_locks
         where lock_status = 'WAITING' and lock_data = '0x${Buffer.from(domain).toString('hex').toUpperCase()}'`;

@@ -11,6 +11,7 @@ import { POSTGRES_SCENARIOS } from './postgres-scenarios.js';
 import { countRoundTrips, type RoundTrips } from './round-trips.js';
 import { CALLER_SCENARIOS, pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
+import { hasReachablePool, leavesReadOnlyServer } from './switchover.js';
 import { BATCH_SCENARIOS, commitsStatements, WRITE_SCENARIOS } from './write-scenarios.js';
 
 type Server = (typeof SERVERS)[number];
@@ -115,6 +116,9 @@ export function guardSuite(
             it('takes the documented round trips', options, async () => {
               expect(await countRoundTrips(database, (url) => start(library, url), writes)).toEqual(trips);
             });
+          if (hasReachablePool(library, server.dialect))
+            it('leaves a connection that has become read-only', options, () =>
+              leavesReadOnlyServer(database, (url) => start(library, url), writes));
           if (library === libraries[server.dialect][0])
             it('migrates, grants and protects', () =>
               features.migration(adapter, database, (url) => start(library, url)));

@@ -138,6 +138,11 @@ class Psycopg(Driver):
     def disconnect(self) -> None:
         self.db.pgconn.finish()
 
+    def retire(self) -> None:
+        # psycopg_pool has no public mark on its connections.
+        if getattr(self.db, "_pool", None) is not None:
+            self.disconnect()
+
 
 def _record_errors(pipeline: Any, errors: list[BaseException]) -> None:
     """psycopg can replace the server's error with a later one: "pipeline aborted", or the loss of the connection."""
@@ -238,6 +243,10 @@ class Asyncpg(Driver):
 
     def disconnect(self) -> None:
         self.db.terminate()
+
+    def retire(self) -> None:
+        if is_a(self.db, "asyncpg.pool", "PoolConnectionProxy"):
+            self.disconnect()
 
 
 class PyMysql(Driver):

@@ -74,5 +74,11 @@ class Django(Driver):
     def disconnect(self) -> None:
         self.db.close()
 
+    def retire(self) -> None:
+        if not self.mysql:
+            # With the option `pool`, Django would only return the connection.
+            self.db.connection.close()
+        self.disconnect()
+
     def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
         return start_timer(delay, killer(self.db.connection, self.db.copy, kill))

@@ -96,6 +96,10 @@ class Driver(ABC):
     @abstractmethod
     def disconnect(self) -> None: ...
 
+    def retire(self) -> None:
+        """Closes the connection if a pool or the library will replace it. The caller's own connection stays open."""
+        return
+
     async def abandon(self) -> None:
         """Rolls back, or else closes the connection. The caller has a more useful error to report."""
         try:

@@ -24,7 +24,7 @@ from .django import Django
 from .driver import Driver
 from .grant import Leases, grants_of, listed, reporting
 from .libraries import driver_of
-from .sql_errors import CONTENTION, READ_ONLY, diagnosis, left_transaction, rejection, typed_errors
+from .sql_errors import CONTENTION, READ_ONLY, STANDBY_STATES, diagnosis, left_transaction, rejection, typed_errors
 from .support import T, run_now
 
 Isolation = Literal["read committed", "repeatable read", "serializable"]
@@ -222,6 +222,8 @@ class Call:
                     return
             except BaseException as error:
                 if not isinstance(error, Exception) or diagnosis(error)[0] not in CONTENTION:
+                    if diagnosis(error)[0] in STANDBY_STATES:
+                        self._retire_connection()
                     await self.driver.abandon()
                     raise
                 await self.driver.abandon_attempt()
@@ -302,6 +304,12 @@ class Call:
             self._stop_timer()
         return _clock.now() >= self._deadline
 
+    def _retire_connection(self) -> None:
+        """After a switchover, a connection to the standby stays healthy, so its pool would lend it out for ever."""
+        if not self.driver.in_test:
+            with contextlib.suppress(Exception):
+                self.driver.retire()
+
     async def _fail(self, error: BaseException) -> None:
         """Rolls the work back. Raises an error that names the rule behind `error`, if there is one."""
         late = self._is_late()
@@ -309,13 +317,17 @@ class Call:
             # The timer's KILL may be in flight, and must not hit the connection's next user.
             with contextlib.suppress(Exception):
                 self.driver.disconnect()
+        only_shared = all(grant.shared for grant in self._grants)
+        read_only = diagnosis(error)[0] == READ_ONLY
+        if read_only and not only_shared:
+            self._retire_connection()
         await self.driver.abandon()
         await self._flush(error)
         if not isinstance(error, Exception) or isinstance(error, WorkTimeoutError):
             return
         if late:
             raise WorkTimeoutError(self._limit) from error
-        if diagnosis(error)[0] == READ_ONLY and all(grant.shared for grant in self._grants):
+        if read_only and only_shared:
             raise SharedLeaseError from error
 
 

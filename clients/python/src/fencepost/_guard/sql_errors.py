@@ -8,6 +8,8 @@ from .._errors import FencepostError, FenceRejectedError, FenceSetupError, NoTra
 # A serialization failure, a deadlock, and a lock timeout.
 CONTENTION = {"40001", "40P01", "55P03"}
 READ_ONLY = "25006"
+# At the start of a transaction, a standby also rejects the level serializable, as an unsupported feature.
+STANDBY_STATES = {READ_ONLY, "0A000"}
 _REJECTIONS = {"FT001": "stale", "FT003": "issuer", "FT004": "incarnation", "FT005": "jump"}
 # An unknown schema, an unknown function, and a missing privilege.
 SETUP_STATES = {"3F000", "42883", "42501"}
@@ -20,7 +22,7 @@ _MYSQL_SIGNAL_STATES = {
     " is too far above the fence ": "FT005",
     " inside a transaction": "FT006",
 }
-_MYSQL_STATES = {1305: "42883", 1370: "42501", 1020: "40001", 1213: "40P01", 1205: "55P03", 1792: READ_ONLY}
+_MYSQL_STATES = {1305: "42883", 1370: "42501", 1020: "40001", 1213: "40P01", 1205: "55P03", 1792: READ_ONLY, 1836: READ_ONLY}
 
 
 def rejection(message: str, reason: str) -> FenceRejectedError:
@@ -58,6 +60,9 @@ def diagnosis(error: BaseException | None) -> tuple[str, str]:
         match error.args:
             case (int(number), str(message)) if number == _MYSQL_SIGNAL:
                 return next((state for text, state in _MYSQL_SIGNAL_STATES.items() if text in message), ""), message
+            # Other options than read_only cause error 1290 too. No translation changes an option's name.
+            case (1290, str(message)) if "read-only" in message:
+                return READ_ONLY, message
             case (int(number), str(message)):
                 return _MYSQL_STATES.get(number, ""), message
         if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):

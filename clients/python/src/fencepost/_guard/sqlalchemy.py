@@ -172,6 +172,9 @@ class SqlAlchemyConnection(Driver):
         if not self._connection.closed:
             self._connection.invalidate()
 
+    def retire(self) -> None:
+        self.disconnect()
+
     def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
         run = killer(self._connection.connection.driver_connection, self._connect_again, kill)
         if not self._connection.dialect.is_async:

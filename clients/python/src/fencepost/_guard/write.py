@@ -15,7 +15,7 @@ from .fenced import START, Call, Isolation, checked_limit, committed
 from .grant import Leases
 from .libraries import driver_of
 from .outbox import OutboxEntry, add_entry
-from .sql_errors import CONTENTION, SETUP_STATES, diagnosis
+from .sql_errors import CONTENTION, SETUP_STATES, STANDBY_STATES, diagnosis
 from .support import run_now
 
 Statement = str | tuple[str, Values] | OutboxEntry
@@ -23,7 +23,7 @@ _Checked = tuple[str, Values] | OutboxEntry
 
 _START_BATCH = "select fencing.start_batch(cast(%s as integer), cast(%s as text))"
 # After these errors the batch has written nothing, and the steps of `fenced` can repeat it or name the reason.
-_LEFT_TO_FENCED = {"FT009", *CONTENTION, *SETUP_STATES}
+_LEFT_TO_FENCED = {"FT009", *CONTENTION, *SETUP_STATES, *STANDBY_STATES}
 # The server's timeouts for a statement, an idle period and a transaction.
 _TIMEOUTS = {"57014", "25P03", "25P04"}
 # These commands cannot end a transaction block. A nested comment could hide another command, and does not match.

@@ -62,6 +62,7 @@ public final class Fence {
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws SQLException, E {
     try (var call = new FencedCall(leases, options.limit); var connection = source.getConnection()) {
+      call.ownsConnection = true;
       return run(call, connection, options, work);
     }
   }
@@ -106,6 +107,7 @@ public final class Fence {
           return value;
         } catch (Throwable error) {
           transaction.leave();
+          transaction.retireIfReadOnly(error);
           transaction.explain(error);
           if (!transaction.mayRepeat(error)) throw error;
         }
@@ -130,6 +132,7 @@ public final class Fence {
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
       throws SQLException {
     try (var call = new FencedCall(leases, options.limit); var connection = source.getConnection()) {
+      call.ownsConnection = true;
       return runStatements(call, connection, options, List.copyOf(statements));
     }
   }

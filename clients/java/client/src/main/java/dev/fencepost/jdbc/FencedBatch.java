@@ -43,6 +43,8 @@ final class FencedBatch {
         rollBack(error);
         // With autosave, the driver repeats a string with an outdated plan in the failed transaction, and gets 25P02.
         if (Sql.hasState(error, "FT009", "40001", "40P01", "55P03", "3F000", "42883", "42501", "25P02")) return Optional.empty();
+        // The steps of fenced close a connection to a standby.
+        if (Sql.hasState(error, "25006", "0A000")) return Optional.empty();
         if (late && Sql.hasState(error, "57014", "25P03", "25P04")) throw new FenceLimitException(call.limitMs, error);
         throw error;
       }

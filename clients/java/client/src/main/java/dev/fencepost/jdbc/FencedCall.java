@@ -19,6 +19,8 @@ final class FencedCall implements AutoCloseable {
   final String json;
   final boolean readOnly;
   final int limitMs;
+  /** Whether a data source lends the connection for this call alone, so that the guard may close it. */
+  boolean ownsConnection;
   private int failures;
 
   /** A null limit stands for the shortest TTL. */

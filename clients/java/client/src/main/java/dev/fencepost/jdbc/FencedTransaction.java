@@ -17,6 +17,8 @@ final class FencedTransaction {
   static final int LOCK_TIMEOUT = 1205;
   static final int DEADLOCK = 1213;
   private static final int NO_SAVEPOINT = 1305;
+  private static final int READ_ONLY_OPTION = 1290;
+  private static final int READ_ONLY_MODE = 1836;
 
   final boolean postgres;
   private final FencedCall call;
@@ -136,6 +138,22 @@ final class FencedTransaction {
       if (mustFlush && EarlyRaise.flush(call, connection)) remember();
     } catch (SQLException error) {
       Sql.abort(connection, error);
+    }
+  }
+
+  /** After a switchover, a connection to the standby stays healthy, so its pool would lend it out for ever. */
+  void retireIfReadOnly(Throwable error) {
+    boolean isSharedWork = call.readOnly && deadline != null;
+    if (!call.ownsConnection || isSharedWork) return;
+    boolean isReadOnly = Sql.hasState(error, "25006") || Sql.hasCode(error, READ_ONLY_OPTION, READ_ONLY_MODE);
+    // A standby rejects the level serializable as an unsupported feature, before it sees a write.
+    boolean cannotBegin = report == null && Sql.hasState(error, "0A000");
+    if (!isReadOnly && !cannotBegin) return;
+    Sql.abort(connection, error);
+    try {
+      Sql.execute(connection, "select 1");
+    } catch (SQLException expected) {
+      // A pool such as HikariCP drops a connection only when it sees a statement fail.
     }
   }
 

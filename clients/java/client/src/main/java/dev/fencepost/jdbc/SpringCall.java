@@ -64,7 +64,7 @@ class SpringCall {
     int declared = manager.getDefaultTimeout();
     var limit = options.limit == null && declared > 0 ? Duration.ofSeconds(declared) : options.limit;
     try (var call = new FencedCall(leases, limit)) {
-      checkSharedConnection();
+      checkSharedConnection(call);
       var definition = new DefaultTransactionDefinition();
       if (options.isolation != null) definition.setIsolationLevel(options.isolation);
       // Spring's own timeout includes the wait for the fences. It must not end the work before the limit does.
@@ -85,6 +85,8 @@ class SpringCall {
           if (transaction != null) return value;
         } catch (Throwable error) {
           if (transaction != null) transaction.leave();
+          // A completed transaction has returned its connection.
+          if (transaction != null && !status.isCompleted()) transaction.retireIfReadOnly(error);
           rollBack(status, error);
           if (transaction != null) transaction.explain(error);
           throw error;
@@ -93,9 +95,10 @@ class SpringCall {
     }
   }
 
-  private void checkSharedConnection() {
+  private void checkSharedConnection(FencedCall call) {
     try {
       var connection = sharedConnection();
+      call.ownsConnection = connection == null;
       if (connection != null) OpenTransaction.requireOnlyReads(connection);
     } catch (SQLException error) {
       throw SpringFence.translate("The start of fenced", error);
@@ -112,6 +115,9 @@ class SpringCall {
       var transaction = new FencedTransaction(call, connection, /* managed= */ true);
       try {
         return transaction.start(kill -> cancel(connection, kill)) ? transaction : null;
+      } catch (SQLException error) {
+        transaction.retireIfReadOnly(error);
+        throw error;
       } catch (RuntimeException error) {
         transaction.leave();
         throw error;
@@ -131,7 +137,12 @@ class SpringCall {
     TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
       @Override
       public void beforeCommit(boolean readOnly) {
-        SpringCall.this.flush();
+        try {
+          SpringCall.this.flush();
+        } catch (RuntimeException error) {
+          restore.flushFailure = error;
+          throw error;
+        }
         try {
           // MySQL's session must be restored before the pool gets it back.
           transaction.finish(!transaction.postgres && !keepsConnection());
@@ -170,6 +181,7 @@ class SpringCall {
   private final class Restore implements TransactionSynchronization {
     private final FencedTransaction transaction;
     private boolean committing;
+    private RuntimeException flushFailure;
 
     Restore(FencedTransaction transaction) {
       this.transaction = transaction;
@@ -194,6 +206,8 @@ class SpringCall {
     @Override
     public void afterCompletion(int status) {
       transaction.leave();
+      // An earlier close would fail Spring's rollback, whose error would then replace that of the flush.
+      if (flushFailure != null && keepsConnection()) transaction.retireIfReadOnly(flushFailure);
       afterWork();
     }
   }
