@@ -1,6 +1,17 @@
 # Alert rules for Prometheus. docs/operations/monitoring.md explains them.
 # The rules take the targets of one job in one namespace for one cluster. The job's name must contain "fencepost".
 groups:
+  # This rule needs the metrics of fencepost outbox run. Single messages that fail or are parked have rules below.
+  - name: fencepost-outbox
+    rules:
+      - alert: FencepostOutboxStalled
+        expr: max by (namespace, job, queue, cause) (fencepost_outbox_stalled{cause!~"failing|parked"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The outbox {{ $labels.queue }} is held up: {{ $labels.cause }}.'
+          description: 'Run fencepost outbox status, and read the log of each copy.'
   - name: fencepost
     rules:
       - alert: FencepostNoLeader

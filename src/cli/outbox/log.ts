@@ -19,14 +19,18 @@ export class Log {
     this.#io.err(this.#json ? printableJson({ time, event, message }) : `${time} ${event}: ${printable(message)}`);
   }
 
-  /** Writes at most one line of an event in ten seconds, because an outage repeats it for every message. */
-  sayRarely(event: string, message: string): void {
+  /**
+   * Writes at most one line of an event in ten seconds, because an outage repeats it for every message. Returns whether
+   * it wrote this one.
+   */
+  sayRarely(event: string, message: string): boolean {
     const last = this.#last.get(event) ?? { at: -Infinity, skipped: 0 };
     if (performance.now() - last.at < REPEAT_MS) {
       last.skipped++;
-      return;
+      return false;
     }
     this.#last.set(event, { at: performance.now(), skipped: 0 });
     this.say(event, last.skipped === 0 ? message : `${message} (and ${last.skipped} more since the last such line)`);
+    return true;
   }
 }

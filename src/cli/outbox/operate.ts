@@ -6,6 +6,9 @@ import {
   failuresOf,
   type QueueStatus,
   type Selection,
+  type Stall,
+  STALLS_UNKNOWN,
+  stallsOf,
   statusOf,
 } from '../../guard/postgres/admin/outbox.js';
 import type { Input } from '../arguments/input.js';
@@ -24,7 +27,7 @@ interface Change {
   readonly selection: Selection;
 }
 
-type Report = QueueStatus & { readonly messages: readonly FailedMessage[] };
+type Report = QueueStatus & { readonly messages: readonly FailedMessage[]; readonly stalls: readonly Stall[] | null };
 
 export async function status(
   db: PostgresConnection,
@@ -33,8 +36,10 @@ export async function status(
   json: boolean,
 ): Promise<number> {
   const queues: Report[] = [];
-  for (const each of await statusOf(db, queue))
-    queues.push({ ...each, messages: await failuresOf(db, each.queue, json ? LISTED.json : LISTED.text) });
+  for (const each of await statusOf(db, queue)) {
+    const messages = await failuresOf(db, each.queue, json ? LISTED.json : LISTED.text);
+    queues.push({ ...each, messages, stalls: await stallsOf(db, each.queue) });
+  }
   if (queue !== undefined && queues[0]?.pending === 0) await suggestQueues(db, queue, io);
   if (json) io.out(printableJson({ queues }));
   else io.out(queues.flatMap((each) => sectionsOf(each, io.colour)).join('\n\n') || 'the outbox is empty');
@@ -49,9 +54,10 @@ async function suggestQueues(db: PostgresConnection, queue: string, io: Io): Pro
 }
 
 function sectionsOf(
-  { queue, pending, failing, parked, cancelled, oldest, messages }: Report,
+  { queue, pending, failing, parked, cancelled, oldest, messages, stalls }: Report,
   colour: boolean,
 ): string[] {
+  const causes = stalls ?? (pending > 0 ? [{ cause: 'unknown', detail: STALLS_UNKNOWN }] : []);
   const summary = pairs(
     [
       ['queue', { text: queue, tone: 'strong' }],
@@ -59,6 +65,7 @@ function sectionsOf(
       ['oldest', oldest === null ? 'none' : `${ageOf(oldest.ageSeconds)}, ${oldest.id} of ${oldest.domain}`],
       ['parked', { text: String(parked), tone: parked > 0 ? 'bad' : 'plain' }],
       ['cancelled', String(cancelled)],
+      ...causes.map(({ cause, detail }) => ['stalled', { text: `${cause}: ${detail}`, tone: 'bad' }] as const),
     ],
     colour,
   );

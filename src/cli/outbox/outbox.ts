@@ -34,7 +34,7 @@ export const spec: CommandSpec = {
   subcommands: (
     [
       ['run', '<queue>', 'post each message as a Standard Webhook until the response is 2xx. Copies elect one sender.'],
-      ['status', '[queue]', 'show the backlog, its oldest message, and the messages that have failed.'],
+      ['status', '[queue]', 'show the backlog, why it is stalled, and the messages that have failed.'],
       ['retry', '<queue> [id…]', 'make messages due now, with a new span of retries.'],
       ['discard', '<queue> [id…]', 'delete messages, and print their payloads. An earlier attempt may have arrived.'],
     ] as const

@@ -6,34 +6,38 @@ import { errorMessage } from '../../base/error-message.js';
 import { MAX_TTL_MS } from '../../base/limits.js';
 import { FencepostError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
-import { loadDriver } from '../../guard/admin/driver.js';
 import { openFailure } from '../../guard/admin/open-failure.js';
 import { ResourceError } from '../../guard/admin/resource-error.js';
 import { SetupError } from '../../guard/core/sql-errors.js';
-import { type QueueStatus, statusOf } from '../../guard/postgres/admin/outbox.js';
-import { outboxDispatcher, outboxDomain, type PostgresPool, type StoredMessage } from '../../guard/postgres/outbox.js';
+import { DeliveryError, outboxDispatcher, outboxDomain, type StoredMessage } from '../../guard/postgres/outbox.js';
 import { textOf } from '../../guard/postgres/outbox/delivery.js';
-import { MAX_RETRY_MS, SILENCE_MS } from '../../guard/postgres/outbox/dispatcher.js';
-import { queueError } from '../../guard/postgres/outbox/enqueue.js';
+import { MAX_RETRY_MS } from '../../guard/postgres/outbox/dispatcher.js';
+import { queueError, sizeWarning } from '../../guard/postgres/outbox/enqueue.js';
 import { mayPass } from '../../guard/postgres/outbox/exchange.js';
-import { withSetupAdvice } from '../../guard/postgres/transaction.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { connectClient } from '../connection/connect-client.js';
 import type { ConnectionSettings } from '../connection/options.js';
 import type { Resource } from '../fence/resources.js';
 import { EXIT, type Io } from '../io.js';
+import { checkSchema, leaveNote, openPool, type Pool, readQueue } from './database.js';
 import { Log } from './log.js';
-import { OutboxMetrics } from './metrics.js';
-import { post, readWebhook, type Webhook, WEBHOOK_OPTIONS } from './webhook.js';
+import { type Obstacle, OutboxMetrics } from './metrics.js';
+import { post, type Receiver } from './receiver.js';
+import { openRoute, readRoute, type Route, ROUTE_OPTIONS } from './route.js';
+import { Throttle } from './throttle.js';
+import { readWebhook, type Webhook, WEBHOOK_OPTIONS } from './webhook.js';
 
 /** A sender that has been without its database for this long resigns, because another copy may reach it. */
 const RESIGN_MS = 30_000;
 const STALE_PAUSE_MS = 1_000;
+/** The time for the requests in flight after a signal. Docker sends SIGKILL after ten seconds. */
+const STOP_GRACE_MS = 5_000;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 export const RUN_OPTIONS: readonly OptionSpec[] = [
   ...WEBHOOK_OPTIONS,
+  ...ROUTE_OPTIONS,
   { flag: 'post-timeout-ms', value: 'MS', about: 'with run: the time limit of one attempt (default 30000)' },
   {
     flag: 'retry-for-ms',
@@ -41,6 +45,7 @@ export const RUN_OPTIONS: readonly OptionSpec[] = [
     about: 'with run: park a message that has failed for this long (default 3 days)',
   },
   { flag: 'overtake-parked', about: 'with run: let the later messages of a domain pass a parked one' },
+  { flag: 'pause-per-domain', about: 'with run: let a 429 or a Retry-After delay only its domain, not the queue' },
   { flag: 'metrics-address', value: 'HOST:PORT', about: 'with run: serve /metrics for Prometheus (default: off)' },
   { flag: 'ttl-ms', value: 'MS', about: "with run: the TTL of the sender's lease (default: the cluster's)" },
 ];
@@ -48,18 +53,16 @@ export const RUN_OPTIONS: readonly OptionSpec[] = [
 interface Settings {
   readonly queue: string;
   readonly webhook: Webhook;
+  readonly route: Route;
+  readonly pausesQueue: boolean;
   readonly delivery: { readonly workTimeoutMs: number; readonly retryForMs: number; readonly keepOrder: boolean };
   readonly metricsAddress: Address | undefined;
   readonly ttlMs: number | undefined;
 }
 
-interface Pool extends PostgresPool {
-  on(event: 'error', listener: () => void): this;
-  end(): Promise<void>;
-}
-
 interface Sender extends Settings {
   readonly pool: Pool;
+  readonly receiver: Receiver;
   readonly log: Log;
   readonly metrics: OutboxMetrics;
   /** Describes an error of the database without its password. */
@@ -74,11 +77,14 @@ export function readRun(input: Input, io: Io): Settings {
   const metricsAddress = listen === undefined ? undefined : parseAddress(listen);
   if (listen !== undefined && metricsAddress === undefined)
     input.addProblem(`--metrics-address must be HOST:PORT, such as 0.0.0.0:7501, not ${JSON.stringify(listen)}`);
+  const webhook = readWebhook(input, io);
   return {
     queue: queue ?? '',
-    webhook: readWebhook(input, io),
+    webhook,
+    route: readRoute(input, io, webhook.url),
+    pausesQueue: !input.has('pause-per-domain'),
     delivery: {
-      // `fetch` gives up after five minutes.
+      // The HTTP library gives up after five minutes.
       workTimeoutMs: input.integer('post-timeout-ms', 1, 300_000) ?? 30_000,
       retryForMs: input.integer('retry-for-ms', 1, MAX_RETRY_MS) ?? 3 * 86_400_000,
       keepOrder: !input.has('overtake-parked'),
@@ -95,53 +101,55 @@ export async function run(
   io: Io,
   json: boolean,
 ): Promise<number> {
-  const { queue, webhook, metricsAddress } = settings;
+  const { queue, webhook, route, pausesQueue, metricsAddress } = settings;
   const log = new Log(io, json);
   const pool = openPool(address, io.folder, where.timeoutMs);
   const failure = (error: unknown): ResourceError =>
     error instanceof SetupError
       ? new ResourceError(error.code === 'NOT_MIGRATED' ? error.code : 'REFUSED', error.message)
       : openFailure(address, source, error);
-  const metrics = new OutboxMetrics(queue, () => readStatus(pool, queue));
+  const metrics = new OutboxMetrics(queue, () => readQueue(pool, queue));
+  const receiver = { webhook, connections: await openRoute(route), throttle: pausesQueue ? new Throttle() : undefined };
+  const sender = { ...settings, pool, receiver, log, metrics, failure };
   try {
     // A standby must not learn of a wrong password only when it is needed.
-    await withSetupAdvice(pool.query("select fencing.outbox_failures('', 0)")).catch((error: unknown) => {
-      if (!mayPass(error)) throw failure(error);
-      log.sayRarely('database', failure(error).message);
-    });
+    await checkDatabase(sender);
     if (metricsAddress !== undefined) await metrics.listen(metricsAddress);
     if (webhook.keys.length === 0) log.say('unsigned', 'the receiver cannot verify the messages: give --secret-file');
-    await campaign({ ...settings, pool, log, metrics, failure }, where);
+    if (route.proxy.kind === 'none' && route.proxy.ignoredVariable !== undefined)
+      log.say('direct', `${route.proxy.ignoredVariable} is ignored: to use it, set NODE_USE_ENV_PROXY=1 or give --proxy`);
+    await campaign(sender, where).catch(async (error: unknown) => {
+      await leaveNote(pool, queue, errorMessage(error)).catch(() => undefined);
+      throw error;
+    });
     return EXIT.ok;
   } finally {
     metrics.close();
-    await pool.end();
+    await Promise.all([receiver.connections.destroy(), pool.end()]);
   }
 }
 
-function openPool(connectionString: string, folder: string, timeoutMs: number): Pool {
-  const driver = loadDriver('pg', folder) as { readonly Pool: new (config: object) => Pool };
-  // The next transaction reports a lost connection.
-  return new driver.Pool({
-    connectionString,
-    connectionTimeoutMillis: timeoutMs,
-    query_timeout: SILENCE_MS,
-    application_name: 'fencepost outbox',
-  }).on('error', () => undefined);
+async function checkDatabase({ pool, log, failure }: Sender): Promise<void> {
+  try {
+    if (!(await checkSchema(pool)))
+      log.say('outdated', 'pauses, large payloads and the causes of a stall need a newer schema: run fencepost fence migrate');
+  } catch (error) {
+    if (!mayPass(error)) throw failure(error);
+    log.sayRarely('database', failure(error).message);
+  }
 }
 
-async function readStatus(pool: Pool, queue: string): Promise<QueueStatus | undefined> {
-  const [status] = await statusOf(
-    { query: async (sql, values) => (await withSetupAdvice(pool.query(sql, values))).rows },
-    queue,
-  );
-  return status;
+/** Tells the log, the metrics and `outbox status` why this copy cannot send. */
+function report({ queue, pool, log, metrics }: Sender, obstacle: Obstacle, message: string): void {
+  metrics.obstructedBy(obstacle);
+  if (log.sayRarely(obstacle, message)) leaveNote(pool, queue, message).catch(() => undefined);
 }
 
 async function campaign(sender: Sender, where: ConnectionSettings): Promise<void> {
   const { queue, ttlMs, log } = sender;
   const quit = new AbortController();
   const onSignal = (): void => {
+    log.say('stopping', `any requests in flight have ${STOP_GRACE_MS} ms to finish`);
     quit.abort(new Error('the sender was stopped'));
   };
   for (const signal of SIGNALS) process.once(signal, onSignal);
@@ -149,7 +157,10 @@ async function campaign(sender: Sender, where: ConnectionSettings): Promise<void
     log.sayRarely('cluster', problem instanceof FencepostError ? problem.message : problem);
   };
   const client = connectClient(where, `${hostname()}/outbox-${process.pid}`, warn);
-  const options = { ...(ttlMs !== undefined && { ttlMs }), signal: quit.signal, onRetry: warn };
+  const onRetry = ({ message }: FencepostError): void => {
+    report(sender, 'cluster', message);
+  };
+  const options = { ...(ttlMs !== undefined && { ttlMs }), signal: quit.signal, onRetry };
   try {
     log.say('standby', `waiting for the lease on ${outboxDomain(queue)}`);
     while (!quit.signal.aborted)
@@ -167,12 +178,13 @@ async function lead(sender: Sender, lease: Lease, stop: AbortSignal): Promise<vo
   const dispatcher = outboxDispatcher(pool, {
     queue,
     ...delivery,
+    stopGraceMs: STOP_GRACE_MS,
     deliver: (message, abort) => deliver(sender, message, abort),
     onParked({ id, domain, attempts, error }) {
       log.say('parked', `${id} of ${domain}, attempt ${attempts}: ${error}. Run fencepost outbox retry or discard`);
     },
     onRetry(error, outageMs) {
-      log.sayRarely('database', failure(error).message);
+      report(sender, 'database', failure(error).message);
       if (outageMs > RESIGN_MS) resign.abort(new Error('this copy cannot use the database, so another one may try'));
     },
   });
@@ -185,18 +197,24 @@ async function lead(sender: Sender, lease: Lease, stop: AbortSignal): Promise<vo
   if (end?.status === 'rejected') throw new ResourceError('REFUSED', end.message);
   if (end === undefined) log.say('resigned', errorMessage(signal.reason));
   else {
-    log.say('resigned', `the database has accepted token ${end.fence}; if this repeats, run fencepost fence doctor`);
+    log.say('resigned', `the database has accepted token ${end.fence}`);
+    report(sender, 'stale_token', `token ${lease.token} is stale; if this repeats, run fencepost fence doctor`);
     await sleep(STALE_PAUSE_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 
-async function deliver({ webhook, log, metrics }: Sender, message: StoredMessage, signal: AbortSignal): Promise<void> {
+async function deliver(sender: Sender, message: StoredMessage, signal: AbortSignal): Promise<void> {
+  const { queue, receiver, log, metrics } = sender;
+  const oversize = sizeWarning(queue, message.json);
+  if (oversize !== undefined) log.sayRarely('oversize', `${message.id} of ${message.domain}: ${oversize}`);
   try {
-    await post(webhook, message, signal);
-    metrics.attempts.inc({ result: 'delivered' });
+    await post(receiver, message, signal);
+    metrics.delivered();
   } catch (error) {
     metrics.attempts.inc({ result: 'failed' });
     log.sayRarely('failed', `${message.id} of ${message.domain}, attempt ${message.attempt}: ${textOf(error)}`);
+    if (error instanceof DeliveryError && error.pauseMs > 0)
+      log.sayRarely('throttled', `${error.message}, which asks the whole queue to pause for ${error.pauseMs} ms`);
     throw error;
   }
 }

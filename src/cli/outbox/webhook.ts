@@ -1,9 +1,9 @@
-/** Posts a message as a Standard Webhook (https://www.standardwebhooks.com). No error quotes a secret or the URL's path. */
+/** The settings and the headers of a Standard Webhook (https://www.standardwebhooks.com). No error quotes a secret. */
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { codeOf } from '../../guard/admin/resource-error.js';
-import { DeliveryError, type StoredMessage } from '../../guard/postgres/outbox.js';
+import type { StoredMessage } from '../../guard/postgres/outbox.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';
@@ -42,7 +42,6 @@ export function readWebhook(input: Input, io: Io): Webhook {
         'create a secret with echo "whsec_$(openssl rand -base64 32)"',
     );
   const header = readSecret(input, io, AUTHORIZATION);
-  // `fetch` would quote an invalid value in its error.
   if (header !== undefined && !/^[ -~]+$/.test(header.text))
     input.addProblem(`${header.source} must hold one line of ASCII, such as Bearer TOKEN`);
   return { url: readUrl(input, io), keys, authorization: header?.text };
@@ -82,12 +81,11 @@ function readSecret(
   }
 }
 
-/** Throws unless the response has a status of 2xx. */
-export async function post(webhook: Webhook, { id, json }: StoredMessage, signal: AbortSignal): Promise<void> {
-  const { url, keys, authorization } = webhook;
+export function headersOf({ keys, authorization }: Webhook, { id, json }: StoredMessage): Record<string, string> {
   const timestamp = String(Math.floor(Date.now() / 1_000));
   const sign = (key: Buffer): string => createHmac('sha256', key).update(`${id}.${timestamp}.${json}`).digest('base64');
-  const headers = {
+  return {
+    accept: '*/*',
     'content-type': 'application/json',
     'user-agent': 'fencepost-outbox',
     'idempotency-key': id,
@@ -96,20 +94,4 @@ export async function post(webhook: Webhook, { id, json }: StoredMessage, signal
     ...(keys.length > 0 && { 'webhook-signature': keys.map((key) => `v1,${sign(key)}`).join(' ') }),
     ...(authorization !== undefined && { authorization }),
   };
-  const response = await fetch(url, { method: 'POST', headers, body: json, redirect: 'manual', signal });
-  // The body may be endless, or may echo the request's secrets.
-  await response.body?.cancel().catch(() => undefined);
-  if (response.ok) return;
-  const hint = response.headers.has('location') ? ', and redirects are not followed' : '';
-  throw new DeliveryError(`the receiver responded with status ${response.status}${hint}`, {
-    retryAfterMs: retryAfterMs(response.headers),
-  });
-}
-
-/** `Retry-After` holds seconds, or a date on the receiver's clock (RFC 9110 §10.2.3). Anything else gives NaN. */
-function retryAfterMs(headers: Headers): number {
-  const value = headers.get('retry-after') ?? '0';
-  if (/^\d+(\.\d+)?$/.test(value)) return Number(value) * 1_000;
-  const receiverUnixMs = Date.parse(headers.get('date') ?? '') || Date.now();
-  return Date.parse(value) - receiverUnixMs;
 }

@@ -1,4 +1,4 @@
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 8.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 9.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. If a newer version is installed, it
 -- changes nothing, and fails unless that version is compatible. To make tables reject unfenced writes, also apply
@@ -28,7 +28,7 @@ perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 create schema if not exists fencing;
 if pg_catalog.to_regprocedure('fencing.compatible_from(integer)') is not null
   and pg_catalog.to_regclass('fencing.settings') is not null then
-  if exists (select from fencing.settings s where s.version > 8 and fencing.compatible_from(s.version) <= 8) then
+  if exists (select from fencing.settings s where s.version > 9 and fencing.compatible_from(s.version) <= 9) then
     return;
   end if;
 end if;
@@ -58,11 +58,11 @@ create table if not exists fencing.settings (
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 );
-if exists (select from fencing.settings s where s.version > 8) then
+if exists (select from fencing.settings s where s.version > 9) then
   raise exception 'this database has a newer version of fencing than this file: apply the newer file';
 end if;
-insert into fencing.settings (version) select 8 where not exists (select from fencing.settings);
-update fencing.settings set version = 8 where version < 8;
+insert into fencing.settings (version) select 9 where not exists (select from fencing.settings);
+update fencing.settings set version = 9 where version < 9;
 -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
 if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
   perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
@@ -71,7 +71,7 @@ end if;
 -- Returns the oldest version whose `migrate` may leave a schema of `version` as it is, or null if that is unknown. Each
 -- version replaces this function. A new column of the settings would make the upgrade wait for every holder.
 create or replace function fencing.compatible_from(version integer) returns integer language sql stable as $$
-  select case version when 8 then 8 end
+  select case when version in (8, 9) then 8 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
@@ -265,6 +265,8 @@ create or replace function fencing.flush() returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
   if current_setting('transaction_read_only') = 'on' then
+    -- On a standby, this call fails with the SQLSTATE that makes a guard leave. The next one has only an internal error.
+    perform pg_current_xact_id();
     return pg_logical_emit_message(true, 'fencing', '') is not null;
   end if;
   return setval('fencing.flushed', 1) = 1;
@@ -946,7 +948,8 @@ begin
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
-        'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures')
+        'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures',
+        'outbox_stalls', 'outbox_note')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')

@@ -50,6 +50,23 @@ export async function statusOf(db: Reader, queue?: string): Promise<readonly Que
   return [{ queue, pending: 0, failing: 0, parked: 0, cancelled: 0, oldest: null }];
 }
 
+/** A reason why messages are not being delivered. */
+export interface Stall {
+  readonly cause: string;
+  /** The facts and the next step, for people. */
+  readonly detail: string;
+}
+
+export const STALLS_UNKNOWN =
+  'the causes of a stall need version 9 of the schema and a grant: run fencepost fence migrate --grant ROLE';
+
+/** Returns null if the schema is too old to know, or the role may not ask. */
+export async function stallsOf(db: Reader, queue: string): Promise<readonly Stall[] | null> {
+  const [row] = await db.query("select has_function_privilege(to_regproc('fencing.outbox_stalls'), 'execute') as may");
+  if (row?.['may'] !== true) return null;
+  return (await db.query('select cause, detail from fencing.outbox_stalls($1)', [queue])) as unknown as Stall[];
+}
+
 export async function failuresOf(db: Reader, queue: string, limit: number): Promise<readonly FailedMessage[]> {
   return (await db.query('select * from fencing.outbox_failures($1, $2)', [
     queue,
@@ -106,7 +123,7 @@ export async function diagnoseOutbox(db: Reader): Promise<readonly Finding[]> {
   if (row?.['may'] === false)
     return [note('outbox-unchecked', 'outbox', 'this role may not call fencing.outbox_status: connect as the owner')];
   const findings: Finding[] = [];
-  for (const { queue, pending, failing, parked, oldest } of await statusOf(db)) {
+  for (const { queue, pending, parked, oldest } of await statusOf(db)) {
     if (parked > 0) {
       // A program whose dispatcher passes parked messages may keep them on purpose.
       const [first] = await failuresOf(db, queue, 1);
@@ -114,10 +131,9 @@ export async function diagnoseOutbox(db: Reader): Promise<readonly Finding[]> {
       findings.push(finding('outbox-parked', queue, `has ${parked} parked: run fencepost outbox status`));
     }
     if (oldest !== null && oldest.ageSeconds > STUCK_SECONDS) {
-      const next = failing + parked > 0 ? 'fencepost outbox status shows the errors' : 'check that a dispatcher runs';
       const minutes = Math.floor(oldest.ageSeconds / 60);
       findings.push(
-        fault('outbox-stuck', queue, `has ${pending} pending, and the oldest has waited ${minutes} minutes: ${next}`),
+        fault('outbox-stuck', queue, `has ${pending} pending, and the oldest has waited ${minutes} minutes: run fencepost outbox status`),
       );
     }
   }

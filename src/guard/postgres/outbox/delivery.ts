@@ -4,6 +4,7 @@ import { serializable } from '../../../base/json.js';
 import { rejectGenerator } from '../../core/finished.js';
 import { withTimeout, workTimeoutOf } from '../../core/timeout.js';
 import type { Claimed, Result } from './exchange.js';
+import type { ReadPayload } from './large-payloads.js';
 import type { DispatcherOptions, StoredMessage } from './types.js';
 
 const MAX_DELAY_MS = 86_400_000;
@@ -20,31 +21,43 @@ export class DeliveryError extends Error {
   readonly park: boolean;
   /** The least time before the next attempt, in milliseconds, limited to a day. It needs version 7 of the schema. */
   readonly retryAfterMs: number;
+  /**
+   * How long no message of the whole queue is claimed, in milliseconds, limited to a day. Use it when the receiver is
+   * overloaded. The pause also binds the next dispatcher. Default: 0. It needs version 9 of the schema.
+   */
+  readonly pauseMs: number;
 
   /** Creates the error. `message` and `cause` are stored with the failed message. */
   constructor(
     message: string,
-    options: { readonly park?: boolean; readonly retryAfterMs?: number; readonly cause?: unknown } = {},
+    options: { readonly park?: boolean; readonly retryAfterMs?: number; readonly pauseMs?: number; readonly cause?: unknown } = {},
   ) {
     super(message, options);
-    const { park = false, retryAfterMs = 0 } = options;
+    const { park = false, retryAfterMs = 0, pauseMs = 0 } = options;
     this.name = 'DeliveryError';
     this.park = park;
-    this.retryAfterMs = retryAfterMs > 0 ? Math.min(Math.ceil(retryAfterMs), MAX_DELAY_MS) : 0;
+    this.retryAfterMs = boundedDelay(retryAfterMs);
+    this.pauseMs = boundedDelay(pauseMs);
   }
+}
+
+function boundedDelay(ms: number): number {
+  return ms > 0 ? Math.min(Math.ceil(ms), MAX_DELAY_MS) : 0;
 }
 
 /** Makes one attempt, and never rejects. */
 export type Send = (claimed: Claimed, stop: AbortSignal) => Promise<Result>;
 
-export function senderOf(options: DispatcherOptions): Send {
+export function senderOf(options: DispatcherOptions, readPayload: ReadPayload): Send {
   const { queue, deliver } = options;
   const limitMs = workTimeoutOf(options);
   let mayWarn = true;
   return async (claimed, stop) => {
     const timeout = new AbortController();
+    let json: string;
     try {
-      const message = messageOf(claimed, () => (mayWarn = false));
+      json = claimed.json ?? (await readPayload(claimed.id, stop));
+      const message = messageOf(claimed, json, () => (mayWarn = false));
       const sent = deliver(message, AbortSignal.any([timeout.signal, stop]));
       // Nothing reads the result, so a generator would never run and its message would be lost.
       await withTimeout(Promise.resolve(sent).then(rejectGenerator), limitMs, () => {
@@ -53,10 +66,10 @@ export function senderOf(options: DispatcherOptions): Send {
         return error;
       });
     } catch (error) {
-      const { park = false, retryAfterMs = 0 } = error instanceof DeliveryError ? error : {};
-      return { claimed, failure: { error: textOf(error), park, retryAfterMs } };
+      const { park = false, retryAfterMs = 0, pauseMs = 0 } = error instanceof DeliveryError ? error : {};
+      return { claimed, failure: { error: textOf(error), park, retryAfterMs, pauseMs } };
     }
-    if (mayWarn && losesDigits(claimed.json)) {
+    if (mayWarn && losesDigits(json)) {
       mayWarn = false;
       process.emitWarning(
         `message.payload has rounded a number of ${claimed.id} in the outbox ${queue}: send message.json`,
@@ -66,7 +79,7 @@ export function senderOf(options: DispatcherOptions): Send {
   };
 }
 
-function messageOf({ id, domain, token, json, attempt }: Claimed, onRead: () => void): StoredMessage {
+function messageOf({ id, domain, token, attempt }: Claimed, json: string, onRead: () => void): StoredMessage {
   const payload: unknown = JSON.parse(json);
   const message = { id, domain, token: BigInt(token), payload, attempt: Number(attempt), json };
   const get = (): string => {

@@ -7,11 +7,14 @@ import { checkPool, type PostgresPool } from '../transaction.js';
 import { senderOf, textOf } from './delivery.js';
 import { outboxDomain } from './enqueue.js';
 import { exchange, mayPass, type Request, type Response, type Rules } from './exchange.js';
+import { payloadReader } from './large-payloads.js';
 import { PLACES, runLoop } from './loop.js';
+import { withGrace } from './stopping.js';
 import type { DispatcherOptions, OutboxDispatcher, ParkedMessage } from './types.js';
 
 const DEFAULT_ATTEMPTS = 10;
 const MAX_ATTEMPTS = 1_000;
+const MAX_GRACE_MS = 3_600_000;
 export const MAX_RETRY_MS = 365 * 86_400_000;
 /** The limit of a transaction. The default of three seconds is too short for a claim that meets a large cleanup. */
 const LIMIT_MS = 10_000;
@@ -23,7 +26,9 @@ const WARNING_INTERVAL_MS = 60_000;
 export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions): OutboxDispatcher {
   const rules = rulesOf(options);
   const { queue, onParked = warnOfParked(queue), onRetry = warnOfOutage(queue) } = options;
-  const send = senderOf(options);
+  const send = senderOf(options, payloadReader(pool, queue, SILENCE_MS));
+  const { stopGraceMs = 0 } = options;
+  checkRange('stopGraceMs', stopGraceMs, 0, MAX_GRACE_MS);
   const domain = outboxDomain(queue);
   const observe = observerOf(options);
   checkPool('outboxDispatcher', pool, ['connect', 'query']);
@@ -50,13 +55,13 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   };
 
   const deliverBatch = async (lease: FencedLease, stop: AbortSignal): Promise<Outcome<number>> => {
-    const done = reported(await transact(lease, { results: [], wanted: PLACES, busy: [] }));
+    const done = reported(await transact(lease, { results: [], claim: { wanted: PLACES, large: PLACES, busy: [] } }));
     if (done.status !== 'applied') return done;
     // Wait for the whole batch even if one message fails, so that no query is in flight when this function returns.
     const ends = await Promise.allSettled(
       done.value.claimed.map(async (message) => {
         const result = await send(message, stop);
-        return reported(await transact(lease, { results: [result], wanted: 0, busy: [] }));
+        return reported(await transact(lease, { results: [result] }));
       }),
     );
     for (const end of ends) {
@@ -86,22 +91,23 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     },
     async run(given, signal) {
       const lease = leaseOf(given);
-      return await runLoop({ send, onRetry, exchange: (request) => outlasting(lease, request).then(reported) }, signal);
+      const ports = { send, onRetry, exchange: (request: Request) => outlasting(lease, request).then(reported) };
+      return await withGrace(given, signal, stopGraceMs, (stop) => runLoop(ports, stop));
     },
   };
 }
 
 function rulesOf({ queue, maxAttempts, retryForMs, keepOrder }: DispatcherOptions): Rules {
-  checkRange('maxAttempts', maxAttempts, MAX_ATTEMPTS);
-  checkRange('retryForMs', retryForMs, MAX_RETRY_MS);
+  checkRange('maxAttempts', maxAttempts, 1, MAX_ATTEMPTS);
+  checkRange('retryForMs', retryForMs, 1, MAX_RETRY_MS);
   if (maxAttempts !== undefined && retryForMs !== undefined)
     throw new TypeError('give either maxAttempts or retryForMs, not both');
   return { queue, maxAttempts: maxAttempts ?? DEFAULT_ATTEMPTS, retryForMs, keepOrder };
 }
 
-function checkRange(name: string, value: number | undefined, max: number): void {
-  if (value !== undefined && (!Number.isInteger(value) || value < 1 || value > max))
-    throw new TypeError(`${name} must be an integer from 1 to ${max}, not ${value}`);
+function checkRange(name: string, value: number | undefined, min: number, max: number): void {
+  if (value !== undefined && (!Number.isInteger(value) || value < min || value > max))
+    throw new TypeError(`${name} must be an integer from ${min} to ${max}, not ${value}`);
 }
 
 function warnOfParked(queue: string): (message: ParkedMessage) => void {

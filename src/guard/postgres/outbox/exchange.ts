@@ -5,11 +5,14 @@ import { codeOf, type FencedTransaction, literal, type PostgresResult, withSetup
 import type { ParkedMessage } from './types.js';
 
 /** A row from `fencing.outbox_claim`. The query casts all columns to text, so the driver's parsers do not matter. */
-export type Claimed = Readonly<Record<'id' | 'domain' | 'token' | 'json' | 'attempt', string>>;
+export interface Claimed extends Readonly<Record<'id' | 'domain' | 'token' | 'attempt', string>> {
+  /** Null for a large payload, which must be read separately. */
+  readonly json: string | null;
+}
 
 export interface Result {
   readonly claimed: Claimed;
-  readonly failure?: { readonly error: string; readonly park: boolean; readonly retryAfterMs: number };
+  readonly failure?: { readonly error: string; readonly park: boolean; readonly retryAfterMs: number; readonly pauseMs: number };
 }
 
 export interface Rules {
@@ -21,8 +24,15 @@ export interface Rules {
 
 export interface Request {
   readonly results: readonly Result[];
-  /** The number of messages to claim. */
+  /** Without this, the transaction only records the results. */
+  readonly claim?: Claim | undefined;
+}
+
+export interface Claim {
+  /** The number of messages. A claim of none still shows that the queue has a dispatcher. */
   readonly wanted: number;
+  /** How many of them may be large. */
+  readonly large: number;
   /** The domains that still have a delivery in flight. */
   readonly busy: readonly string[];
 }
@@ -42,12 +52,12 @@ const SETUP_TEXTS = /^SASL:|does not support SSL/;
 
 export async function exchange(tx: FencedTransaction, rules: Rules, request: Request): Promise<Response> {
   const { queue, maxAttempts, retryForMs, keepOrder } = rules;
-  const { results, wanted, busy } = request;
+  const { results, claim } = request;
   const statements = [
     ...results.map((result) => markOf(rules, result)),
-    setOptions({ busy, keep_order: keepOrder, retry_for_ms: retryForMs }),
+    setOptions({ busy: claim?.busy, large_rows: claim?.large, keep_order: keepOrder, retry_for_ms: retryForMs }),
     `select id::text, domain, token::text, payload::text as json, attempt::text
-      from fencing.outbox_claim(${literal(queue)}, ${wanted}, ${maxAttempts}) where ${wanted} > 0`,
+      from fencing.outbox_claim(${literal(queue)}, ${claim?.wanted ?? 0}, ${maxAttempts}) where ${String(claim !== undefined)}`,
     "select coalesce(current_setting('fencing.outbox_parked', true), '') as parked",
   ];
   // The driver returns an array of results for a multi-statement query.
@@ -70,11 +80,11 @@ export async function exchange(tx: FencedTransaction, rules: Rules, request: Req
 function markOf({ queue, maxAttempts }: Rules, { claimed, failure }: Result): string {
   const message = `${literal(queue)}, ${literal(claimed.id)}`;
   if (failure === undefined) return `select fencing.outbox_mark(${message})`;
-  return `${setOptions({ retry_after_ms: failure.retryAfterMs })};
+  return `${setOptions({ retry_after_ms: failure.retryAfterMs, pause_ms: failure.pauseMs })};
     select fencing.outbox_mark(${message}, ${literal(failure.error)}, ${failure.park ? 0 : maxAttempts})`;
 }
 
-function setOptions(options: object): string {
+export function setOptions(options: object): string {
   return `set local fencing.outbox_options = ${literal(JSON.stringify(options))}`;
 }
 

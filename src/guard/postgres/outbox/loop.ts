@@ -2,10 +2,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Outcome, Rejected, Stale } from '../../core/types.js';
 import type { Send } from './delivery.js';
-import type { Request, Response, Result } from './exchange.js';
+import type { Claim, Request, Response, Result } from './exchange.js';
+import type { Stop } from './stopping.js';
 
 /** The maximum number of concurrent deliveries, each from a different domain. */
 export const PLACES = 16;
+/** Large messages leave some places free, so that small ones never wait for their transfer. */
+const LARGE_PLACES = 12;
+/** A dispatcher without a free place still claims this often. After 30 s, `outbox status` would report that it is gone. */
+const HEARTBEAT_MS = 10_000;
 const POLL_MS = 500;
 const MAX_BACKOFF_MS = 5_000;
 
@@ -16,24 +21,29 @@ interface Ports {
   readonly onRetry: (error: unknown, outageMs: number) => void;
 }
 
-export async function runLoop(ports: Ports, signal: AbortSignal): Promise<Stale | Rejected | undefined> {
-  const flights = new Flights(ports.send, signal);
+export async function runLoop(ports: Ports, stop: Stop): Promise<Stale | Rejected | undefined> {
+  const flights = new Flights(ports.send, stop);
   let servedAt = performance.now();
+  let exchangedAt = servedAt;
   let isOldSchema = false;
   try {
-    while (!signal.aborted) {
-      const { busy, results } = flights;
-      const wanted: number = isOldSchema && busy.length > 0 ? 0 : PLACES - busy.length;
-      if (wanted > 0 || results.length > 0) {
-        const done = await ports.exchange({ results, wanted, busy });
+    while (!flights.isOver) {
+      const { results, vacancy } = flights;
+      const wouldClaimTwice: boolean = isOldSchema && vacancy.busy.length > 0;
+      const isClaimDue = vacancy.wanted > 0 || performance.now() - exchangedAt >= HEARTBEAT_MS;
+      const claims: boolean = isClaimDue && !wouldClaimTwice && !stop.claims.aborted;
+      if (claims || results.length > 0) {
+        const done = await ports.exchange({ results, claim: claims ? vacancy : undefined });
         if (done.status === 'stale' || done.status === 'rejected') return done;
         if (done.status !== 'applied') {
           // The results wait for the database, so its outage repeats no delivery.
           const outageMs = performance.now() - servedAt;
           if (done.status === 'retry') ports.onRetry(done.cause, outageMs);
+          const signal = stop.claims.aborted ? stop.deliveries : stop.claims;
           await sleep(Math.min(POLL_MS + outageMs / 4, MAX_BACKOFF_MS), undefined, { signal }).catch(() => undefined);
           continue;
         }
+        exchangedAt = performance.now();
         isOldSchema = done.value.isOldSchema;
         flights.replace(results, done.value);
       }
@@ -44,26 +54,42 @@ export async function runLoop(ports: Ports, signal: AbortSignal): Promise<Stale 
     await flights.stop();
   }
   if (flights.results.length === 0) return undefined;
-  const last = await ports.exchange({ results: flights.results, wanted: 0, busy: [] });
+  const last = await ports.exchange({ results: flights.results });
   return last.status === 'stale' || last.status === 'rejected' ? last : undefined;
+}
+
+interface Flight {
+  readonly stop: AbortController;
+  readonly ended: Promise<void>;
+  readonly isLarge: boolean;
 }
 
 /** The deliveries in flight, and the results that the database does not know yet. */
 class Flights {
   results: readonly Result[] = [];
-  readonly #byDomain = new Map<string, { readonly stop: AbortController; readonly ended: Promise<void> }>();
+  readonly #byDomain = new Map<string, Flight>();
   readonly #send: Send;
-  readonly #signal: AbortSignal;
+  readonly #stop: Stop;
   #wake: (() => void) | undefined;
 
-  constructor(send: Send, signal: AbortSignal) {
+  constructor(send: Send, stop: Stop) {
     this.#send = send;
-    this.#signal = signal;
-    signal.addEventListener('abort', this.#abort);
+    this.#stop = stop;
+    stop.claims.addEventListener('abort', this.#interrupt);
+    stop.deliveries.addEventListener('abort', this.#abort);
   }
 
-  get busy(): readonly string[] {
-    return [...this.#byDomain.keys()];
+  /** Whether the dispatcher has been stopped, and need not wait for a delivery any more. */
+  get isOver(): boolean {
+    const { claims, deliveries } = this.#stop;
+    return deliveries.aborted || (claims.aborted && this.#byDomain.size === 0);
+  }
+
+  /** The claim that would fill the free places. */
+  get vacancy(): Claim {
+    const busy = [...this.#byDomain.keys()];
+    const large = [...this.#byDomain.values()].filter(({ isLarge }) => isLarge);
+    return { wanted: PLACES - busy.length, large: LARGE_PLACES - large.length, busy };
   }
 
   /** Forgets the results that are recorded, and starts the new deliveries. */
@@ -72,19 +98,19 @@ class Flights {
     for (const message of claimed) {
       // `AbortSignal.any` on the signal of a whole tenure would keep some memory for each message.
       const stop = new AbortController();
-      if (this.#signal.aborted) stop.abort(this.#signal.reason);
+      if (this.#stop.deliveries.aborted) stop.abort(this.#stop.deliveries.reason);
       const ended = this.#send(message, stop.signal).then((result) => {
         this.#byDomain.delete(message.domain);
         this.results = [...this.results, result];
         this.#wake?.();
       });
-      this.#byDomain.set(message.domain, { stop, ended });
+      this.#byDomain.set(message.domain, { stop, ended, isLarge: message.json === null });
     }
   }
 
   /** Waits for a result or the abort, but only until the next poll. */
   async untilResult(): Promise<void> {
-    if (this.results.length > 0 || this.#signal.aborted) return;
+    if (this.results.length > 0 || this.isOver) return;
     let timer: ReturnType<typeof setTimeout> | undefined;
     await new Promise<void>((wake) => {
       this.#wake = wake;
@@ -94,13 +120,18 @@ class Flights {
   }
 
   async stop(): Promise<void> {
-    this.#signal.removeEventListener('abort', this.#abort);
+    this.#stop.claims.removeEventListener('abort', this.#interrupt);
+    this.#stop.deliveries.removeEventListener('abort', this.#abort);
     this.#abort();
     await Promise.all([...this.#byDomain.values()].map(({ ended }) => ended));
   }
 
+  readonly #interrupt = (): void => {
+    this.#wake?.();
+  };
+
   readonly #abort = (): void => {
-    for (const { stop } of this.#byDomain.values()) stop.abort(this.#signal.reason);
+    for (const { stop } of this.#byDomain.values()) stop.abort(this.#stop.deliveries.reason);
     this.#wake?.();
   };
 }

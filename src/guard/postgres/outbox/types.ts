@@ -43,8 +43,8 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
    *
    * If it throws, the error is stored with the message and the delivery is retried. The delay starts at one second and
    * doubles up to five minutes. `signal` aborts when `workTimeoutMs` expires or the dispatcher is stopped. Up to 16
-   * messages, each from a different domain, are delivered concurrently. A {@link DeliveryError} lengthens the delay, or
-   * parks the message at once.
+   * messages, each from a different domain, are delivered concurrently. A {@link DeliveryError} lengthens the delay,
+   * pauses the queue, or parks the message at once.
    */
   readonly deliver: (message: StoredMessage, signal: AbortSignal) => Promise<void>;
   /**
@@ -62,6 +62,12 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
    * By default they overtake it. It needs version 7 of the schema.
    */
   readonly keepOrder?: boolean;
+  /**
+   * How long the deliveries in flight may continue after the signal of `run` has aborted, in milliseconds: an integer
+   * from 0 to 3 600 000. It spares the receiver their repetition at a deploy. The loss of the lease ends them at once.
+   * Default: 0.
+   */
+  readonly stopGraceMs?: number;
   /** Called for each message that this dispatcher parks. If it throws, the dispatcher stops. Default: a process warning. */
   readonly onParked?: (message: ParkedMessage) => void;
   /**

@@ -1,0 +1,61 @@
+/** What `outbox run` asks its database, apart from the dispatcher's transactions. */
+import { loadDriver } from '../../guard/admin/driver.js';
+import { type QueueStatus, type Stall, stallsOf, statusOf } from '../../guard/postgres/admin/outbox.js';
+import { destroy } from '../../guard/postgres/attempt.js';
+import type { PostgresPool } from '../../guard/postgres/outbox.js';
+import { SILENCE_MS } from '../../guard/postgres/outbox/dispatcher.js';
+import { withSetupAdvice } from '../../guard/postgres/transaction.js';
+
+export interface Pool extends PostgresPool {
+  on(event: 'error', listener: () => void): this;
+  end(): Promise<void>;
+}
+
+export interface QueueReading {
+  readonly status: QueueStatus | undefined;
+  readonly stalls: readonly Stall[];
+}
+
+const ignore = (): undefined => undefined;
+
+export function openPool(connectionString: string, folder: string, timeoutMs: number): Pool {
+  const driver = loadDriver('pg', folder) as { readonly Pool: new (config: object) => Pool };
+  // The next transaction reports a lost connection.
+  return new driver.Pool({
+    connectionString,
+    connectionTimeoutMillis: timeoutMs,
+    query_timeout: SILENCE_MS,
+    application_name: 'fencepost outbox',
+  }).on('error', ignore);
+}
+
+/** Throws if the role cannot use the outbox. Returns whether the schema has version 9 or later. */
+export async function checkSchema(pool: Pool): Promise<boolean> {
+  await withSetupAdvice(pool.query("select fencing.outbox_failures('', 0)"));
+  const { rows } = await pool.query("select where to_regproc('fencing.outbox_stalls') is not null");
+  return rows.length > 0;
+}
+
+export async function readQueue(pool: Pool, queue: string): Promise<QueueReading> {
+  const connection = await pool.connect();
+  connection.on('error', ignore);
+  const reader = { query: async (sql: string, values?: unknown[]) => (await connection.query(sql, values)).rows };
+  let reusable = false;
+  try {
+    const [status] = await statusOf(reader, queue);
+    const stalls = (await stallsOf(reader, queue)) ?? [];
+    // Reads succeed on a standby, so frequent scrapes would keep this connection after a switchover.
+    reusable = !stalls.some(({ cause }) => cause === 'read_only');
+    return { status, stalls };
+  } finally {
+    if (reusable) {
+      connection.removeListener('error', ignore);
+      connection.release(false);
+    } else destroy(connection);
+  }
+}
+
+/** Leaves a reason for `outbox status`. Callers ignore its errors, because the database itself may be that reason. */
+export async function leaveNote(pool: Pool, queue: string, note: string): Promise<void> {
+  await pool.query('select fencing.outbox_note($1, $2)', [queue, note]);
+}
