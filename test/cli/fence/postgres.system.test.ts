@@ -85,13 +85,13 @@ describe.each(POSTGRES)('on $name', (kind) => {
         "select fencing.highest('orders/eu')::text as token, version from fencing.settings",
       );
       expect(rows).toEqual([{ token: '5', version: VERSION }]);
-      await pool.query('update fencing.settings set version = 9');
+      await pool.query('update fencing.settings set version = 99');
       const newer = await fence(`migrate --at ${bare}`);
       expect(newer).toMatchObject({ code: 3, out: '' });
       expect(newer.err).toContain('this database has a newer version of fencing');
-      expect((await pool.query('select version from fencing.settings')).rows).toEqual([{ version: 9 }]);
+      expect((await pool.query('select version from fencing.settings')).rows).toEqual([{ version: 99 }]);
       await pool.query('create or replace function fencing.compatible_from(version integer) returns integer return 8');
-      expect(JSON.parse((await fence(`migrate --json --at ${bare}`)).out)).toMatchObject({ before: 9, after: 9 });
+      expect(JSON.parse((await fence(`migrate --json --at ${bare}`)).out)).toMatchObject({ before: 99, after: 99 });
     });
 
     it('show lists fences with issuer, incarnation and time, and the counts of observe mode', async () => {

@@ -46,6 +46,10 @@ it.each([
     /24 to 64.*one line/s,
   ],
   ['run q', { FENCEPOST_WEBHOOK_SECRET: '' }, /FENCEPOST_WEBHOOK_SECRET must hold/],
+  ['run q --post http://127.0.0.1 --proxy u:hidden@127.0.0.1', {}, /--proxy must be a URL/],
+  ['run q --post http://127.0.0.1', { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: 'hidden' }, /HTTP_PROXY must be a URL/],
+  ['run q --post http://127.0.0.1 --post-cert-file hidden', {}, /give both.*with https.*cannot be read/s],
+  [`run q --post-cert-file ${import.meta.filename} --post-key-file ${import.meta.filename}`, {}, /key as PEM/],
   ['discard q', {}, /either ids of messages or --parked or --cancelled/],
   ['retry q whsec_hidden --post x', {}, /--post applies only to run.*is no UUID/s],
 ])('rejects outbox %s without quoting a secret', async (line, environment, message) => {
@@ -66,6 +70,7 @@ describe.each(POSTGRES)('$name', (kind) => {
     const sender = (url: string, flags: string[] = [], user = 'app') =>
       fencepost(['outbox', 'run', 'pay', '--at', at(user), '--post', url, ...flags], {
         env: {
+          TZ: 'Asia/Tokyo',
           FENCEPOST_ENDPOINTS: node.endpoints.join(),
           FENCEPOST_WEBHOOK_SECRET: SECRETS.join('\r\n'),
           FENCEPOST_WEBHOOK_AUTHORIZATION: 'Bearer hidden',
@@ -99,20 +104,58 @@ describe.each(POSTGRES)('$name', (kind) => {
       await second.kill('SIGTERM');
     });
 
-    it('honours Retry-After in both forms, for up to a day, and retries for three days', async () => {
+    it('honours Retry-After in all forms, for up to a day, and retries for three days', async () => {
       const date = 'Sun, 06 Nov 1994 08:00:00 GMT';
-      const values = ['3600', date.replace('08', '10'), '9'.repeat(400), 'soon'];
+      const values = ['3600', date.replace('08', '10'), '9'.repeat(400), 'soon', 'Sun Nov  6 11:00:00 1994'];
       using shop = await receiver((body) => [429, { date, 'retry-after': values[Number(body)] ?? '' }]);
       for (const index of values.keys()) await put(String(index), `d${index}`);
       await using child = sender(shop.url);
-      await child.until('the errors', async () => (await db.one('select count(error)::int from fencing.outbox')) === 4);
+      await child.until('the errors', async () => (await db.one('select count(error)::int from fencing.outbox')) === 5);
       const hoursTo = (column: string) =>
         db.one(
           `select json_agg(round(extract(epoch from ${column} - now()) / 3600) order by position) from fencing.outbox`,
         );
-      expect(await hoursTo('retry_at')).toEqual([1, 2, 24, 0]);
-      expect(await hoursTo('give_up_at')).toEqual([72, 72, 72, 72]);
+      expect(await hoursTo('retry_at')).toEqual([1, 2, 24, 0, 3]);
+      expect(await hoursTo('give_up_at')).toEqual([72, 72, 72, 72, 72]);
       await child.kill('SIGTERM');
+    });
+
+    it('pauses the queue in sight of the operator, until a retry', async () => {
+      let status = 429;
+      using shop = await receiver(() => [status, { 'retry-after': '3600' }]);
+      for (let index = 0; index < 20; index++) await put('1', `d${index}`);
+      const address = `127.0.0.1:${await freePort()}`;
+      await using child = sender(shop.url, ['--metrics-address', address]);
+      await child.until('the errors', async () => Number(await db.one('select count(error) from fencing.outbox')) >= 16);
+      expect((await outbox('status', 'app')).out).toMatch(/stalled +paused: .* another \d+ s.*status 429/);
+      const metrics = await (await fetch(`http://${address}/metrics`)).text();
+      expect(metrics.match(/(?<=cause=")\w+(?=.* 1$)/gm)).toEqual(['paused', 'failing']);
+      expect(shop.requests).toHaveLength(16);
+      status = 200;
+      await outbox('retry pay --all');
+      await child.until('all', () => shop.requests.length === 36);
+      await child.kill('SIGTERM');
+    });
+
+    it('delays only the domain with --pause-per-domain', async () => {
+      using shop = await receiver(() => [429, { 'retry-after': '3600' }]);
+      for (let index = 0; index < 20; index++) await put('1', `d${index}`);
+      await using child = sender(shop.url, ['--pause-per-domain']);
+      await child.until('every domain', () => shop.requests.length >= 20);
+      await child.kill('SIGTERM');
+      expect(shop.requests).toHaveLength(20);
+    });
+
+    it('tells status and the metrics that it cannot reach the cluster', async () => {
+      using shop = await receiver(() => [200]);
+      await db.pool.query('truncate fencing.outbox_queue');
+      await put('1');
+      const [closed, address] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+      await using child = sender(shop.url, ['--endpoints', closed, '--timeout', '1s', '--metrics-address', address]);
+      await child.until('the note', async () => (await db.one('select count(note)::int from fencing.outbox_queue')) === 1);
+      expect((await outbox('status', 'app')).out).toMatch(new RegExp(`no_sender: .*One reported .*${closed}`));
+      const metrics = await (await fetch(`http://${address}/metrics`)).text();
+      expect(metrics).toContain('fencepost_outbox_stalled{cause="cluster",queue="pay"} 1');
     });
 
     it('parks a redirected message in sight of the operator, and keeps its successor until the retry', async () => {

@@ -52,7 +52,11 @@ it(`the receiver gets exactly the committed payments, in order, through all faul
   expect(dispatchers.filter(({ running }) => running).length, polling.more()).toBe(3);
 
   const count = (outcome: string): string => `${batches.filter((each) => each.outcome === outcome).length} ${outcome}`;
-  const duplicates = receivers.flatMap(({ lines }) => lines.slice(1)).length;
+  const reports = receivers.flatMap(({ lines }) => lines);
+  const duplicates = reports.filter((line) => line === 'duplicate').length;
+  const pauses = reports.filter((line) => line.startsWith('throttled')).join(', ');
+  const large = received.filter((body) => body.includes('"memo"')).length;
+  expect(large).toBeGreaterThan(0);
   const outcomes = ['committed', 'stale', 'work', 'limit', 'failed'].map(count).join(', ');
-  await context.annotate(`${received.length} payments, ${duplicates} duplicates; transactions: ${outcomes}`);
+  await context.annotate(`${received.length} payments, ${large} large, ${duplicates} duplicates; ${pauses}; transactions: ${outcomes}`);
 });

@@ -1,7 +1,7 @@
 /** Sends seeded payments through the adapters of `test/guard/fenced`. Each adapter holds its own leases. */
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Random } from '../../../src/base/random.js';
+import { nextInt, type Random } from '../../../src/base/random.js';
 import { chance, hexId, pick } from '../../suites/sim/random.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { Adapter, type Message } from '../../suites/clients/conformance/adapter.js';
@@ -30,7 +30,9 @@ interface Batch extends Tenure {
 /** Returns JSON in the form in which PostgreSQL prints it, so the receiver must get the same bytes. */
 function payment(random: Random, domain: string): string {
   const uint64 = (): bigint => BigInt(`0x${hexId(random).slice(16)}`);
-  return `{"to": ${uint64()}, "sum": ${uint64()}.${uint64()}0, "from": "${domain}"}`;
+  // One payment in a thousand is too large for a claim.
+  const memo = chance(random, 1) ? `, "memo": "${hexId(random).repeat(nextInt(random, 9_000, 30_000))}"` : '';
+  return `{"to": ${uint64()}, "sum": ${uint64()}.${uint64()}0, "from": "${domain}"${memo}}`;
 }
 
 export class Producers {

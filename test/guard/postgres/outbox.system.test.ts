@@ -128,7 +128,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(await waiting()).toBe(1);
       await db.pool.query('update fencing.settings set version = 1');
       await expect(db.pool.query(OUTBOX)).rejects.toThrow(/apply fencing.sql of the same package first/);
-      await db.pool.query('update fencing.settings set version = 8');
+      await db.pool.query('update fencing.settings set version = 9');
     });
 
     describe('the producer', () => {

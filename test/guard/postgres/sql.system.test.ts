@@ -23,9 +23,9 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.advance(7);
       await Promise.all([db.pool.query(MIGRATION), db.pool.query(MIGRATION)]);
       expect(await db.one('select fencing.highest($1)', [D])).toBe('7');
-      await db.pool.query('update fencing.settings set version = 9');
+      await db.pool.query('update fencing.settings set version = 10');
       await expect(db.pool.query(MIGRATION)).rejects.toThrow(/newer version/);
-      await db.pool.query('update fencing.settings set version = 8');
+      await db.pool.query('update fencing.settings set version = 9');
     });
 
     it('upgrades a version 1 database and keeps its fences, notes and protected tables', async () => {
@@ -46,7 +46,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await old.query("begin; select fencing.advance('orders/eu', 7); update stock set qty = 1; commit");
       const facts = `select version, note, qty, to_regproc('fencing.note_claim') as helper
         from fencing.settings, fencing.history, stock`;
-      expect((await old.query(facts)).rows).toEqual([{ version: 8, note: 'wrong client', qty: 1, helper: null }]);
+      expect((await old.query(facts)).rows).toEqual([{ version: 9, note: 'wrong client', qty: 1, helper: null }]);
     });
 
     it('keeps the grants of version 5, and upgrades a table beside its reader and holder', async () => {

@@ -1,13 +1,16 @@
 /** Tests the upgrade from version 7 of the schema, and `migrate` beside a newer version. */
+import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { addressOf, doctor } from '../../cli/fence/support.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
+import { findCommit } from '../../suites/compat/history.js';
 import { refused } from './database.js';
 
 const { sql: MIGRATION, version: VERSION } = postgres.migration();
 const VERSION_7 = readCompressed('test/suites/compat/fixtures/format-10/fences/postgres/dump.sql.gz');
+const COMMIT_OF_VERSION_8 = '8307a4dc';
 const INSERT = "insert into stock values ('new')";
 const TRIGGERS = "select tgname from pg_trigger where tgrelid = 'stock'::regclass order by 1";
 
@@ -100,6 +103,25 @@ describe.each(POSTGRES)('$name', (kind) => {
       const { pool } = await create(VERSION_7);
       await pool.query(`alter table stock disable trigger user; ${MIGRATION}`);
       expect((await pool.query(INSERT)).rowCount).toBe(1);
+    });
+
+    it('upgrades version 8 beside a producer, and lets an old copy migrate again at its start', async (context) => {
+      const commit = (await findCommit(COMMIT_OF_VERSION_8)) ?? context.skip('this checkout has no history');
+      const files = ['fencing', 'outbox', 'protect', 'prune'].map((name) => `${commit}:src/guard/postgres/${name}.sql`);
+      const oldFiles = execFileSync('git', ['show', ...files], { encoding: 'utf8' });
+      const oldMigration = `${oldFiles}; select fencing.grant_access('old_copy')`;
+      const { pool } = await create(`create role old_copy; ${oldMigration}`);
+      const producer = await begin(pool, "select fencing.advance('a', 5), fencing.enqueue('mail', 'a', '1')");
+      await pool.query(MIGRATION);
+      await producer.query('commit; begin; set local role old_copy');
+      const { rows } = await producer.query("select cause from fencing.outbox_stalls('mail')");
+      expect(rows).toEqual([{ cause: 'no_sender' }]);
+
+      const sources = "select prosrc from pg_proc where pronamespace = 'fencing'::regnamespace order by oid";
+      const before = await column(pool, sources);
+      await pool.query(oldMigration);
+      expect(await column(pool, sources)).toEqual(before);
+      expect(await column(pool, 'select version from fencing.settings')).toEqual([VERSION]);
     });
 
     it.each([true, false])(

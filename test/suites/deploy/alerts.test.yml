@@ -570,7 +570,20 @@ tests:
         values: 0x30
       - series: 'fencepost_outbox_database_up{queue="fine", instance="b"}'
         values: 0x30
+      - series: 'fencepost_outbox_stalled{queue="pay", cause="read_only"}'
+        values: 1x30
+      - series: 'fencepost_outbox_stalled{queue="fine", cause="failing"}'
+        values: 1x30
+      - series: 'fencepost_outbox_stalled{queue="fine", cause="paused"}'
+        values: 0x15 1x5
     alert_rule_test:
+      - alertname: FencepostOutboxStalled
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, queue: pay, cause: read_only }
+            exp_annotations:
+              summary: 'The outbox pay is held up: read_only.'
+              description: 'Run fencepost outbox status, and read the log of each copy.'
       - alertname: FencepostOutboxStuck
         eval_time: 20m
         exp_alerts:

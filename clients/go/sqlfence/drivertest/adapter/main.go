@@ -74,7 +74,10 @@ func write(m message) { output.Printf("%s", must(json.Marshal(m))) }
 func main() {
 	fenced = connect(os.Getenv("GUARD_URL"))
 	write(message{"event": "ready"})
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+	lines := bufio.NewScanner(os.Stdin)
+	// A command can carry a large payload for the outbox.
+	lines.Buffer(nil, 16<<20)
+	for lines.Scan() {
 		var c command
 		must(0, json.Unmarshal(lines.Bytes(), &c))
 		go func() {

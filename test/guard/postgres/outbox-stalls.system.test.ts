@@ -1,0 +1,227 @@
+/** What can hold up the outbox: the dispatcher gets past it, or the database names it. */
+import { afterAll, beforeAll, beforeEach, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { postgres } from '../../../src/guard/postgres/admin/store.js';
+import {
+  DeliveryError,
+  type DispatcherOptions,
+  type enqueue,
+  enqueueStatement,
+  outboxDispatcher,
+  type OutboxJsonEntry,
+  type PostgresPool,
+  type StoredMessage,
+} from '../../../src/guard/postgres/outbox.js';
+import { TcpProxy } from '../../support/tcp-proxy.js';
+import { POSTGRES } from '../../support/third-party/postgres.js';
+import { until } from '../../support/until.js';
+import { FencedDatabase } from './database.js';
+
+const LEASE = { domain: 'outbox/pay', token: 1n, cluster: 'prod', incarnation: 'a'.repeat(32) };
+const LARGE = 300_000;
+
+it('lets a program take the type of an entry from `enqueue`', () => {
+  type Entry = Parameters<typeof enqueue>[1];
+  expectTypeOf<Entry['payload']>().toBeUnknown();
+  expectTypeOf<OutboxJsonEntry>().toExtend<Entry>();
+});
+
+describe.each(POSTGRES)('$name', (kind) => {
+  describe.skipIf(kind.bin === undefined)('the outbox', () => {
+    let db: FencedDatabase;
+    let arrived: StoredMessage[];
+
+    beforeAll(async () => {
+      db = await FencedDatabase.start(kind);
+      await db.pool.query(postgres.migration().sql);
+    }, 120_000);
+    afterAll(() => db[Symbol.asyncDispose]());
+    beforeEach(async () => {
+      arrived = [];
+      await db.clear();
+      await db.pool.query('truncate fencing.outbox, fencing.outbox_turn, fencing.outbox_queue');
+    });
+
+    const put = (domain: string, length = 1, pool = db.pool) =>
+      pool.query(`select fencing.advance('${domain}', 5);
+        select fencing.outbox_put('pay', '${domain}', to_jsonb(repeat('x', ${length})))`);
+    const deliver = (message: StoredMessage): Promise<void> => {
+      arrived.push(message);
+      return Promise.resolve();
+    };
+    const dispatcher = (options: Partial<DispatcherOptions> = {}, pool: PostgresPool = db.pool) =>
+      outboxDispatcher(pool, { queue: 'pay', deliver, workTimeoutMs: 600_000, ...options });
+    const running = (options: Partial<DispatcherOptions>, pool?: PostgresPool) => {
+      const [stop, loss] = [new AbortController(), new AbortController()];
+      const lease = { ...LEASE, signal: loss.signal };
+      const ended = dispatcher(options, pool).run(lease, stop.signal);
+      onTestFinished(async () => {
+        stop.abort();
+        loss.abort();
+        await ended;
+      });
+      return { stop, loss, ended };
+    };
+    const proxyTo = async (port: () => number) => {
+      const proxy = await TcpProxy.start(() => ({ host: '127.0.0.1', port: port() }));
+      onTestFinished(() => proxy.close());
+      return { proxy, pool: db.server.pool({ port: proxy.port }) };
+    };
+    const causes = () => db.one("select array(select cause from fencing.outbox_stalls('pay'))");
+    const untilEmpty = () =>
+      until('an empty outbox', async () => (await db.one('select count(*)::int from fencing.outbox')) === 0);
+
+    it('leaves a standby once its address leads to the primary', async () => {
+      await dispatcher().deliverDue(LEASE);
+      await using standby = await db.server.standby();
+      let target = standby;
+      const { pool } = await proxyTo(() => target.connection.port);
+      await put('a');
+      running({ onRetry: () => (target = db.server) }, pool);
+      await untilEmpty();
+      const { rows } = await standby.pool().query("select cause from fencing.outbox_stalls('pay')");
+      expect(rows).toContainEqual({ cause: 'read_only' });
+    });
+
+    describe('with large payloads', () => {
+      it('delivers small messages while their transfer hangs, and keeps each domain in order', async () => {
+        for (let at = 0; at < 20; at++) await put(`large/${at}`, LARGE);
+        for (const domain of ['large/0', 'small', 'small']) await put(domain);
+        const { proxy, pool } = await proxyTo(() => db.server.connection.port);
+        proxy.choke(LARGE / 2);
+        running({}, pool);
+        await until('the small messages', () => arrived.length >= 2);
+        expect(arrived.map(({ domain }) => domain)).toEqual(['small', 'small']);
+        proxy.heal();
+        await untilEmpty();
+        const lengths = arrived.filter(({ domain }) => domain === 'large/0').map(({ json }) => json.length - 2);
+        expect([arrived.length, lengths]).toEqual([23, [LARGE, 1]]);
+        expect(await db.one('select count(*)::int from fencing.outbox_large')).toBe(0);
+      });
+
+      it('stores why a transfer has failed', async () => {
+        await put('a', LARGE);
+        const { proxy, pool } = await proxyTo(() => db.server.connection.port);
+        proxy.choke(LARGE / 2);
+        const batch = dispatcher({}, pool).deliverDue(LEASE);
+        await until('the transfer', () => proxy.choked > 0);
+        proxy.reset();
+        await batch;
+        expect(await db.one('select error from fencing.outbox')).toContain('the large payload could not be read');
+      });
+
+      it.each([
+        [LARGE, 1],
+        [200_000, 6],
+      ])('gives an older dispatcher payloads of %i bytes, %i at a time', async (length, count) => {
+        for (let at = 0; at < 8; at++) await put(`d${at}`, length);
+        const claim = `select (select count(payload)::int from fencing.outbox_claim('pay', 16, 10))
+          from fencing.advance('outbox/pay', 1)`;
+        expect(await db.one(claim)).toBe(count);
+      });
+
+      it('warns above the limit, and still delivers', async () => {
+        const length = 16 * 2 ** 20 - 1;
+        using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+        for (const each of [length - 1, length]) enqueueStatement({ queue: 'pay', domain: 'a', payload: 'x'.repeat(each) });
+        expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/16777217 bytes.*limit is 16 MiB/));
+        const notices: unknown[] = [];
+        const pool = db.server.pool().on('connect', (client) => client.on('notice', ({ message }) => notices.push(message)));
+        await put('a', length, pool);
+        expect(notices).toEqual(warn.mock.calls[0]);
+        await dispatcher().deliverDue(LEASE);
+        expect(arrived[0]?.json.length).toBe(length + 2);
+      });
+    });
+
+    it.each([
+      ['its time has passed', 'update fencing.outbox_queue set paused_until = now()'],
+      ['its message is retried', "update fencing.outbox set retry_at = now() where domain = 'long'"],
+      ['its message is discarded', "delete from fencing.outbox where domain = 'long'"],
+    ])('keeps the longest pause, also under a successor, until %s', async (_, sql) => {
+      for (const domain of ['long', 'short']) await put(domain);
+      const throttled = async ({ domain }: StoredMessage): Promise<void> => {
+        if (domain === 'short') await until('the pause', async () => String(await causes()).includes('paused'));
+        throw new DeliveryError('slow down', { pauseMs: domain === 'long' ? 3_600_000 : 1 });
+      };
+      await dispatcher({ deliver: throttled }).deliverDue(LEASE);
+      await put('other');
+      const successor = { ...LEASE, token: 2n };
+      expect(await dispatcher().deliverDue(successor)).toMatchObject({ value: 0 });
+      expect(await causes()).toEqual(['paused', 'failing']);
+      await db.pool.query(sql);
+      await dispatcher().deliverDue(successor);
+      expect(arrived.map(({ domain }) => domain)).toContain('other');
+    });
+
+    it.each([
+      ['the delivery', 600_000, ['0']],
+      ['the grace', 1, ['1 Error: cut', '0']],
+      ['the lease', 600_000, ['1 Error: cut', '0']],
+    ])('claims nothing after a stop, and waits for the end of %s', async (what, stopGraceMs, left) => {
+      for (const domain of ['a', 'a']) await put(domain);
+      let finish: (() => void) | undefined;
+      const hang = (_: StoredMessage, signal: AbortSignal) =>
+        new Promise<void>((resolve, reject) => {
+          finish = resolve;
+          signal.addEventListener('abort', () => {
+            reject(new Error('cut'));
+          });
+        });
+      const { stop, loss, ended } = running({ deliver: hang, stopGraceMs });
+      const respond = await until('the delivery', () => finish);
+      stop.abort();
+      await db.one('select 1');
+      if (what === 'the delivery') respond();
+      if (what === 'the lease') loss.abort();
+      await ended;
+      const attempts = "select array_agg(concat_ws(' ', attempts, error) order by position) from fencing.outbox";
+      expect(await db.one(attempts)).toEqual(left);
+    });
+
+    describe('names the cause of a stall', () => {
+      const OVERDUE = "update fencing.outbox_turn set due_at = now() - interval '1 h'";
+      const MANY_COMMITS = 'do $$ begin for i in 0..5000 loop perform pg_current_xact_id(); commit; end loop; end $$';
+      beforeEach(async () => {
+        await dispatcher().deliverDue(LEASE);
+        for (const length of [1, 2]) await put('a', length);
+      });
+
+      it.each([
+        [[], 'select'],
+        [['no_sender'], "update fencing.outbox_queue set served_at = now() - interval '1 h'"],
+        [['parked'], `update fencing.outbox set state = 'parked', keep_order = true where payload = '"x"'`],
+        [[], `update fencing.outbox set state = 'parked' where payload = '"x"'`],
+        [['unscheduled'], 'delete from fencing.outbox_turn'],
+        [['slow'], OVERDUE],
+      ])('%j after: %s', async (expected, sql) => {
+        await db.pool.query(sql);
+        expect(await causes()).toEqual(expected);
+      });
+
+      it.each([
+        [['locked'], 'begin; select from fencing.outbox for update'],
+        [['slow'], "begin; select fencing.advance('outbox/pay', 1); select fencing.outbox_claim('pay', 1, 9)"],
+        [['slow', 'old_snapshot'], 'begin isolation level repeatable read; select'],
+      ])('%j during: %s', async (expected, sql) => {
+        await db.pool.query(`${OVERDUE}; update fencing.outbox set retry_at = now() - interval '2 h'`);
+        const other = await db.pool.connect();
+        onTestFinished(() => {
+          other.release(true);
+        });
+        await other.query(sql);
+        if (expected.includes('old_snapshot')) await db.pool.query(MANY_COMMITS);
+        expect(await causes()).toEqual(expected);
+      });
+    });
+
+    it('shows that it has a sender while all places are taken', { tags: ['full'] }, async () => {
+      for (let at = 0; at < 16; at++) await put(`d${at}`);
+      const responses: (() => void)[] = [];
+      running({ deliver: () => new Promise((respond) => responses.push(respond)) });
+      await until('all deliveries', () => responses.length === 16);
+      await db.pool.query('update fencing.outbox_queue set served_at = null');
+      await until('a heartbeat', async () => String(await causes()) === '', { everyMs: 250 });
+      for (const respond of responses) respond();
+    });
+  });
+});
