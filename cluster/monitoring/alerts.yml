@@ -1,17 +1,6 @@
 # Alert rules for Prometheus. docs/operations/monitoring.md explains them.
 # The rules take the targets of one job in one namespace for one cluster. The job's name must contain "fencepost".
 groups:
-  # This rule needs the metrics of fencepost outbox run. Single messages that fail or are parked have rules below.
-  - name: fencepost-outbox
-    rules:
-      - alert: FencepostOutboxStalled
-        expr: max by (namespace, job, queue, cause) (fencepost_outbox_stalled{cause!~"failing|parked"}) == 1
-        for: 10m
-        labels:
-          severity: warning
-        annotations:
-          summary: 'The outbox {{ $labels.queue }} is held up: {{ $labels.cause }}.'
-          description: 'Run fencepost outbox status, and read the log of each copy.'
   - name: fencepost
     rules:
       - alert: FencepostNoLeader
@@ -243,7 +232,18 @@ groups:
         annotations:
           summary: 'The CronJob {{ $labels.cronjob }} is suspended, or its backup is an hour overdue.'
           description: 'Read the events of its last job, and the log of the container save.'
-      # These rules need the metrics of fencepost outbox run.
+  # These rules need the metrics of fencepost outbox run.
+  - name: fencepost-outbox
+    rules:
+      # The next two rules cover single messages that fail or are parked.
+      - alert: FencepostOutboxStalled
+        expr: max by (namespace, job, queue, cause) (fencepost_outbox_stalled{cause!~"failing|parked"}) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The outbox {{ $labels.queue }} is held up: {{ $labels.cause }}.'
+          description: 'Run fencepost outbox status, and read the log of each copy.'
       - alert: FencepostOutboxStuck
         expr: max by (namespace, job, queue) (fencepost_outbox_oldest_pending_seconds) > 900
         labels:
@@ -268,6 +268,8 @@ groups:
         annotations:
           summary: 'The outbox {{ $labels.queue }} has no sender that reaches its database.'
           description: 'Start fencepost outbox run, or read its log.'
+  - name: fencepost-domains
+    rules:
       # These rules need the setting monitoredDomains. A node with a shorter history reports less, so the highest value counts.
       - alert: FencepostJobMissed
         expr: |
