@@ -18,7 +18,17 @@ const OBSTACLE_MS = 60_000;
 const OBSTACLES = ['database', 'cluster', 'stale_token'] as const;
 export type Obstacle = (typeof OBSTACLES)[number];
 /** The causes of `fencing.outbox_stalls`. */
-const STORED_CAUSES = ['read_only', 'no_sender', 'paused', 'failing', 'parked', 'locked', 'slow', 'old_snapshot', 'unscheduled'];
+const STORED_CAUSES = [
+  'read_only',
+  'no_sender',
+  'paused',
+  'failing',
+  'parked',
+  'locked',
+  'slow',
+  'old_snapshot',
+  'unscheduled',
+];
 
 export class OutboxMetrics {
   readonly #registry = new Registry();
@@ -89,7 +99,8 @@ export class OutboxMetrics {
     if (status !== undefined) {
       for (const state of ['pending', 'parked', 'cancelled'] as const) this.#messages.set({ state }, status[state]);
       this.#oldest.set(status.oldest?.ageSeconds ?? 0);
-      for (const cause of STORED_CAUSES) this.#stalled.set({ cause }, stalls.some((stall) => stall.cause === cause) ? 1 : 0);
+      for (const cause of STORED_CAUSES)
+        this.#stalled.set({ cause }, stalls.some((stall) => stall.cause === cause) ? 1 : 0);
     }
   }
 

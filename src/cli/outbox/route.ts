@@ -49,7 +49,8 @@ function readProxy(input: Input, { environment }: Io, usesTls: boolean): Proxy {
   const spelt = names.map((name) => (environment[name] === undefined ? name.toUpperCase() : name));
   const variable = spelt.find((name) => (environment[name] ?? '') !== '');
   // Many hosts set these variables for other programs, and their proxy may not reach an internal receiver.
-  if (variable === undefined || !asksForEnvironmentProxy(environment)) return { kind: 'none', ignoredVariable: variable };
+  if (variable === undefined || !asksForEnvironmentProxy(environment))
+    return { kind: 'none', ignoredVariable: variable };
   const url = environment[variable] ?? '';
   checkProxy(input, variable, url);
   return { kind: 'environment', url, noProxy: environment['no_proxy'] ?? environment['NO_PROXY'] ?? '' };
@@ -119,6 +120,11 @@ export async function openRoute({ proxy, identity }: Route): Promise<Dispatcher>
       // Many proxies allow a tunnel only to port 443, so plain HTTP goes without one.
       return new ProxyAgent({ uri: proxy.url, requestTls: tls, proxyTunnel: false });
     case 'environment':
-      return new EnvHttpProxyAgent({ httpProxy: proxy.url, httpsProxy: proxy.url, noProxy: proxy.noProxy, connect: tls });
+      return new EnvHttpProxyAgent({
+        httpProxy: proxy.url,
+        httpsProxy: proxy.url,
+        noProxy: proxy.noProxy,
+        connect: tls,
+      });
   }
 }

@@ -117,7 +117,10 @@ export async function run(
     if (metricsAddress !== undefined) await metrics.listen(metricsAddress);
     if (webhook.keys.length === 0) log.say('unsigned', 'the receiver cannot verify the messages: give --secret-file');
     if (route.proxy.kind === 'none' && route.proxy.ignoredVariable !== undefined)
-      log.say('direct', `${route.proxy.ignoredVariable} is ignored: to use it, set NODE_USE_ENV_PROXY=1 or give --proxy`);
+      log.say(
+        'direct',
+        `${route.proxy.ignoredVariable} is ignored: to use it, set NODE_USE_ENV_PROXY=1 or give --proxy`,
+      );
     await campaign(sender, where).catch(async (error: unknown) => {
       await leaveNote(pool, queue, errorMessage(error)).catch(() => undefined);
       throw error;
@@ -132,7 +135,10 @@ export async function run(
 async function checkDatabase({ pool, log, failure }: Sender): Promise<void> {
   try {
     if (!(await checkSchema(pool)))
-      log.say('outdated', 'pauses, large payloads and the causes of a stall need a newer schema: run fencepost fence migrate');
+      log.say(
+        'outdated',
+        'pauses, large payloads and the causes of a stall need a newer schema: run fencepost fence migrate',
+      );
   } catch (error) {
     if (!mayPass(error)) throw failure(error);
     log.sayRarely('database', failure(error).message);

@@ -126,7 +126,10 @@ describe.each(POSTGRES)('$name', (kind) => {
       for (let index = 0; index < 20; index++) await put('1', `d${index}`);
       const address = `127.0.0.1:${await freePort()}`;
       await using child = sender(shop.url, ['--metrics-address', address]);
-      await child.until('the errors', async () => Number(await db.one('select count(error) from fencing.outbox')) >= 16);
+      await child.until(
+        'the errors',
+        async () => Number(await db.one('select count(error) from fencing.outbox')) >= 16,
+      );
       expect((await outbox('status', 'app')).out).toMatch(/stalled +paused: .* another \d+ s.*status 429/);
       const metrics = await (await fetch(`http://${address}/metrics`)).text();
       expect(metrics.match(/(?<=cause=")\w+(?=.* 1$)/gm)).toEqual(['paused', 'failing']);
@@ -152,7 +155,10 @@ describe.each(POSTGRES)('$name', (kind) => {
       await put('1');
       const [closed, address] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
       await using child = sender(shop.url, ['--endpoints', closed, '--timeout', '1s', '--metrics-address', address]);
-      await child.until('the note', async () => (await db.one('select count(note)::int from fencing.outbox_queue')) === 1);
+      await child.until(
+        'the note',
+        async () => (await db.one('select count(note)::int from fencing.outbox_queue')) === 1,
+      );
       expect((await outbox('status', 'app')).out).toMatch(new RegExp(`no_sender: .*One reported .*${closed}`));
       const metrics = await (await fetch(`http://${address}/metrics`)).text();
       expect(metrics).toContain('fencepost_outbox_stalled{cause="cluster",queue="pay"} 1');

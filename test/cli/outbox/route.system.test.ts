@@ -39,7 +39,8 @@ async function listen(server: Server, port = 0): Promise<number> {
 /** Tunnels only to `targetPort`, and responds to plain requests itself. */
 async function startProxy(targetPort: number) {
   const seen: string[] = [];
-  const record = ({ method, url, headers }: IncomingMessage) => seen.push([method, url, headers['proxy-authorization']].join(' '));
+  const record = ({ method, url, headers }: IncomingMessage) =>
+    seen.push([method, url, headers['proxy-authorization']].join(' '));
   const server = createServer((request, response) => {
     record(request);
     response.end();
@@ -55,7 +56,8 @@ async function startProxy(targetPort: number) {
 describe.skipIf(KIND === undefined)('outbox run', () => {
   let db: FencedDatabase;
   let node: TestServer;
-  const put = (count = 1) => db.write(`select fencing.enqueue('pay', 'a', '1') from generate_series(1, ${count})`, 5, 'a');
+  const put = (count = 1) =>
+    db.write(`select fencing.enqueue('pay', 'a', '1') from generate_series(1, ${count})`, 5, 'a');
   const left = () => db.one('select count(*)::int from fencing.outbox');
   const sender = (url: string, flags: string[] = [], variables = {}, program = process.execPath): Child => {
     const words = ['outbox', 'run', 'pay', '--at', addressOf(db.server), '--post', url, ...flags];

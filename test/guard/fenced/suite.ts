@@ -118,7 +118,8 @@ export function guardSuite(
             });
           if (hasReachablePool(library, server.dialect))
             it('leaves a connection that has become read-only', options, () =>
-              leavesReadOnlyServer(database, (url) => start(library, url), writes));
+              leavesReadOnlyServer(database, (url) => start(library, url), writes),
+            );
           if (library === libraries[server.dialect][0])
             it('migrates, grants and protects', () =>
               features.migration(adapter, database, (url) => start(library, url)));

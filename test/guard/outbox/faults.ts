@@ -34,7 +34,8 @@ export function faultsOf(route: Route, dispatchers: Child[], receivers: Child[])
       await route.switchOver(() => until('a sender on the standby', () => rejections() > before, { everyMs: 100 }));
       const { rows } = await route.pool.query<{ now: string }>('select now()::text');
       const isServed = async () =>
-        (await route.pool.query('select from fencing.outbox_queue where served_at > $1', [rows[0]?.now])).rowCount === 1;
+        (await route.pool.query('select from fencing.outbox_queue where served_at > $1', [rows[0]?.now])).rowCount ===
+        1;
       await until('a sender on the new primary', isServed, { everyMs: 100, more: logs });
       // A resignation would also end the stall, but only because there are several copies.
       expect(logs()).not.toContain('this copy cannot use the database');

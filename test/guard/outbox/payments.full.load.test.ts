@@ -58,5 +58,7 @@ it(`the receiver gets exactly the committed payments, in order, through all faul
   const large = received.filter((body) => body.includes('"memo"')).length;
   expect(large).toBeGreaterThan(0);
   const outcomes = ['committed', 'stale', 'work', 'limit', 'failed'].map(count).join(', ');
-  await context.annotate(`${received.length} payments, ${large} large, ${duplicates} duplicates; ${pauses}; transactions: ${outcomes}`);
+  await context.annotate(
+    `${received.length} payments, ${large} large, ${duplicates} duplicates; ${pauses}; transactions: ${outcomes}`,
+  );
 });

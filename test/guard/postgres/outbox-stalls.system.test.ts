@@ -122,10 +122,13 @@ describe.each(POSTGRES)('$name', (kind) => {
       it('warns above the limit, and still delivers', async () => {
         const length = 16 * 2 ** 20 - 1;
         using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-        for (const each of [length - 1, length]) enqueueStatement({ queue: 'pay', domain: 'a', payload: 'x'.repeat(each) });
+        for (const each of [length - 1, length])
+          enqueueStatement({ queue: 'pay', domain: 'a', payload: 'x'.repeat(each) });
         expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/16777217 bytes.*limit is 16 MiB/));
         const notices: unknown[] = [];
-        const pool = db.server.pool().on('connect', (client) => client.on('notice', ({ message }) => notices.push(message)));
+        const pool = db.server
+          .pool()
+          .on('connect', (client) => client.on('notice', ({ message }) => notices.push(message)));
         await put('a', length, pool);
         expect(notices).toEqual(warn.mock.calls[0]);
         await dispatcher().deliverDue(LEASE);
@@ -203,7 +206,7 @@ describe.each(POSTGRES)('$name', (kind) => {
         [['slow'], "begin; select fencing.advance('outbox/pay', 1); select fencing.outbox_claim('pay', 1, 9)"],
         [['slow', 'old_snapshot'], 'begin isolation level repeatable read; select'],
       ])('%j during: %s', async (expected, sql) => {
-        await db.pool.query(`${OVERDUE}; update fencing.outbox set retry_at = now() - interval '2 h'`);
+        await db.pool.query(`update fencing.outbox set retry_at = now() - interval '2 h'; ${OVERDUE}`);
         const other = await db.pool.connect();
         onTestFinished(() => {
           other.release(true);

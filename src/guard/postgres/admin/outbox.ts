@@ -133,7 +133,11 @@ export async function diagnoseOutbox(db: Reader): Promise<readonly Finding[]> {
     if (oldest !== null && oldest.ageSeconds > STUCK_SECONDS) {
       const minutes = Math.floor(oldest.ageSeconds / 60);
       findings.push(
-        fault('outbox-stuck', queue, `has ${pending} pending, and the oldest has waited ${minutes} minutes: run fencepost outbox status`),
+        fault(
+          'outbox-stuck',
+          queue,
+          `has ${pending} pending, and the oldest has waited ${minutes} minutes: run fencepost outbox status`,
+        ),
       );
     }
   }

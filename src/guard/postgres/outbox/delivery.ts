@@ -30,7 +30,12 @@ export class DeliveryError extends Error {
   /** Creates the error. `message` and `cause` are stored with the failed message. */
   constructor(
     message: string,
-    options: { readonly park?: boolean; readonly retryAfterMs?: number; readonly pauseMs?: number; readonly cause?: unknown } = {},
+    options: {
+      readonly park?: boolean;
+      readonly retryAfterMs?: number;
+      readonly pauseMs?: number;
+      readonly cause?: unknown;
+    } = {},
   ) {
     super(message, options);
     const { park = false, retryAfterMs = 0, pauseMs = 0 } = options;

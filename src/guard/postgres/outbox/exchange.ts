@@ -12,7 +12,12 @@ export interface Claimed extends Readonly<Record<'id' | 'domain' | 'token' | 'at
 
 export interface Result {
   readonly claimed: Claimed;
-  readonly failure?: { readonly error: string; readonly park: boolean; readonly retryAfterMs: number; readonly pauseMs: number };
+  readonly failure?: {
+    readonly error: string;
+    readonly park: boolean;
+    readonly retryAfterMs: number;
+    readonly pauseMs: number;
+  };
 }
 
 export interface Rules {
