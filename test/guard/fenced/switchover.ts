@@ -49,7 +49,8 @@ export async function leavesReadOnlyServer(
   const calls: Record<string, () => Promise<Message>> = {
     'a known token': () => stage.run(1, [stage.increment]),
     'a new token': () => stage.run(2, [stage.increment]),
-    'a shared lease': () => stage.run(stage.lease(2, SHARED), [stage.read]),
+    // A read-only MySQL server can serve a shared lease.
+    ...(database.dialect === 'postgres' && { 'a shared lease': () => stage.run(stage.lease(2, SHARED), [stage.read]) }),
     serializable: () => stage.run(1, [stage.increment], { isolation: 'serializable' }),
     ...(hasWrite && { write: () => stage.write(1, [stage.add(1)]).result() }),
   };

@@ -22,7 +22,15 @@ _MYSQL_SIGNAL_STATES = {
     " is too far above the fence ": "FT005",
     " inside a transaction": "FT006",
 }
-_MYSQL_STATES = {1305: "42883", 1370: "42501", 1020: "40001", 1213: "40P01", 1205: "55P03", 1792: READ_ONLY, 1836: READ_ONLY}
+_MYSQL_STATES = {
+    1305: "42883",
+    1370: "42501",
+    1020: "40001",
+    1213: "40P01",
+    1205: "55P03",
+    1792: READ_ONLY,
+    1836: READ_ONLY,
+}
 
 
 def rejection(message: str, reason: str) -> FenceRejectedError:
