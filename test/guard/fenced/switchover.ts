@@ -46,13 +46,17 @@ export async function leavesReadOnlyServer(
   url.port = String(address.port);
   await using adapter = await start(url.href);
   const stage = await Stage.start(adapter, database);
+  // MySQL's read_only lets the procedures of a privileged owner raise a fence, so no call may use an earlier token.
+  let token = 1;
   const calls: Record<string, () => Promise<Message>> = {
-    'a known token': () => stage.run(1, [stage.increment]),
-    'a new token': () => stage.run(2, [stage.increment]),
+    'a known token': () => stage.run(token, [stage.increment]),
     // A read-only MySQL server can serve a shared lease.
-    ...(database.dialect === 'postgres' && { 'a shared lease': () => stage.run(stage.lease(2, SHARED), [stage.read]) }),
-    serializable: () => stage.run(1, [stage.increment], { isolation: 'serializable' }),
-    ...(hasWrite && { write: () => stage.write(1, [stage.add(1)]).result() }),
+    ...(database.dialect === 'postgres' && {
+      'a shared lease': () => stage.run(stage.lease(token, SHARED), [stage.read]),
+    }),
+    serializable: () => stage.run(token, [stage.increment], { isolation: 'serializable' }),
+    ...(hasWrite && { write: () => stage.write(token, [stage.add(1)]).result() }),
+    'a new token': () => stage.run(++token, [stage.increment]),
   };
 
   {
@@ -73,6 +77,6 @@ export async function leavesReadOnlyServer(
     }
     state.target = primary;
   }
-  await adapter.until('a commit', async () => (await stage.run(2, [stage.increment])).error === undefined);
+  await adapter.until('a commit', async () => (await stage.run(token, [stage.increment])).error === undefined);
   expect(await stage.stored()).toBe(1);
 }
