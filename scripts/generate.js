@@ -1,7 +1,7 @@
 /**
  * `npm run generate`: writes the types, codecs and descriptors of the `.proto` files. They are source files, so that a
- * bundle needs no other files. It also copies the guards' SQL and Lua into the Go module, and the protocol's times
- * into the Python, Go and Java clients. With `--check`, the command writes nothing and fails if a file is stale.
+ * bundle needs no other files. It also copies the guards' SQL and Lua into the Go and Python clients, and the protocol's
+ * times into those and Java's. With `--check`, the command writes nothing and fails if a file is stale.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The guards' SQL and Lua for the Go module. The Python and Java builds copy them. See docs/internals/fenced.md. */
+/** The guards' SQL and Lua for the Go module and the Python package. See docs/internals/fenced.md. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runnerImport } from 'vite';
@@ -48,9 +48,9 @@ export async function guardFiles() {
     'redis.lua': `${preparedCommands([]).script.lua}\n${NOTICE}`,
   };
   return Object.fromEntries(
-    Object.entries(contents).map(([name, text]) => {
+    Object.entries(contents).flatMap(([name, text]) => {
       const go = `clients/go/${name.endsWith('.sql') ? 'sqlfence' : 'redisfence'}/fencing`;
-      return [`${go}/${name}`, Buffer.from(text)];
+      return [go, 'clients/python/src/fencepost/fencing'].map((folder) => [`${folder}/${name}`, Buffer.from(text)]);
     }),
   );
 }

@@ -95,6 +95,33 @@
       </resource>
     </resources>
     <plugins>
+      <!-- Maven skips a missing folder of resources, and the guards of such a jar would fail only at run time. -->
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.5.0</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireFilesExist>
+                  <message>The build needs the folders clients/go and proto. Build in a whole clone, or use the jar of a release.</message>
+                  <files>
+                    <file>${project.basedir}/../../go/sqlfence/fencing/postgres.sql</file>
+                    <file>${project.basedir}/../../go/sqlfence/fencing/mysql.sql</file>
+                    <file>${project.basedir}/../../go/sqlfence/fencing/mysql-grant.sql</file>
+                    <file>${project.basedir}/../../go/sqlfence/fencing/mysql-installed.sql</file>
+                    <file>${project.basedir}/../../go/redisfence/fencing/redis.lua</file>
+                    <file>${project.basedir}/../../../proto/fencepost/v1/lease.proto</file>
+                  </files>
+                </requireFilesExist>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>

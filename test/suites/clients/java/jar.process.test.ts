@@ -1,5 +1,5 @@
 /** The client's jar needs no other, and shares no name with the libraries of an application. */
-import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -151,5 +151,12 @@ describe.skipIf(javaMissing)("the Java client's jar (needs a JDK and Maven)", ()
       // The messages of protobuf 3 extend GeneratedMessageV3.
       expect((await runMain(body, '-cp', classPath)).stdout).toBe('1.58.0\nGeneratedMessage\ntrue\n');
     }
+  });
+
+  it("is not built without the guards' SQL", async () => {
+    for (const folder of ['clients/java', 'proto'])
+      await cp(join(ROOT, folder), join(cwd, 'alone', folder), { recursive: true });
+    const { stdout } = await run('sh', '-c', '! mvn --batch-mode --file alone/clients/java/client validate');
+    expect(stdout).toContain('Build in a whole clone');
   });
 });

@@ -50,12 +50,7 @@ export async function pythonWith(requirements: Requirements = 'requirements.txt'
 
 /** Returns the cached folder with the wheel of the current sources. */
 export async function wheelFolder(): Promise<string> {
-  const key = await hashOfFiles([
-    ...LIST_SOURCES,
-    'clients/python',
-    'clients/go/sqlfence/fencing',
-    'clients/go/redisfence/fencing',
-  ]);
+  const key = await hashOfFiles([...LIST_SOURCES, 'clients/python']);
   // `build` makes the wheel from a source archive, which shows that the archive is complete.
   return cachedFolder(`wheel-${key}`, async (folder) =>
     output([await pythonWith(), '-m', 'build', '--no-isolation', '--outdir', folder, PACKAGE], CACHE),

@@ -6,7 +6,6 @@ import inspect
 import logging
 import sys
 from collections.abc import Coroutine
-from pathlib import Path
 from typing import Any, TypeVar, cast
 
 from .._threads import log
@@ -34,10 +33,7 @@ async def settled(result: Any) -> Any:
 
 @functools.cache
 def shipped(name: str) -> str:
-    packaged = importlib.resources.files("fencepost") / "fencing" / name
-    # An editable install runs in the clone, and has none of the copies that hatch_build.py makes.
-    in_clone = Path(__file__).parent.glob(f"../../../../go/*/fencing/{name}")
-    return (packaged if packaged.is_file() else next(in_clone, packaged)).read_text("utf-8")
+    return (importlib.resources.files("fencepost") / "fencing" / name).read_text("utf-8")
 
 
 @functools.cache

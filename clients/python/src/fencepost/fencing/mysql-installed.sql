@@ -1,0 +1,22 @@
+-- Generated from src/guard by `npm run generate`. Do not edit.
+delimiter //
+select count(*) from (
+  select routine_name as name from information_schema.routines where routine_schema = database()
+  union all select table_name from information_schema.tables where table_schema = database()
+) o where cast(o.name as binary) in ('fencing_settings', 'fencing_fence', 'fencing_prefix', 'fencing_history', 'fencing_fences', 'fencing_same_issuer', 'fencing_try_advance', 'fencing_count_ends', 'fencing_tag_claims', 'fencing_claim', 'fencing_require_transaction', 'fencing_advance', 'fencing_limit_transaction', 'fencing_leave', 'fencing_prepare', 'fencing_lease_at', 'fencing_lock', 'fencing_enter', 'fencing_join', 'fencing_start_locks', 'fencing_start', 'fencing_show', 'fencing_reset', 'fencing_allow_issuer', 'fencing_apply_floors', 'fencing_enable_floors_sql', 'fencing_add_prefix', 'fencing_begin_batch', 'fencing_prune', 'fencing_allow_issuer_under', 'fencing_judge', 'fencing_judge_update', 'fencing_maintain', 'fencing_judge_unless_maintained', 'fencing_check', 'fencing_maintain_event', 'fencing_admit', 'fencing_admit_holder', 'fencing_admit_or_interrupt', 'fencing_protection', 'fencing_protected', 'fencing_programs', 'fencing_nested_programs', 'fencing_handled', 'fencing_read_triggers', 'fencing_record', 'fencing_write_trigger', 'fencing_plan_table', 'fencing_plan_triggers', 'fencing_plan_locks', 'fencing_plan_sql', 'fencing_quote_column', 'fencing_unprotect', 'fencing_make_triggers', 'fencing_protect', 'fencing_protect_by_column', 'fencing_trigger_sql', 'fencing_protect_sql', 'fencing_protect_by_column_sql', 'fencing_unprotect_sql', 'fencing_protect_all_sql', 'fencing_plan_upgrade', 'fencing_upgrade_sql') having count(*) = 63
+//
+select version from fencing_settings where version between 5 and 6 and schema_version >= 6
+//
+select count(*) from (select routine_name as name from information_schema.routines
+  where routine_schema = database() and routine_name in ('fencing_plan_triggers', 'fencing_plan_locks') and routine_comment = '') r having count(*) = 0
+//
+/*M! begin not atomic
+  declare v_plan longtext default '[]';
+  declare v_orphaned boolean default false;
+  declare continue handler for 1449 set v_orphaned = true;
+  call fencing_plan_locks('', v_plan);
+*/ select count(*) /*M! from information_schema.routines
+  where routine_schema = database() and routine_name in ('fencing_settings', 'fencing_fence', 'fencing_prefix', 'fencing_history', 'fencing_fences', 'fencing_same_issuer', 'fencing_try_advance', 'fencing_count_ends', 'fencing_tag_claims', 'fencing_claim', 'fencing_require_transaction', 'fencing_advance', 'fencing_limit_transaction', 'fencing_leave', 'fencing_prepare', 'fencing_lease_at', 'fencing_lock', 'fencing_enter', 'fencing_join', 'fencing_start_locks', 'fencing_start', 'fencing_show', 'fencing_reset', 'fencing_allow_issuer', 'fencing_apply_floors', 'fencing_enable_floors_sql', 'fencing_add_prefix', 'fencing_begin_batch', 'fencing_prune', 'fencing_allow_issuer_under', 'fencing_judge', 'fencing_judge_update', 'fencing_maintain', 'fencing_judge_unless_maintained', 'fencing_check', 'fencing_maintain_event', 'fencing_admit', 'fencing_admit_holder', 'fencing_admit_or_interrupt', 'fencing_protection', 'fencing_protected', 'fencing_programs', 'fencing_nested_programs', 'fencing_handled', 'fencing_read_triggers', 'fencing_record', 'fencing_write_trigger', 'fencing_plan_table', 'fencing_plan_triggers', 'fencing_plan_locks', 'fencing_plan_sql', 'fencing_quote_column', 'fencing_unprotect', 'fencing_make_triggers', 'fencing_protect', 'fencing_protect_by_column', 'fencing_trigger_sql', 'fencing_protect_sql', 'fencing_protect_by_column_sql', 'fencing_unprotect_sql', 'fencing_protect_all_sql', 'fencing_plan_upgrade', 'fencing_upgrade_sql') and not v_orphaned
+  having count(distinct definer) = 1;
+end */
+//
