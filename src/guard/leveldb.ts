@@ -10,7 +10,7 @@ import { encodeUtf8 } from '../base/utf8.js';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
 import { finished } from './core/finished.js';
 import { Mutex } from './core/mutex.js';
-import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from './core/fenced.js';
+import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
 import { openHandle, RUN } from './core/open.js';
@@ -161,7 +161,7 @@ export function levelFence<K, V>(
       stop();
       return workTimeoutError(leases, limitMs, 'nothing was written');
     });
-    if (rules.readOnly && operations.length > 0) throw sharedLeaseError();
+    if (rules.readOnly && operations.length > 0) throw new SharedLeaseError();
     return { value, operations };
   };
 

@@ -18,6 +18,7 @@ import fencepost
 def test_a_block_holds_renews_and_releases(client, other, domain):
     with client.lease(domain, ttl=6, metadata={"job": "über"}) as lease:
         assert (lease.domain, lease.ttl, lease.holder, lease.issuer) == (domain, 6, "client", "fencepost:test")
+        assert lease.cluster == "test"
         assert 0 < lease.remaining() <= 6 * 0.97
         info = other.get(domain).lease
         assert (info.token, info.holder, info.metadata) == (lease.token, "client", {"job": "über"})

@@ -3,7 +3,7 @@ import { codesOf } from '../../base/error-codes.js';
 import { serializable } from '../../base/json.js';
 import { checkExecuted, RECIPES, type TransactionWork, warnAfterCommit } from './adapter.js';
 import { issuerOf } from './fence.js';
-import { type FencedCall, FencedCalls, sharedLeaseError } from './fenced.js';
+import { type FencedCall, FencedCalls, SharedLeaseError } from './fenced.js';
 import { finished } from './finished.js';
 import { checkReached } from './moved-back.js';
 import { checkNotNested, holding } from './nesting.js';
@@ -213,6 +213,6 @@ class Operation<Tx, T> {
     const { deadline } = this.#progress;
     if (deadline === undefined || cause instanceof WorkTimeoutError) return cause;
     if (performance.now() >= deadline) return limitError(this.#limitMs, { cause });
-    return this.#call.readOnly && codesOf(cause).has(READ_ONLY) ? sharedLeaseError({ cause }) : cause;
+    return this.#call.readOnly && codesOf(cause).has(READ_ONLY) ? new SharedLeaseError({ cause }) : cause;
   }
 }

@@ -131,9 +131,15 @@ function shortestTtl(leases: readonly object[]): number | undefined {
   return ttls.length === 0 ? undefined : Math.ceil(Math.min(...ttls));
 }
 
-/** Returns the error for a write under shared leases. */
-export function sharedLeaseError(options?: ErrorOptions): TypeError {
-  return new TypeError('the lease is shared, so its work may only read. Acquire an exclusive lease to write', options);
+/** The error for a write under shared leases. Programs know it as a plain TypeError. */
+export class SharedLeaseError extends TypeError {
+  static {
+    brandError(this, 'SharedLeaseError');
+  }
+
+  constructor(options?: ErrorOptions) {
+    super('the lease is shared, so its work may only read. Acquire an exclusive lease to write', options);
+  }
 }
 
 /** Turns the result of `fenced` into an outcome, for `applied`. Rejects with any error that stands for no outcome. */

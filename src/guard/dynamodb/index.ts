@@ -16,7 +16,7 @@
 import { randomUUID } from 'node:crypto';
 import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { finished } from '../core/finished.js';
-import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from '../core/fenced.js';
+import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
 import { openHandle, RUN } from '../core/open.js';
@@ -175,7 +175,7 @@ export function dynamoFence<W extends DynamoWrite>(
     rules: Rules,
   ): Promise<Outcome<T>> => {
     const { value, writes } = await collectWrites(table, work);
-    if (rules.readOnly && writes.length > 0) throw sharedLeaseError();
+    if (rules.readOnly && writes.length > 0) throw new SharedLeaseError();
     // Assume that each fence already matches its lease, which is the common case. If one differs, the cancelled
     // transaction returns the stored fence.
     const seen = new Map(leases.map((lease) => [lease.domain, fenceOf(lease) as Fence | undefined]));

@@ -16,7 +16,7 @@ export { fencingMetadata } from './metadata.js';
 export type { IncomingMetadata } from './metadata.js';
 export { grpcFencing } from './server.js';
 export type { GrpcCall, GrpcFencing, GrpcFencingOptions, UnaryCallback } from './server.js';
-export { GrpcRefusalError, outcomeFrom } from './status.js';
+export { callErrorOf, GrpcRefusalError, outcomeFrom } from './status.js';
 export type { GrpcError } from './status.js';
 export type { GuardEvent } from '../core/observer.js';
 export type { FenceReader } from '../core/request-leases.js';

@@ -2,6 +2,7 @@
 import { Metadata } from '@grpc/grpc-js';
 import { type LeaseField, type RequestField, requestValues } from '../core/request-leases.js';
 import type { LeaseInput } from '../core/types.js';
+import { parseStringList } from '../http/headers.js';
 
 /** The trailer with which a service confirms that a guard applied the call. */
 export const OUTCOME_KEY = 'fencing-outcome';
@@ -47,12 +48,17 @@ export interface IncomingMetadata {
   get(key: string): readonly (string | Uint8Array)[];
 }
 
-/** Extracts the fencing keys of a call with their values. */
+/** Extracts the fencing keys of a call with their values. They may all be quoted, as the HTTP headers are. */
 export function fieldsOf(metadata: IncomingMetadata): Record<LeaseField, RequestField> {
+  // A plain cluster name may begin with a quote, but a plain token cannot.
+  const isQuoted = String(metadata.get(keyOf('token'))[0]).startsWith('"');
   const field = (fact: LeaseField): RequestField => {
-    const values = metadata.get(keyOf(fact)).flatMap((value) => String(value).split(','));
-    const trimmed = values.map((value) => value.trim());
-    return { name: keyOf(fact), values: values.length === 0 ? undefined : trimmed, problem: undefined };
+    const name = keyOf(fact);
+    const entries = metadata.get(name);
+    if (entries.length === 0) return { name, values: undefined, problem: undefined };
+    const text = entries.map(String).join(',');
+    const values = isQuoted ? parseStringList(text) : text.split(',').map((value) => value.trim());
+    return { name, values, problem: values === undefined ? 'must be in double quotes, as fencing-token is' : undefined };
   };
   return {
     domain: field('domain'),

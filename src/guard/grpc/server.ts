@@ -4,7 +4,7 @@ import { type GuardEvent, observerOf } from '../core/observer.js';
 import { type FenceReader, checkRequestLeases } from '../core/request-leases.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { EARLIER_KEY, fieldsOf, type IncomingMetadata, OUTCOME_KEY } from './metadata.js';
-import { refusalError } from './status.js';
+import { callErrorOf, refusalError } from './status.js';
 
 /** The part of a server call that this module reads. Every grpc-js call, unary or streaming, implements it. */
 export interface GrpcCall {
@@ -40,7 +40,7 @@ export interface GrpcFencing<C> {
   /**
    * Wraps `work` as a unary grpc-js handler. `work` must pass the leases to a guard's `run` and return the outcome. An
    * `applied` outcome sends its value as the response, and any other outcome ends the call with an error status. If
-   * `work` throws, the call ends with that error.
+   * `work` throws, the call ends with that error. A write under a shared lease ends it with FAILED_PRECONDITION.
    */
   unary<T>(
     work: (call: C, leases: readonly FencedLease[]) => Promise<Outcome<T>> | Outcome<T>,
@@ -91,7 +91,7 @@ export function grpcFencing<C extends GrpcCall = GrpcCall>(options: GrpcFencingO
             callback(null, value, trailers);
           },
           (error: unknown) => {
-            callback(error instanceof Error ? error : new Error(String(error)));
+            callback(callErrorOf(error));
           },
         );
       };

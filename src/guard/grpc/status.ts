@@ -4,6 +4,7 @@ import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import { decode, encode } from '../../wire/codec/message.js';
 import { ErrorInfo, Status } from '../../wire/generated/google.js';
+import { SharedLeaseError } from '../core/fenced.js';
 import type { LeaseMalformed, LeaseRequired } from '../core/request-leases.js';
 import type { LeaseInput, Missing, Rejected, Retry, Stale } from '../core/types.js';
 import type { IncomingMetadata } from './metadata.js';
@@ -66,6 +67,20 @@ export function refusalError(refusal: GrpcRefusal, leases: readonly LeaseInput[]
     ...(refusal.status === 'required' ? { required: refusal.domains.join(',') } : {}),
     ...(refusal.status === 'retry' ? { attempts: refusal.attempts.toString() } : {}),
   };
+  return statusError(code, reason, message, infoMetadata);
+}
+
+/**
+ * Returns the error with which a streaming handler ends its call after `error` was thrown. A write under a shared lease
+ * becomes FAILED_PRECONDITION, and any other error stays as it is. Unary handlers need not call this.
+ */
+export function callErrorOf(error: unknown): Error {
+  if (error instanceof SharedLeaseError)
+    return statusError(status.FAILED_PRECONDITION, 'FENCING_LEASE_SHARED', error.message, {});
+  return error instanceof Error ? error : new Error(String(error));
+}
+
+function statusError(code: number, reason: string, message: string, infoMetadata: Readonly<Record<string, string>>): GrpcRefusalError {
   const value = encode(ErrorInfo, { reason, domain: DOMAIN, metadata: Object.entries(infoMetadata) });
   const metadata = new Metadata();
   metadata.set(DETAILS, encode(Status, { code, message, details: [{ typeUrl: ERROR_INFO, value }] }));

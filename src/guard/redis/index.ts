@@ -17,7 +17,7 @@
 import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
-import { afterRaise, type FencedCall, FencedCalls, type Rules, sharedLeaseError } from '../core/fenced.js';
+import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from '../core/fenced.js';
 import { FenceMovedBackError } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
@@ -356,7 +356,7 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
         ),
       );
     } catch (cause) {
-      throw isForbiddenWrite(cause) ? sharedLeaseError({ cause }) : cause;
+      throw isForbiddenWrite(cause) ? new SharedLeaseError({ cause }) : cause;
     }
   };
 

@@ -1,6 +1,6 @@
 /** The objects of a domain within one run of the S3 guard. */
 import type { Readable } from 'node:stream';
-import { sharedLeaseError } from '../core/fenced.js';
+import { SharedLeaseError } from '../core/fenced.js';
 import { finished } from '../core/finished.js';
 import type { Bucket } from './bucket.js';
 import { isStream, Source } from './source.js';
@@ -88,7 +88,7 @@ export class Objects {
         get: (name) => this.#get(name, (key) => this.#bucket.object(key)),
         getStream: (name) => this.#getStream(name),
         put: (name, body) => {
-          if (readOnly) throw sharedLeaseError();
+          if (readOnly) throw new SharedLeaseError();
           const uploads = this.#uploads.size;
           const put = this.#put(name, body, isRepeated);
           // Prevent an unhandled rejection. An upload that has started is awaited below, even if not by the work.
@@ -96,7 +96,7 @@ export class Objects {
           return put;
         },
         delete: (name) => {
-          if (readOnly) throw sharedLeaseError();
+          if (readOnly) throw new SharedLeaseError();
           this.#usable().current.delete(name);
         },
       });

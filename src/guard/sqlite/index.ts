@@ -13,7 +13,7 @@
  */
 import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
 import { finished } from '../core/finished.js';
-import { FencedCalls, type Rules, sharedLeaseError, valueOf } from '../core/fenced.js';
+import { FencedCalls, type Rules, SharedLeaseError, valueOf } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { RUN, AFTER_OPEN, withHandle } from '../core/open.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
@@ -201,7 +201,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
       try {
         return valueOf(call, run(given, work, call));
       } catch (cause) {
-        throw String(cause).includes('readonly database') ? sharedLeaseError({ cause }) : cause;
+        throw String(cause).includes('readonly database') ? new SharedLeaseError({ cause }) : cause;
       } finally {
         db.exec('pragma query_only = off');
       }

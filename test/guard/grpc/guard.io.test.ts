@@ -8,6 +8,8 @@ import {
   type Outcome,
   outcomeFrom,
 } from '../../../src/guard/grpc/index.js';
+import { SharedLeaseError } from '../../../src/guard/core/fenced.js';
+import { fencingHeaders } from '../../../src/guard/http/headers.js';
 import { memoryFence } from '../../../src/guard/memory.js';
 import type { Listening } from '../http/frameworks.js';
 import { GrpcCaller, startGrpc } from './service.js';
@@ -60,6 +62,21 @@ afterEach(async () => {
 });
 
 describe('a service', () => {
+  it('accepts the quoted values of the HTTP headers, but no mixture', async () => {
+    const metadata = new Metadata();
+    for (const [name, value] of Object.entries(fencingHeaders(LEASE))) metadata.set(name, value);
+    expect((await caller.rawCall('/?domain=a', metadata)).error).toBeNull();
+    metadata.set('fencing-cluster', 'prod');
+    expect((await caller.rawCall('/?domain=a', metadata)).error?.details).toMatch(/fencing-cluster must be in double/);
+    await caller.call({ ...LEASE, cluster: '"prod"' }, '/?domain=a');
+    expect(handled).toMatchObject([[LEASE], [{ cluster: '"prod"' }]]);
+  });
+
+  it('returns FAILED_PRECONDITION for a write under a shared lease', async () => {
+    handle = () => Promise.reject(new SharedLeaseError());
+    await expect(caller.call(LEASE, '/?domain=a')).rejects.toThrow(/FAILED_PRECONDITION: the lease is shared/);
+  });
+
   it('returns INVALID_ARGUMENT when a required lease is missing', async () => {
     const { error } = await caller.rawCall('/?domain=a', new Metadata());
     expect(error).toMatchObject({

@@ -54,6 +54,11 @@ class BaseLease:
         return self._holding.info.holder
 
     @property
+    def cluster(self) -> str:
+        """The name of the cluster that granted the lease."""
+        return self._holding.cluster
+
+    @property
     def issuer(self) -> str:
         """The source of the token as guards store it: `fencepost:` followed by the cluster's name."""
         return f"fencepost:{self._holding.cluster}"
