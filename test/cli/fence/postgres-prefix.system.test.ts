@@ -1,4 +1,5 @@
 /** Tests `fence prune` and `fence allow-issuer` on PostgreSQL. The seeded histories run prunes beside holders. */
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase, refused } from '../../guard/postgres/database.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
@@ -68,6 +69,15 @@ describe.each(POSTGRES)('$name', (kind) => {
         await advance(domain, 20, 'staging');
       }
       await advance('other', 20);
+    });
+
+    it('follow a moved prefix after a prune, with the command of the manual', async () => {
+      await advance('orders/old', 9);
+      await command('prune orders/ --older-than 0s');
+      const manual = readFileSync('docs/operations/sizing.md', 'utf8');
+      await command(/fencepost fence (allow-issuer .*) --note/.exec(manual)?.[1] ?? '');
+      await refused(advance('orders/new', 20), 'FT003');
+      await advance('orders/new', 20, 'west');
     });
 
     it('can be changed only by the owner', async () => {
