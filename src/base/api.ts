@@ -9,6 +9,7 @@ import type { Domain, DirectoryId, Incarnation, NodeId, RequestId } from './ids.
 import type { LeaseOptions } from './lease-options.js';
 import type { LifelineAnswer, LifelineCall, LifelineStatus } from './lifeline.js';
 import type { DomainDetails, ListQuery, ListScan } from './list-query.js';
+import type { LimitCheckView } from './missed-work.js';
 import type { Revision } from './revision.js';
 import type {
   ChangeSemaphoreAnswer,
@@ -188,6 +189,8 @@ export interface GetStatusCall {
   readonly includeWarnings?: boolean;
   /** Also returns `initRun`. */
   readonly includeInitRun?: boolean;
+  /** Also returns the limit checks. */
+  readonly includeLimitChecks?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -372,6 +375,8 @@ export interface GetStatusAnswer {
   readonly alarms: readonly string[];
   /** The node's warnings, if `includeWarnings` was set. Absent or empty if there are none or the server is older. */
   readonly warnings?: readonly NodeWarning[];
+  /** The limits of the monitored domains that the caller may read, if `includeLimitChecks` was set. */
+  readonly limitChecks?: readonly LimitCheckView[];
   /**
    * The limits at `appliedRevision`. Undefined before the node has bootstrapped or joined a cluster, and if the server
    * is older than this field.

@@ -1,5 +1,5 @@
 import { Registry } from 'prom-client';
-import type { GetStatusAnswer } from '../base/api.js';
+import type { GetStatusAnswer, GetStatusCall } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import { committedMembers } from '../raft/replacement.js';
@@ -54,6 +54,7 @@ interface Attached {
   readonly domains: MonitoredDomains;
 }
 
+const WHOLE_STATUS: GetStatusCall = { type: 'getStatus', includeWarnings: true, includeLimitChecks: true };
 const OK: Page = { status: 200, body: 'ok\n' };
 
 /**
@@ -196,14 +197,15 @@ export class Monitor {
     comparison.start();
   }
 
-  /** Adds the warnings, and the state of the node's files and of the comparison, to the replica's status. */
-  completeStatus(status: GetStatusAnswer, withWarnings = true): GetStatusAnswer {
+  /** Adds what `call` asks for, and the state of the node's files and of the comparison, to the replica's status. */
+  completeStatus(status: GetStatusAnswer, call = WHOLE_STATUS): GetStatusAnswer {
     const { alarms = [], accessDigest = 'none', initRun } = this.#view();
     const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
     return {
       ...status,
       alarms: [...status.alarms, ...alarms, ...unchecked],
-      ...(withWarnings && { warnings: this.warnings.current }),
+      ...(call.includeWarnings === true && { warnings: this.warnings.current }),
+      ...(call.includeLimitChecks === true && { limitChecks: this.#attached?.domains.checks() ?? [] }),
       accessDigest,
       ...(initRun !== undefined && { initRun }),
     };

@@ -155,7 +155,7 @@ export class Node {
           return state !== undefined && findRequest(state, request)?.type === 'waiting';
         },
         waitingFor: () => this.#waitingFor,
-        completeStatus: (status, withWarnings) => this.#monitor.completeStatus(status, withWarnings),
+        completeStatus: (status, call) => this.#monitor.completeStatus(status, call),
       },
       (error) => {
         if (error instanceof AssertionFailed) this.#end({ type: 'defect', error });

@@ -8,6 +8,7 @@ import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/optio
 import { EXIT } from '../io.js';
 import { printableJson } from '../output/printable.js';
 import { initRunWarnings } from './init-runs.js';
+import { missedWorkField, printMissedWork } from './missed-work.js';
 import { ownCertificateWarnings } from './own-certificates.js';
 import { toned } from '../output/table.js';
 import {
@@ -34,7 +35,7 @@ export const spec: CommandSpec = {
     { flag: 'wait-ms', value: 'MS', about: 'wait up to this long for the cluster to become healthy (default 0)' },
     ...CLUSTER_OPTIONS,
   ],
-  notes: 'Checks all members, even through one endpoint, and prints one line for each problem.',
+  notes: 'Checks all members, even through one endpoint, and prints one line for each problem. It also lists each\nexceeded limit of the setting monitoredDomains. Such missed work does not change the exit code.',
   exitCodes:
     'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an\nalarm, or the access files differ; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
   async run(input, io) {
@@ -50,11 +51,12 @@ export const spec: CommandSpec = {
       ...initRunWarnings(status, connection.tls),
     ];
     const healthy = problems.length === 0;
-    if (input.has('json')) io.out(printableJson({ healthy, leader: leader ?? null, problems, warnings }));
+    if (input.has('json')) io.out(printableJson({ healthy, leader: leader ?? null, problems, warnings, ...missedWorkField(status) }));
     else {
       const verdict = healthy ? `healthy: every member is up, no alarm is set, and ${leader ?? ''} leads` : 'unhealthy';
       io.out(toned(verdict, healthy ? 'good' : 'bad', io.colour));
       for (const problem of problems) io.out(toned(problem, 'bad', io.colour));
+      printMissedWork(status, io);
       for (const warning of warnings) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
     }
     if (leader === undefined) return EXIT.failed;

@@ -5,6 +5,7 @@ import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { printableJson } from '../output/printable.js';
+import { missedWorkField, printMissedWork } from './missed-work.js';
 import { ownCertificateWarnings } from './own-certificates.js';
 import { type Cell, pairs, table, toned } from '../output/table.js';
 import {
@@ -76,6 +77,7 @@ function show(status: ClusterStatus, leader: NodeId | undefined, warnings: reado
     ...(leader === undefined ? [noLeader(status)] : []),
   ];
   for (const line of problems) io.out(toned(line, 'bad', io.colour));
+  printMissedWork(status, io);
   for (const warning of warnings) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
   for (const peer of relayed)
     if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
@@ -151,6 +153,7 @@ function asJson({ nodes, relayed }: ClusterStatus, leader: NodeId | undefined): 
         : { node: peer.node, ...(peer.type === 'failed' ? { error: peer.error } : { unsupported: true }) }),
     })),
     members: membersAsJson(membersOf(nodes, relayed)),
+    ...missedWorkField({ nodes, relayed }),
   };
 }
 

@@ -22,6 +22,8 @@ export interface ClusterStatus {
   readonly relayed: readonly RelayedStatus[];
 }
 
+const WHOLE_STATUS: GetStatusCall = { type: 'getStatus', includeWarnings: true, includeInitRun: true, includeLimitChecks: true };
+
 /** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */
 export function leaderOf(nodes: readonly NodeStatus[]): NodeId | undefined {
   let best: GetStatusAnswer | undefined;
@@ -38,12 +40,7 @@ export async function queryCluster(cluster: Cluster): Promise<ClusterStatus> {
   const relay = nodes.find((node) => 'answered' in node && node.answered.answer === best);
   if (relay === undefined || best === undefined || best.members.every(({ node }) => responding.has(node)))
     return { nodes, relayed: [] };
-  const all = await queryStatus(cluster, relay.endpoint, {
-    type: 'getStatus',
-    allMembers: true,
-    includeWarnings: true,
-    includeInitRun: true,
-  });
+  const all = await queryStatus(cluster, relay.endpoint, { ...WHOLE_STATUS, allMembers: true });
   if ('error' in all) return { nodes: nodes.map((node) => (node === relay ? all : node)), relayed: [] };
   const peers = (all.answered.answer.peers ?? []).filter(({ node }) => !responding.has(node));
   return { nodes, relayed: peers.map((peer) => ({ ...peer, via: best.node })) };
@@ -58,7 +55,7 @@ export function queryEndpoints(cluster: Cluster): Promise<NodeStatus[]> {
 export async function queryStatus(
   cluster: Cluster,
   endpoint: string,
-  call: GetStatusCall = { type: 'getStatus', includeWarnings: true, includeInitRun: true },
+  call: GetStatusCall = WHOLE_STATUS,
 ): Promise<NodeStatus> {
   try {
     return { endpoint, answered: await cluster.ask(endpoint, call) };

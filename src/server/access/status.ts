@@ -1,5 +1,5 @@
 /** Decides what a principal sees of a node's status. */
-import type { GetStatusAnswer, NodeWarning } from '../../base/api.js';
+import type { GetStatusAnswer, GetStatusCall, NodeWarning } from '../../base/api.js';
 import { type Policy, rolesOf } from './policy.js';
 
 /** The alert rules warn equally early, about tokens and about certificates. */
@@ -18,7 +18,7 @@ export function expiryWarnings({ tokens }: Policy, only?: string): string[] {
     );
 }
 
-/** Adds the caller to `status`, and removes the prefixes and warnings of other teams. */
+/** Adds the caller to `status`, and removes the prefixes, domains and warnings of other teams. */
 export function statusFor(policy: Policy, principal: string, status: GetStatusAnswer): GetStatusAnswer {
   // The principal may have been removed while its call was in flight.
   const { operator = false, holder = [], reader = [] } = rolesOf(policy, principal) ?? {};
@@ -26,45 +26,40 @@ export function statusFor(policy: Policy, principal: string, status: GetStatusAn
   const readablePrefixes = granted.filter((own) => !granted.some((other) => other !== own && own.startsWith(other)));
   const shown = filterWarnings(status, ({ principal: about = '' }) => operator || about === '' || about === principal);
   return {
-    ...(granted.includes('') ? shown : restricted(shown, readablePrefixes)),
+    ...(granted.includes('') ? shown : changeEachNode(shown, (own) => restricted(own, readablePrefixes))),
     caller: { principal, readablePrefixes, warnings: expiryWarnings(policy, operator ? undefined : principal) },
   };
 }
 
-/** Keeps only the warnings that pass `keep`, in `status` and in its peers. */
-export function filterWarnings(status: GetStatusAnswer, keep: (warning: NodeWarning) => boolean): GetStatusAnswer {
-  const { warnings, peers } = status;
-  return {
-    ...status,
-    ...(warnings && { warnings: warnings.filter(keep) }),
-    ...(peers && {
-      peers: peers.map((peer) =>
-        peer.type === 'answered' ? { ...peer, status: filterWarnings(peer.status, keep) } : peer,
-      ),
-    }),
-  };
+/** Removes the parts that `call` did not ask for, because a strict JSON client of an earlier release rejects them. */
+export function requestedParts(status: GetStatusAnswer, call: GetStatusCall): GetStatusAnswer {
+  return changeEachNode(status, ({ warnings, initRun, limitChecks, ...rest }) => ({
+    ...rest,
+    ...(call.includeWarnings === true && warnings && { warnings }),
+    ...(call.includeInitRun === true && initRun !== undefined && { initRun }),
+    ...(call.includeLimitChecks === true && limitChecks && { limitChecks }),
+  }));
 }
 
-/** Removes `initRun` from `status` and its peers, for a caller that may not know the field. */
-export function withoutInitRun(status: GetStatusAnswer): GetStatusAnswer {
-  const peers = status.peers?.map((peer) =>
-    peer.type === 'answered' ? { ...peer, status: withoutInitRun(peer.status) } : peer,
-  );
-  return { ...status, initRun: undefined, ...(peers && { peers }) };
+/** Applies `change` to `status`, and to the status of each peer in it. */
+function changeEachNode(status: GetStatusAnswer, change: (own: GetStatusAnswer) => GetStatusAnswer): GetStatusAnswer {
+  const peers = status.peers?.map((peer) => (peer.type === 'answered' ? { ...peer, status: change(peer.status) } : peer));
+  return { ...change(status), ...(peers && { peers }) };
+}
+
+function filterWarnings(status: GetStatusAnswer, keep: (warning: NodeWarning) => boolean): GetStatusAnswer {
+  return changeEachNode(status, (own) => ({ ...own, ...(own.warnings && { warnings: own.warnings.filter(keep) }) }));
 }
 
 function restricted(status: GetStatusAnswer, readable: readonly string[]): GetStatusAnswer {
-  const { limits, alarms, peers } = status;
+  const { limits, alarms, limitChecks } = status;
   // A quota on the start of a readable prefix limits the caller too, and reveals no name.
   const applies = (prefix: string): boolean => readable.some((own) => prefix.startsWith(own) || own.startsWith(prefix));
+  const mayRead = (domain: string): boolean => readable.some((own) => domain.startsWith(own));
   return {
     ...status,
     alarms: alarms.map((alarm) => alarm.replace(QUOTAS_IN_ALARM, '')),
     limits: limits && { ...limits, prefixQuotas: limits.prefixQuotas.filter(({ prefix }) => applies(prefix)) },
-    ...(peers && {
-      peers: peers.map((peer) =>
-        peer.type === 'answered' ? { ...peer, status: restricted(peer.status, readable) } : peer,
-      ),
-    }),
+    ...(limitChecks && { limitChecks: limitChecks.filter(({ domain }) => mayRead(domain)) }),
   };
 }

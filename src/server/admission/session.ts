@@ -1,6 +1,6 @@
 /** The steps between a decoded request and its response. Unary calls, streams and pipelined operations share them. */
 import { randomUUID } from 'node:crypto';
-import type { Answer, Call, GetStatusAnswer, Header } from '../../base/api.js';
+import type { Answer, Call, GetStatusAnswer, GetStatusCall, Header } from '../../base/api.js';
 import { violation } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { NodeId, RequestId } from '../../base/ids.js';
@@ -12,7 +12,7 @@ import type { WireRequest } from '../../wire/public/messages.js';
 import { type AccessControl, isLongPoll } from '../access/access-control.js';
 import type { Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';
-import { filterWarnings, withoutInitRun } from '../access/status.js';
+import { requestedParts } from '../access/status.js';
 import type { CallAccount } from './account.js';
 import type { CallTable } from './call-table.js';
 import type { IncomingCall, ResultReceiver } from './call.js';
@@ -38,7 +38,7 @@ export interface HandlerContext {
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster, one line each. */
   readonly waitingFor: () => readonly string[];
   /** Adds what the node knows outside its replica. */
-  readonly completeStatus: (status: GetStatusAnswer, withWarnings: boolean) => GetStatusAnswer;
+  readonly completeStatus: (status: GetStatusAnswer, call: GetStatusCall) => GetStatusAnswer;
 }
 
 /** A result that a client may see. */
@@ -157,12 +157,9 @@ export class Session {
   /** Builds a unary response. A status shows only what this caller may see. */
   responseOf(call: Call, header: Header, answer: Answer): PublicResponse {
     const { access, completeStatus, version } = this.#context;
-    if (answer.type !== 'getStatus') return { header: this.headerFor(header), answer, version };
-    // A strict JSON client of an earlier release would reject the warnings, including those of the peers.
-    const withWarnings = call.type === 'getStatus' && call.includeWarnings === true;
-    const status = filterWarnings(completeStatus(answer, withWarnings), () => withWarnings);
-    const withInitRun = call.type === 'getStatus' && call.includeInitRun === true;
-    const shown = access.statusFor(this.#identity, withInitRun ? status : withoutInitRun(status));
+    if (call.type !== 'getStatus' || answer.type !== 'getStatus') return { header: this.headerFor(header), answer, version };
+    const status = requestedParts(completeStatus(answer, call), call);
+    const shown = access.statusFor(this.#identity, status);
     return { header: this.headerFor(header), answer: shown, version };
   }
 

@@ -128,6 +128,7 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
         ...(request.message.allMembers && { allMembers: true }),
         ...(request.message.includeWarnings && { includeWarnings: true }),
         ...(request.message.includeInitRun && { includeInitRun: true }),
+        ...(request.message.includeLimitChecks && { includeLimitChecks: true }),
       };
     case 'getHistory':
       return parseHistory(request.message, problems);

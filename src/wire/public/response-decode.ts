@@ -18,6 +18,7 @@ import type {
   MemberView,
   PeerStatus,
 } from '../../base/api.js';
+import type { LimitCheckView } from '../../base/missed-work.js';
 import type { LifelineStatus } from '../../base/lifeline.js';
 import { unreachable } from '../../base/assert.js';
 import { domainProblem, leasedDomainProblem } from '../../base/domain.js';
@@ -284,6 +285,7 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
       members: message.members.map(readMember),
       alarms: message.alarms,
       ...(message.warnings.length > 0 && { warnings: message.warnings }),
+      ...(message.limitChecks.length > 0 && { limitChecks: message.limitChecks.map(readLimitCheck) }),
       limits: message.limits,
       ...(message.clusterVersion > 0 && {
         clusterVersion: { current: message.clusterVersion, max: message.maxClusterVersion },
@@ -295,6 +297,10 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
     },
     version: message.version,
   };
+}
+
+function readLimitCheck(check: v1.LimitCheck): LimitCheckView {
+  return { ...check, limitMs: integer('limitMs', check.limitMs), ageMs: integer('ageMs', check.ageMs) };
 }
 
 function readPeer({ nodeId, status, error, unsupported }: v1.PeerStatus): PeerStatus {

@@ -216,3 +216,31 @@ describe('member can-stop', () => {
     expect((await run('member can-stop n1')).code).toBe(3);
   });
 });
+
+describe('missed work', () => {
+  const check = (domain: string, verdict: string, limit = 'every') => ({ domain, limit, limitMs: 5_000, ageMs: 9_000, verdict });
+  const follower = [check('skewed', 'exceeded'), check('ran', 'met'), check('late', 'exceeded'), check('restored', 'pending')];
+  const leader = [
+    ...['ran', 'restored', 'late'].map((domain) => check(domain, 'unknown')),
+    check('skewed', 'met'),
+    check('hung', 'exceeded', 'hold'),
+  ];
+  const replies = through([up('n2', { limitChecks: leader }), up('n3')], status('n1', { limitChecks: follower }));
+
+  it.each(['status', 'health'])('is listed once by %s, which still exits with 0', async (command) => {
+    const { code, out } = await run(`${command} --endpoints a:1`, replies);
+    expect(out.match(/^(missed work|warning): .*/gm)).toEqual([
+      'missed work: late is overdue: nobody has acquired it for 9s, and its limit is 5s; see fencepost history late',
+      'missed work: hung is held too long: its lease is 9s old, and its limit is 5s; see fencepost get hung',
+      expect.stringContaining('warning: restored has an unknown last run: none is on record'),
+    ]);
+    expect(code).toBe(0);
+  });
+
+  it('is a field of the JSON only if a node has checked a limit', async () => {
+    const json = async (given: Replies): Promise<unknown> => JSON.parse((await run('health --json --endpoints a:1', given)).out);
+    const missedWork = [check('late', 'exceeded'), check('hung', 'exceeded', 'hold'), check('restored', 'unknown')];
+    expect(await json(replies)).toMatchObject({ healthy: true, missedWork });
+    expect(await json(through([up('n2'), up('n3')]))).not.toHaveProperty('missedWork');
+  });
+});
