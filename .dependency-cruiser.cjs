@@ -12,7 +12,7 @@ const PURE = '^src/(base|raft|lease|replica|bootstrap)/';
 const SERVICES = 'backup|credentials|history|monitoring';
 const BELOW_SERVICES = 'config|log|server|storage|transport|wire|bootstrap|replica|raft|lease|base';
 const GRPC_FOR_CLIENTS = 'grpc-internals/(?!resolver|server-streams)';
-const BROWSER = '^src/(dashboard/|base/(group|domain|list-query)[.]ts)';
+const BROWSER = '^src/(dashboard/|base/(group|domain|list-query|missed-work)[.]ts)';
 
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {

@@ -11,7 +11,9 @@ import { renderDomain } from './views/domain.js';
 import { renderFeed } from './views/feed.js';
 import { renderGroup } from './views/group.js';
 import { renderLeases } from './views/leases.js';
+import { renderMissedWork } from './views/missed-work.js';
 import { sentence, userText } from './views/parts.js';
+import { fillWhoHeld, submitWhoHeld } from './views/who-held.js';
 
 /** The page is drawn at most this often, however many events arrive. */
 const DRAW_EVERY_MS = 100;
@@ -67,6 +69,7 @@ function draw(): void {
   byId('sign-in').hidden = true;
   renderCluster(session.cluster, session.deadlocks.domains.length > 0);
   renderDeadlocks(session);
+  renderMissedWork(session);
   if (status !== undefined && activity !== undefined) renderCharts(status.nodeId, activity);
   renderDomain(session);
   renderGroup(session);
@@ -82,6 +85,7 @@ function followUrl(): void {
   heldBy.value = route.principal ?? '';
   waiting.checked = route.waiting === true;
   sort.value = route.sort ?? '';
+  fillWhoHeld(route);
   session.navigate(route);
   if (route.domain === before) return;
   draw();
@@ -138,6 +142,10 @@ byId('sign-in').addEventListener('submit', (event) => {
   saveBearerToken(bearerToken);
   bearer.value = '';
   session = openSession();
+});
+byId('who-held').addEventListener('submit', (event) => {
+  event.preventDefault();
+  submitWhoHeld(session.route);
 });
 onClick('sign-out', () => {
   saveBearerToken(undefined);

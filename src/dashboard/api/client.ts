@@ -1,6 +1,6 @@
 /** The read-only calls of the JSON API, on the node that served the page. */
 import type { Activity } from '../../base/activity.js';
-import type { ListQuery } from '../generated/v1.js';
+import type { GetHistoryRequest, ListQuery } from '../generated/v1.js';
 import { encodeEnvelope, EnvelopeReader } from './envelopes.js';
 import type {
   Domain,
@@ -58,7 +58,7 @@ export class Api {
   }
 
   status(allMembers: boolean, signal: AbortSignal): Promise<Status> {
-    return this.#json('fencepost.v1.ClusterService/GetStatus', { allMembers, includeWarnings: true }, signal);
+    return this.#json('fencepost.v1.ClusterService/GetStatus', { allMembers, includeWarnings: true, includeLimitChecks: true }, signal);
   }
 
   activity(signal: AbortSignal): Promise<Activity> {
@@ -73,8 +73,8 @@ export class Api {
     return this.#json('fencepost.v1.ClusterService/ListSemaphores', { prefix, pageToken }, signal);
   }
 
-  history(domain: string, pageToken: string, signal: AbortSignal): Promise<HistoryResponse> {
-    return this.#json('fencepost.v1.ClusterService/GetHistory', { domain, pageToken }, signal);
+  history(request: GetHistoryRequest, signal: AbortSignal): Promise<HistoryResponse> {
+    return this.#json('fencepost.v1.ClusterService/GetHistory', request, signal);
   }
 
   async get(domain: string, freshness: Freshness, signal: AbortSignal): Promise<Domain> {

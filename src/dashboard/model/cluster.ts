@@ -1,8 +1,9 @@
 /** Polls the node's status and activity, and derives the cluster's health from them. */
 import type { Activity } from '../../base/activity.js';
+import { type LimitCheckView, missedWork } from '../../base/missed-work.js';
 import { type Api, ApiError, isDenial } from '../api/client.js';
 import type { Freshness, Status } from '../api/types.js';
-import type { Label } from './format.js';
+import { type Label, timeOf } from './format.js';
 import type { Loop } from './task.js';
 
 const POLL_MS = 2_000;
@@ -73,10 +74,22 @@ export function alarmsOf(status: Status): Notice[] {
   ];
 }
 
+function missedWorkOf(status: Status): LimitCheckView[] {
+  const nodes = statusesOf(status).map(({ role, limitChecks = [] }) => ({
+    isLeader: role === 'ROLE_LEADER',
+    checks: limitChecks.map(({ domain = '', limit = '', limitMs = '0', ageMs = '0', verdict = '' }) => ({
+      domain, limit, limitMs: Number(limitMs), ageMs: Number(ageMs), verdict,
+    })),
+  }));
+  return missedWork(nodes);
+}
+
 /** The latest status and activity. They are kept when the node stops responding. */
 export class Cluster implements Loop {
   status: Status | undefined;
   activity: Activity | undefined;
+  /** The limits of monitored domains that are exceeded, and then those that cannot be decided. */
+  missedWork: readonly LimitCheckView[] = [];
   /** The browser's time at the last successful poll, in Unix milliseconds. */
   updatedAt: number | undefined;
   /** Why the last poll failed. It is empty if the node gave no response at all. */
@@ -93,6 +106,7 @@ export class Cluster implements Loop {
     const status = await this.#api.status(true, signal);
     this.activity = await this.#api.activity(signal);
     this.status = status;
+    this.missedWork = missedWorkOf(status);
     this.updatedAt = Date.now();
     this.problem = undefined;
     return leaderOf(status) === undefined ? RETRY_MS : POLL_MS;
@@ -105,6 +119,13 @@ export class Cluster implements Loop {
     }
     this.problem = error instanceof ApiError ? error.message : '';
     return RETRY_MS;
+  }
+
+  /** Whether a lease of this domain or slot, with this grant time, is older than its limit `hold`. */
+  isHeldTooLong(name: string, grantedAtUnixMs: string | undefined): boolean {
+    const [monitored] = name.split('#');
+    const ageMs = (this.activity?.nowUnixMs ?? 0) - (timeOf(grantedAtUnixMs) ?? Infinity);
+    return this.missedWork.some(({ domain, limit, limitMs }) => domain === monitored && limit === 'hold' && ageMs > limitMs);
   }
 
   /** The best consistency that the node can offer now. */

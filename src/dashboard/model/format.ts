@@ -23,15 +23,27 @@ export function duration(ms: number): string {
   return pair(Math.floor(seconds / 3_600), 24, 'd', 'h');
 }
 
-/** Formats the time of day in the browser's time zone. */
+/** Formats the time of day in the browser's time zone, such as `03:12:00 UTC+1`. */
 export function clock(unixMs: number): string {
-  return new Date(unixMs).toTimeString().slice(0, 8);
+  const date = new Date(unixMs);
+  return `${date.toTimeString().slice(0, 8)} ${zoneOf(date)}`;
+}
+
+/** An offset is unambiguous, whereas an abbreviation such as IST names several zones. */
+function zoneOf(date: Date): string {
+  const minutesEast = -date.getTimezoneOffset();
+  if (minutesEast === 0) return 'UTC';
+  const hours = Math.floor(Math.abs(minutesEast) / 60);
+  const minutes = Math.abs(minutesEast) % 60;
+  return `UTC${minutesEast > 0 ? '+' : '-'}${hours}${minutes === 0 ? '' : `:${minutes}`}`;
 }
 
 /** Like {@link clock}, but with the date unless it is today. */
 export function moment(unixMs: number): string {
-  const day = new Date(unixMs).toDateString();
-  return day === new Date().toDateString() ? clock(unixMs) : `${day.slice(4, 10)} ${clock(unixMs)}`;
+  const [date, today] = [new Date(unixMs), new Date()];
+  if (date.toDateString() === today.toDateString()) return clock(unixMs);
+  const year = date.getFullYear() === today.getFullYear() ? '' : ` ${date.getFullYear()}`;
+  return `${date.toDateString().slice(4, 10)}${year} ${clock(unixMs)}`;
 }
 
 /** Parses a time of the API. The API reports an unknown time as 0 or omits it. */

@@ -3,6 +3,7 @@ import type { Api } from '../api/client.js';
 import type { Tenure } from '../api/types.js';
 import type { HistoryGap } from '../generated/v1.js';
 import { endLabel, type Label } from './format.js';
+import { MINUTE_MS } from './local-time.js';
 import { type Problem, problemOf, REFRESH_MS } from './reads.js';
 import type { Loop } from './task.js';
 
@@ -30,6 +31,8 @@ export function tenureLabel(tenure: Tenure): Label {
 
 export class History implements Loop {
   readonly name: string;
+  /** If set, only the tenures during the minute from this time are read. In Unix milliseconds. */
+  readonly at: number | undefined;
   /** The live ones first, and then the latest end first. Undefined before the first response. */
   tenures: readonly Tenure[] | undefined;
   gaps: readonly HistoryGap[] = [];
@@ -40,9 +43,10 @@ export class History implements Loop {
   #changes = 0;
   #read = { changes: 0, at: -Infinity };
 
-  constructor(api: Pick<Api, 'history'>, name: string) {
+  constructor(api: Pick<Api, 'history'>, name: string, at?: number) {
     this.#api = api;
     this.name = name;
+    this.at = at;
   }
 
   /** Makes the next step read again. */
@@ -56,10 +60,12 @@ export class History implements Loop {
     const live = new Map<string, Tenure>();
     const ended: Tenure[] = [];
     const gaps = new Map<string, HistoryGap>();
+    const { name: domain, at } = this;
+    const period = at === undefined ? {} : { sinceUnixMs: String(at), untilUnixMs: String(at + MINUTE_MS - 1) };
     let pageToken = '';
     let pages = 0;
     do {
-      const page = await this.#api.history(this.name, pageToken, signal);
+      const page = await this.#api.history({ domain, ...period, pageToken }, signal);
       for (const tenure of page.tenures ?? []) {
         const key = `${tenure.domain} ${tenure.token}`;
         // A lease that ends between two pages is in both.

@@ -23,6 +23,13 @@ const LAST_SLOT = '#999';
 /** A domain, or a semaphore with all its slots. */
 export interface Row extends Domain {
   readonly isSemaphore?: boolean;
+  /** The grant time of a semaphore's oldest lease, if it is known. */
+  readonly oldestSlotUnixMs?: string | undefined;
+}
+
+function withSlot(row: Row, { lease }: Domain): Row {
+  const isOlder = Number(lease?.grantedAtUnixMs) < (timeOf(row.oldestSlotUnixMs) ?? Infinity);
+  return { ...row, isSemaphore: true, ...(isOlder && { oldestSlotUnixMs: lease?.grantedAtUnixMs }) };
 }
 
 /** The domains of one page: the first ones after `after` that have the prefix and contain the string. */
@@ -135,10 +142,13 @@ export class LeasePage implements Loop {
       const { domains, next } = await this.#read(PAGE_ROWS + 1, after, this.#source.freshness(), signal);
       for (const domain of domains) {
         const [name = '', slot] = domain.name.split('#');
-        const row = folds && slot !== undefined ? { ...found.get(name), name, isSemaphore: true } : domain;
+        const row = folds && slot !== undefined ? withSlot(found.get(name) ?? { name }, domain) : domain;
         found.set(row.name, row);
       }
       after = folds ? next.replace(/#\d+$/, LAST_SLOT) : next;
+      const skipped = after === next ? undefined : found.get(after.slice(0, -LAST_SLOT.length));
+      if (skipped !== undefined && found.size <= PAGE_ROWS)
+        found.set(skipped.name, { ...skipped, oldestSlotUnixMs: await this.#oldestSlot(skipped.name, signal) });
     } while (after !== '' && found.size <= PAGE_ROWS);
     const rows = [...found.values()].slice(0, PAGE_ROWS);
     const names = rows.filter((row) => row.isSemaphore === true).map(({ name }) => name);
@@ -148,6 +158,13 @@ export class LeasePage implements Loop {
     this.next = `${last?.name ?? ''}${last?.isSemaphore === true ? LAST_SLOT : ''}`;
     // ListSemaphores scans all semaphores on the leader.
     return names.length === 0 ? REFRESH_MS : 2 * REFRESH_MS;
+  }
+
+  /** The page skips most slots of a large semaphore. A local read keeps their scan off the leader. */
+  async #oldestSlot(name: string, signal: AbortSignal): Promise<string | undefined> {
+    const request = { prefix: `${name}#`, pageSize: 1, pageToken: '', query: { sort: SORTS.age } };
+    const { domains = [], nextPageToken = '' } = await this.#source.api.list({ ...request, freshness: 'FRESHNESS_LOCAL' }, signal);
+    return nextPageToken === '' ? domains[0]?.lease?.grantedAtUnixMs : undefined;
   }
 
   /** Reads the semaphores from the first to the last of the sorted `names`. */

@@ -85,7 +85,7 @@ export class Session {
     this.route = route;
     const moved = this.prefix !== this.page.query.prefix;
     if (moved || SEARCH_PARTS.some((part) => route[part] !== before[part])) this.firstPage();
-    if (route.domain !== before.domain || (route.domain === '' && moved)) {
+    if (route.domain !== before.domain || route.at !== before.at || (route.domain === '' && moved)) {
       this.follower = this.#select();
       this.#runSelection();
     }
@@ -128,8 +128,8 @@ export class Session {
 
   /** Replaces the selection and the feed. Returns the watch that keeps both current. */
   #select(): Follower {
-    const { domain } = this.route;
-    const selection = domain === '' ? undefined : new Selection(this.#source, new History(this.#api, domain));
+    const { domain, at } = this.route;
+    const selection = domain === '' ? undefined : new Selection(this.#source, new History(this.#api, domain, at));
     const feed = new Feed();
     this.selection = selection;
     this.feed = feed;

@@ -2,7 +2,7 @@
 import type { Activity } from '../../base/activity.js';
 import type { Status } from '../api/types.js';
 import { alarmsOf, type Cluster, leaderOf, memberRows, type Notice, warningsOf } from '../model/cluster.js';
-import { clock, count, duration } from '../model/format.js';
+import { clock, count, duration, type Label } from '../model/format.js';
 import { byId, type Child, h, render } from './dom.js';
 import { badge, blank, sentence, token } from './parts.js';
 
@@ -15,8 +15,7 @@ export function renderCluster(cluster: Cluster, hasDeadlock: boolean): void {
   byId('dashboard').classList.toggle('stale', cluster.stale);
   // A node without a leader still measures itself.
   byId('charts').classList.toggle('stale', cluster.problem !== undefined);
-  // A problem of the cluster itself comes first. The deadlock still has its notice.
-  render('health', badge(hasDeadlock && health.tone === 'good' ? { text: 'Possible deadlock', tone: 'warn' } : health));
+  render('health', badge(headline(cluster, hasDeadlock)));
   render('banner', banner(cluster));
   if (status === undefined || activity === undefined) return;
   render('cluster-name', status.cluster);
@@ -30,6 +29,13 @@ export function renderCluster(cluster: Cluster, hasDeadlock: boolean): void {
   render('members', ...members(status));
   renderNotices('alarms', 'alarm-list', alarmsOf(status));
   renderNotices('warnings', 'warning-list', warningsOf(status));
+}
+
+/** A problem of the cluster itself comes first. The others still have their notices. */
+function headline({ health, missedWork }: Cluster, hasDeadlock: boolean): Label {
+  if (health.tone !== 'good') return health;
+  if (hasDeadlock) return { text: 'Possible deadlock', tone: 'warn' };
+  return missedWork.some(({ verdict }) => verdict === 'exceeded') ? { text: 'Missed work', tone: 'warn' } : health;
 }
 
 function renderNotices(section: string, list: string, notices: readonly Notice[]): void {

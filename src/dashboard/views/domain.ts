@@ -1,14 +1,17 @@
 /** The panel of the selected domain: its lease, its queue and its recent holders. */
 import type { Domain, Metadata, Tenure } from '../api/types.js';
-import { count, duration, timeOf } from '../model/format.js';
+import type { Cluster } from '../model/cluster.js';
+import { count, duration, moment, timeOf } from '../model/format.js';
 import { isHeld } from '../model/history.js';
 import { hashOf, type Route } from '../model/route.js';
 import type { Session } from '../model/session.js';
 import { byId, type Child, h, render } from './dom.js';
 import {
+  badge,
   domainLink,
   elapsed,
   emptyState,
+  HELD_TOO_LONG,
   sentence,
   staleBadge,
   time,
@@ -34,8 +37,14 @@ export function renderDomain({ selection, cluster, route }: Session): void {
     render('domain-body', problem === undefined ? emptyState('Loading…') : emptyState(title, sentence(problem)));
     return;
   }
-  const now = cluster.activity?.nowUnixMs ?? 0;
-  const { tenures = [] } = history;
+  const { tenures = [], at } = history;
+  if (at !== undefined) {
+    // The present lease would be mistaken for the result.
+    const title = h('h3', {}, `Holders in the minute from ${moment(at)}`);
+    const back = h('p.footnote', {}, domainLink(route, name, 'Show the present lease and the recent holders'));
+    render('domain-body', h('div.past', { id: 'history' }, title, ...timeline(history, cluster), back));
+    return;
+  }
   const slots = tenures
     .filter((tenure) => tenure.domain !== name && isHeld(tenure))
     .map((tenure) => h('li', {}, domainLink(route, tenure.domain)));
@@ -44,15 +53,16 @@ export function renderDomain({ selection, cluster, route }: Session): void {
     h(
       'div.now',
       {},
-      h('div', { id: 'current' }, h('h3', {}, 'Lease'), facts(domain, slots, tenures[0], now)),
+      h('div', { id: 'current' }, h('h3', {}, 'Lease'), facts(domain, slots, tenures[0], cluster)),
       h('div', { id: 'queue' }, h('h3', {}, 'Queue'), ...queue(domain, route)),
     ),
-    h('div.past', { id: 'history' }, h('h3', {}, 'Recent holders'), ...timeline(history, now)),
+    h('div.past', { id: 'history' }, h('h3', {}, 'Recent holders'), ...timeline(history, cluster)),
   );
 }
 
 /** A semaphore has no lease of its own, so the panel links to the held `slots` in its history. */
-function facts(domain: Domain, slots: readonly Element[], latest: Tenure | undefined, now: number): Element {
+function facts(domain: Domain, slots: readonly Element[], latest: Tenure | undefined, cluster: Cluster): Element {
+  const now = cluster.activity?.nowUnixMs ?? 0;
   const fact = (name: string, ...value: Child[]): Element =>
     h('div', { 'data-key': name }, h('dt', {}, name), h('dd', {}, ...value));
   const when = (unixMs: string | undefined): Child[] => [
@@ -70,13 +80,15 @@ function facts(domain: Domain, slots: readonly Element[], latest: Tenure | undef
       latest && !isHeld(latest) && fact('Last seen', ...when(latest.endedAtUnixMs)),
     );
   const { holder, ttlMs, minHoldMs = 0, metadata = {} } = lease;
+  const isHeldTooLong = cluster.isHeldTooLong(domain.name, lease.grantedAtUnixMs);
   return h(
     'dl.facts',
     {},
+    isHeldTooLong && fact('State', badge(HELD_TOO_LONG)),
     fact('Holder', userText(holder)),
     lease.shared === true && fact('Shared', slots.length > 0 ? h('ul.labels', {}, ...slots) : 'yes'),
     fact('Token', token(lease.token)),
-    fact('Time left', timeLeft(domain), h('span.muted', {}, ` of ${duration(ttlMs)}`)),
+    fact('Time left', timeLeft(domain, isHeldTooLong), h('span.muted', {}, ` of ${duration(ttlMs)}`)),
     latest?.token === lease.token && fact('Principal', userText(latest.principal)),
     fact('Granted', ...when(lease.grantedAtUnixMs)),
     lease.lifeline && fact('Lifeline', lease.lifeline.explanation),

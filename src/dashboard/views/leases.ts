@@ -1,5 +1,6 @@
 /** The table of leases, with its search status and page buttons. */
 import type { Lease, Semaphore } from '../api/types.js';
+import type { Cluster } from '../model/cluster.js';
 import { count } from '../model/format.js';
 import type { LeasePage, Row } from '../model/lease-page.js';
 import { hasFilters, hashOf, type Route } from '../model/route.js';
@@ -11,6 +12,7 @@ import {
   domainLink,
   elapsed,
   emptyState,
+  HELD_TOO_LONG,
   prefixLink,
   sentence,
   staleBadge,
@@ -38,8 +40,7 @@ export function renderLeases({ page, route, earlierPages, cluster }: Session): v
   );
   // A filter can take seconds, and other rows must not pass for its result.
   if (!loading || hasFilters(page.query)) {
-    const now = cluster.activity?.nowUnixMs ?? 0;
-    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain, page.semaphores, now)));
+    render('lease-rows', ...(rows ?? []).map((domain) => row(route, domain, page.semaphores, cluster)));
     render('lease-notice', notice(page, route));
   }
   render('page-status', statusOf(page, earlierPages.length + 1));
@@ -68,9 +69,12 @@ function lifelineBadge(lease: Lease | undefined): Child {
   return h('div', { title: explanation }, badge({ text, tone: 'bad' }));
 }
 
-function row(route: Route, domain: Row, semaphores: readonly Semaphore[], now: number): Element {
+function row(route: Route, domain: Row, semaphores: readonly Semaphore[], cluster: Cluster): Element {
+  const now = cluster.activity?.nowUnixMs ?? 0;
   const { name, lease, queueLength = 0 } = domain;
   const { principal = '', waitingSinceUnixMs, possibleDeadlock = false } = domain.details ?? {};
+  const grantedAtUnixMs = lease?.grantedAtUnixMs ?? domain.oldestSlotUnixMs;
+  const isHeldTooLong = cluster.isHeldTooLong(name, grantedAtUnixMs);
   const wait = elapsed(waitingSinceUnixMs, now);
   return h(
     name === route.domain ? 'tr.selected' : 'tr',
@@ -81,10 +85,11 @@ function row(route: Route, domain: Row, semaphores: readonly Semaphore[], now: n
       {},
       holder(route, domain, semaphores),
       possibleDeadlock && h('div', {}, badge({ text: 'possible deadlock', tone: 'bad' })),
+      isHeldTooLong && h('div', {}, badge(HELD_TOO_LONG)),
       lifelineBadge(lease),
     ),
     h('td.fencing', {}, lease === undefined ? blank() : token(lease.token)),
-    h('td.time-left', {}, timeLeft(domain)),
+    h('td.time-left', {}, timeLeft(domain, isHeldTooLong)),
     h(
       'td.number.queue',
       {},
@@ -94,7 +99,7 @@ function row(route: Route, domain: Row, semaphores: readonly Semaphore[], now: n
     h(
       'td.age',
       {},
-      elapsed(lease?.grantedAtUnixMs, now) ?? blank(),
+      elapsed(grantedAtUnixMs, now) ?? blank(),
       principal !== '' && h('div.detail', {}, h('a', { href: hashOf({ ...route, principal }) }, userText(principal))),
     ),
   );

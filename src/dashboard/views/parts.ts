@@ -8,6 +8,8 @@ import { type Child, h } from './dom.js';
 /** The digits at the end of a token that are emphasised. The tokens of one cluster share their first digits. */
 const TOKEN_TAIL = 6;
 
+export const HELD_TOO_LONG: Label = { text: 'held too long', tone: 'warn' };
+
 export function badge({ text, tone }: Label): Element {
   return h(`span.badge.${tone}`, {}, text);
 }
@@ -27,7 +29,7 @@ export function userText(text: string): Element {
 }
 
 export function domainLink(route: Route, domain: string, text = domain): Element {
-  return h('a.domain', { href: hashOf({ ...route, domain }), title: domain }, text);
+  return h('a.domain', { href: hashOf({ ...route, domain, at: undefined }), title: domain }, text);
 }
 
 export function prefixLink(route: Route, prefix: string, text = prefix): Element {
@@ -47,14 +49,14 @@ export function elapsed(unixMs: string | undefined, now: number): string | undef
 }
 
 /** Shows the time left of a lease or a cool-down, as the leader measured it at the last read. */
-export function timeLeft({ lease, leftMs = 0, coolDownLeftMs = 0 }: Domain): Element {
+export function timeLeft({ lease, leftMs = 0, coolDownLeftMs = 0 }: Domain, isHeldTooLong = false): Element {
   if (lease === undefined) return coolDownLeftMs > 0 ? h('span', {}, duration(coolDownLeftMs)) : blank();
   if (leftMs === 0) return blank('Only the leader measures the time left.');
   // The leader adds a margin for clock drift, which the holder may not use.
   const left = Math.min(leftMs, lease.ttlMs);
   const share = left / lease.ttlMs;
   // A holder renews when a third of the TTL has passed, so a much lower share means missed renewals.
-  const tone = share < 0.2 ? 'bad' : share < 0.5 ? 'warn' : 'good';
+  const tone = share < 0.2 ? 'bad' : share < 0.5 || isHeldTooLong ? 'warn' : 'good';
   return h('span.left', {}, h(`span.meter.${tone}`, { '--share': share.toFixed(3) }), duration(left));
 }
 

@@ -1,11 +1,13 @@
 /** A domain's recent tenures and the gaps in their record, as bars on a time axis and as a table. */
 import type { Tenure } from '../api/types.js';
 import type { HistoryGap } from '../generated/v1.js';
+import type { Cluster } from '../model/cluster.js';
 import { noteOf } from '../model/feed.js';
 import { duration, type Label, moment, timeOf } from '../model/format.js';
-import { type History, tenureLabel } from '../model/history.js';
+import { type History, isHeld, tenureLabel } from '../model/history.js';
+import { utcMinute } from '../model/local-time.js';
 import { type Child, h } from './dom.js';
-import { badge, sentence, time, token, userText } from './parts.js';
+import { badge, HELD_TOO_LONG, sentence, time, token, userText } from './parts.js';
 
 /** The timeline shows the most recent holders that fit. The table also lists the tenures of the others. */
 const MAX_LANES = 6;
@@ -29,22 +31,32 @@ interface Span extends Tenure {
   readonly outcome: Label;
 }
 
-/** `now` is the node's wall clock, in Unix milliseconds. */
-export function timeline({ name, tenures, gaps, hasMore, problem }: History, now: number): Child[] {
+export function timeline(history: History, cluster: Cluster): Child[] {
+  const { name, at, tenures, gaps, hasMore, problem } = history;
+  const now = cluster.activity?.nowUnixMs ?? 0;
+  if (at !== undefined && at > now) return [h('p.muted', {}, `This time is in the future. The node's clock shows ${moment(now)}.`)];
+  const command = `fencepost history ${name}${at === undefined ? '' : ` --at ${utcMinute(at)}`}`;
   const failure = problem && h('p.muted.footnote', {}, `The history could not be read. ${sentence(problem)}`);
   if (tenures === undefined) return [failure ?? h('p.muted', {}, 'Loading…')];
   const spans = tenures.map((tenure): Span => {
     const from = Number(tenure.grantedAtUnixMs);
-    const outcome = tenureLabel(tenure);
+    const isHeldTooLong = isHeld(tenure) && cluster.isHeldTooLong(tenure.domain, tenure.grantedAtUnixMs);
+    const outcome = isHeldTooLong ? HELD_TOO_LONG : tenureLabel(tenure);
     // The node's clock was read up to one poll ago, so a grant may be newer.
     return { ...tenure, from, to: Math.max(from, timeOf(tenure.endedAtUnixMs) ?? now), outcome };
   });
   return [
-    spans.length === 0 ? h('p.muted', {}, 'No tenure of this domain was found.') : lanes(spans, gaps, now),
+    spans.length === 0 ? h('p.muted', {}, noTenure(history)) : lanes(spans, gaps, now),
     spans.length + gaps.length > 0 && table(spans, gaps),
-    hasMore && h('p.muted.footnote', {}, 'For further tenures, run ', h('code', {}, `fencepost history ${name}`), '.'),
+    hasMore && h('p.muted.footnote', {}, 'For further tenures, run ', h('code', {}, command), '.'),
     failure,
   ];
+}
+
+function noTenure({ at, gaps, hasMore }: History): string {
+  if (at === undefined) return 'No tenure of this domain was found.';
+  const isComplete = gaps.length === 0 && !hasMore;
+  return isComplete ? 'Nobody held this domain in that minute.' : 'It is not known whether anybody held this domain in that minute.';
 }
 
 function gapText({ fromUnixMs, toUnixMs, reason }: HistoryGap): string {

@@ -15,7 +15,7 @@ const CONTENT_TYPES = new Map([
 ]);
 
 /** The modules that the page imports from outside its folder. The import rules have the same list. */
-const BASE_MODULES = ['../base/group.js', '../base/domain.js', '../base/list-query.js'];
+const BASE_MODULES = ['../base/group.js', '../base/domain.js', '../base/list-query.js', '../base/missed-work.js'];
 
 /** Moves those modules and their imports below `/dashboard/`, because a proxy may forward no other folder. */
 const relocate = (text: string): string => text.replaceAll('../base/', './base/');

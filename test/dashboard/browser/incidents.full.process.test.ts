@@ -80,3 +80,42 @@ it('says why a dead holder still has its lease, as the commands do', async (cont
     expect(stdout + stderr, line).toMatch(explanation);
   }
 });
+
+it('shows an overdue job and a hung holder as health does, and who held a domain at a time', async (context) => {
+  context.skip(chromiumMissing !== undefined, chromiumMissing);
+  const monitoredDomains = ['jobs/nightly every=1s', 'jobs/export hold=1s', 'pool hold=1s', 'jobs/weekly every=8d'];
+  await using cluster = await ProcessCluster.started({ config: { monitoredDomains } });
+  const node = cluster.other(await cluster.untilLeader());
+  await using client = connect({ endpoints: cluster.endpoints, holder: 'cron-1' });
+  await (await client.acquire('jobs/nightly')).release();
+  await grant(cluster, node, acquireCall('jobs/export', 'hung'));
+  for (let n = 0; n < 20; n++) await grant(cluster, node, acquireCall('pool', `worker-${n}`, { slots: 20 }));
+
+  await using tab = await openTab(`http://${node.apiAddress}/`, { timezoneId: 'Europe/Berlin' });
+  const { page } = tab;
+  const missed = /nightly is overdue.*export is held too long.*pool is held too long.*weekly has an unknown last run/s;
+  await tab.untilText('#missed-work-list', missed);
+  await tab.untilText('#health', /^Missed work$/);
+  await tab.untilText('#lease-rows .holder', /^hung held too long\n20 of 20 slots taken held too long$/);
+  await tab.untilText('#lease-rows .age', /^\d+ .*\n\d+ /);
+  expect((await fencepost(['health', '--endpoints', node.clientAddress]).success()).stdout).toMatch(missed);
+
+  const ask = async (domain: string, time?: string): Promise<void> => {
+    await page.locator('#asked-domain').fill(domain);
+    if (time !== undefined) await page.locator('#asked-time').fill(time);
+    await page.locator('#who-held button').click();
+  };
+  await ask('jobs/export');
+  await tab.untilText('#history', /^Holders in the minute from .* UTC\+[12] .*hung .*held too long/i);
+  await page.setViewportSize({ width: 320, height: 900 });
+  await expectNoOverflow(tab);
+  await ask('jobs/export', '2999-01-01T00:00');
+  await tab.untilText('#history', /in the future/);
+  await ask('jobs/export', '2025-03-30T02:30');
+  await tab.untilText('#asked-error', /skipped/);
+  await ask('jobs/export', '2025-10-26T02:30');
+  await tab.untilText('#asked-error', /twice.*02:30:00 UTC\+2 or 02:30:00 UTC\+1/);
+  await page.locator('#asked-error a:last-child').click();
+  await tab.untilText('#history', /Oct 26 2025 02:30:00 UTC\+1 It is not known whether.* gap /i);
+  expect(tab.problems).toEqual([]);
+});
