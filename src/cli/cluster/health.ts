@@ -35,7 +35,8 @@ export const spec: CommandSpec = {
     { flag: 'wait-ms', value: 'MS', about: 'wait up to this long for the cluster to become healthy (default 0)' },
     ...CLUSTER_OPTIONS,
   ],
-  notes: 'Checks all members, even through one endpoint, and prints one line for each problem. It also lists each\nexceeded limit of the setting monitoredDomains. Such missed work does not change the exit code.',
+  notes:
+    'Checks all members, even through one endpoint, and prints one line for each problem. It also lists each\nexceeded limit of the setting monitoredDomains. Such missed work does not change the exit code.',
   exitCodes:
     'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an\nalarm, or the access files differ; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
   async run(input, io) {
@@ -51,7 +52,8 @@ export const spec: CommandSpec = {
       ...initRunWarnings(status, connection.tls),
     ];
     const healthy = problems.length === 0;
-    if (input.has('json')) io.out(printableJson({ healthy, leader: leader ?? null, problems, warnings, ...missedWorkField(status) }));
+    if (input.has('json'))
+      io.out(printableJson({ healthy, leader: leader ?? null, problems, warnings, ...missedWorkField(status) }));
     else {
       const verdict = healthy ? `healthy: every member is up, no alarm is set, and ${leader ?? ''} leads` : 'unhealthy';
       io.out(toned(verdict, healthy ? 'good' : 'bad', io.colour));

@@ -7,7 +7,10 @@ import { answersOf, type ClusterStatus } from './survey.js';
 
 /** Returns the JSON field `missedWork`. It is absent if no node has checked a limit, because nothing is known then. */
 export function missedWorkField(status: ClusterStatus): { missedWork?: LimitCheckView[] } {
-  const nodes = answersOf(status).map(({ role, limitChecks = [] }) => ({ isLeader: role === 'leader', checks: limitChecks }));
+  const nodes = answersOf(status).map(({ role, limitChecks = [] }) => ({
+    isLeader: role === 'leader',
+    checks: limitChecks,
+  }));
   return nodes.some(({ checks }) => checks.length > 0) ? { missedWork: missedWork(nodes) } : {};
 }
 

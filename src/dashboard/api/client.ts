@@ -58,7 +58,11 @@ export class Api {
   }
 
   status(allMembers: boolean, signal: AbortSignal): Promise<Status> {
-    return this.#json('fencepost.v1.ClusterService/GetStatus', { allMembers, includeWarnings: true, includeLimitChecks: true }, signal);
+    return this.#json(
+      'fencepost.v1.ClusterService/GetStatus',
+      { allMembers, includeWarnings: true, includeLimitChecks: true },
+      signal,
+    );
   }
 
   activity(signal: AbortSignal): Promise<Activity> {

@@ -63,6 +63,7 @@ export interface GetStatusRequest {
   readonly allMembers?: boolean;
   readonly includeWarnings?: boolean;
   readonly includeInitRun?: boolean;
+  readonly includeLimitChecks?: boolean;
 }
 
 export interface GetStatusResponse {
@@ -88,6 +89,15 @@ export interface GetStatusResponse {
   readonly caller?: Caller;
   readonly warnings?: readonly Warning[];
   readonly initRun?: string;
+  readonly limitChecks?: readonly LimitCheck[];
+}
+
+export interface LimitCheck {
+  readonly domain?: string;
+  readonly limit?: string;
+  readonly limitMs?: string;
+  readonly ageMs?: string;
+  readonly verdict?: string;
 }
 
 export interface Warning {

@@ -78,7 +78,11 @@ function missedWorkOf(status: Status): LimitCheckView[] {
   const nodes = statusesOf(status).map(({ role, limitChecks = [] }) => ({
     isLeader: role === 'ROLE_LEADER',
     checks: limitChecks.map(({ domain = '', limit = '', limitMs = '0', ageMs = '0', verdict = '' }) => ({
-      domain, limit, limitMs: Number(limitMs), ageMs: Number(ageMs), verdict,
+      domain,
+      limit,
+      limitMs: Number(limitMs),
+      ageMs: Number(ageMs),
+      verdict,
     })),
   }));
   return missedWork(nodes);
@@ -125,7 +129,9 @@ export class Cluster implements Loop {
   isHeldTooLong(name: string, grantedAtUnixMs: string | undefined): boolean {
     const [monitored] = name.split('#');
     const ageMs = (this.activity?.nowUnixMs ?? 0) - (timeOf(grantedAtUnixMs) ?? Infinity);
-    return this.missedWork.some(({ domain, limit, limitMs }) => domain === monitored && limit === 'hold' && ageMs > limitMs);
+    return this.missedWork.some(
+      ({ domain, limit, limitMs }) => domain === monitored && limit === 'hold' && ageMs > limitMs,
+    );
   }
 
   /** The best consistency that the node can offer now. */

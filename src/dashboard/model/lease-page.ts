@@ -163,7 +163,10 @@ export class LeasePage implements Loop {
   /** The page skips most slots of a large semaphore. A local read keeps their scan off the leader. */
   async #oldestSlot(name: string, signal: AbortSignal): Promise<string | undefined> {
     const request = { prefix: `${name}#`, pageSize: 1, pageToken: '', query: { sort: SORTS.age } };
-    const { domains = [], nextPageToken = '' } = await this.#source.api.list({ ...request, freshness: 'FRESHNESS_LOCAL' }, signal);
+    const { domains = [], nextPageToken = '' } = await this.#source.api.list(
+      { ...request, freshness: 'FRESHNESS_LOCAL' },
+      signal,
+    );
     return nextPageToken === '' ? domains[0]?.lease?.grantedAtUnixMs : undefined;
   }
 

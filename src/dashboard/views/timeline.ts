@@ -34,7 +34,8 @@ interface Span extends Tenure {
 export function timeline(history: History, cluster: Cluster): Child[] {
   const { name, at, tenures, gaps, hasMore, problem } = history;
   const now = cluster.activity?.nowUnixMs ?? 0;
-  if (at !== undefined && at > now) return [h('p.muted', {}, `This time is in the future. The node's clock shows ${moment(now)}.`)];
+  if (at !== undefined && at > now)
+    return [h('p.muted', {}, `This time is in the future. The node's clock shows ${moment(now)}.`)];
   const command = `fencepost history ${name}${at === undefined ? '' : ` --at ${utcMinute(at)}`}`;
   const failure = problem && h('p.muted.footnote', {}, `The history could not be read. ${sentence(problem)}`);
   if (tenures === undefined) return [failure ?? h('p.muted', {}, 'Loading…')];
@@ -56,7 +57,9 @@ export function timeline(history: History, cluster: Cluster): Child[] {
 function noTenure({ at, gaps, hasMore }: History): string {
   if (at === undefined) return 'No tenure of this domain was found.';
   const isComplete = gaps.length === 0 && !hasMore;
-  return isComplete ? 'Nobody held this domain in that minute.' : 'It is not known whether anybody held this domain in that minute.';
+  return isComplete
+    ? 'Nobody held this domain in that minute.'
+    : 'It is not known whether anybody held this domain in that minute.';
 }
 
 function gapText({ fromUnixMs, toUnixMs, reason }: HistoryGap): string {

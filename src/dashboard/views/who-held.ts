@@ -20,7 +20,8 @@ export function submitWhoHeld(route: Route): void {
   const hashAt = (at: number): string => hashOf({ ...route, domain: domainField.value.trim(), at });
   const link = (at: number): Element => h('a', { href: hashAt(at) }, clock(at));
   const [first, second] = readingsOf(timeField.value);
-  if (first === undefined) render('asked-error', 'The clocks skipped this time on that day. Choose an earlier or a later one.');
+  if (first === undefined)
+    render('asked-error', 'The clocks skipped this time on that day. Choose an earlier or a later one.');
   else if (second !== undefined)
     render('asked-error', 'This time occurred twice on that day. Choose ', link(first), ' or ', link(second), '.');
   else {

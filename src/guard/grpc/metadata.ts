@@ -58,7 +58,11 @@ export function fieldsOf(metadata: IncomingMetadata): Record<LeaseField, Request
     if (entries.length === 0) return { name, values: undefined, problem: undefined };
     const text = entries.map(String).join(',');
     const values = isQuoted ? parseStringList(text) : text.split(',').map((value) => value.trim());
-    return { name, values, problem: values === undefined ? 'must be in double quotes, as fencing-token is' : undefined };
+    return {
+      name,
+      values,
+      problem: values === undefined ? 'must be in double quotes, as fencing-token is' : undefined,
+    };
   };
   return {
     domain: field('domain'),

@@ -80,7 +80,12 @@ export function callErrorOf(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-function statusError(code: number, reason: string, message: string, infoMetadata: Readonly<Record<string, string>>): GrpcRefusalError {
+function statusError(
+  code: number,
+  reason: string,
+  message: string,
+  infoMetadata: Readonly<Record<string, string>>,
+): GrpcRefusalError {
   const value = encode(ErrorInfo, { reason, domain: DOMAIN, metadata: Object.entries(infoMetadata) });
   const metadata = new Metadata();
   metadata.set(DETAILS, encode(Status, { code, message, details: [{ typeUrl: ERROR_INFO, value }] }));

@@ -43,7 +43,9 @@ export function requestedParts(status: GetStatusAnswer, call: GetStatusCall): Ge
 
 /** Applies `change` to `status`, and to the status of each peer in it. */
 function changeEachNode(status: GetStatusAnswer, change: (own: GetStatusAnswer) => GetStatusAnswer): GetStatusAnswer {
-  const peers = status.peers?.map((peer) => (peer.type === 'answered' ? { ...peer, status: change(peer.status) } : peer));
+  const peers = status.peers?.map((peer) =>
+    peer.type === 'answered' ? { ...peer, status: change(peer.status) } : peer,
+  );
   return { ...change(status), ...(peers && { peers }) };
 }
 

@@ -157,7 +157,8 @@ export class Session {
   /** Builds a unary response. A status shows only what this caller may see. */
   responseOf(call: Call, header: Header, answer: Answer): PublicResponse {
     const { access, completeStatus, version } = this.#context;
-    if (call.type !== 'getStatus' || answer.type !== 'getStatus') return { header: this.headerFor(header), answer, version };
+    if (call.type !== 'getStatus' || answer.type !== 'getStatus')
+      return { header: this.headerFor(header), answer, version };
     const status = requestedParts(completeStatus(answer, call), call);
     const shown = access.statusFor(this.#identity, status);
     return { header: this.headerFor(header), answer: shown, version };

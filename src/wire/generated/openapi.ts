@@ -422,6 +422,7 @@ export const OPENAPI: object = {
           },
           includeWarnings: { description: 'Also returns the warnings.', type: 'boolean' },
           includeInitRun: { description: 'Also returns init_run.', type: 'boolean' },
+          includeLimitChecks: { description: 'Also returns the limit_checks.', type: 'boolean' },
         },
         additionalProperties: false,
       },
@@ -518,6 +519,12 @@ export const OPENAPI: object = {
             description:
               'The id of the run of `fencepost init` that wrote the folder of the node\'s configuration file, or "none". Empty unless\ninclude_init_run was set, and if the node has no such file or is older than this field.',
             type: 'string',
+          },
+          limitChecks: {
+            description:
+              "One entry for each limit in the node's setting monitoredDomains, if include_limit_checks was set. It has only the\ndomains that the caller may read. A node returns none while it is not ready, or if it is older than this field.",
+            type: 'array',
+            items: { $ref: '#/components/schemas/LimitCheck' },
           },
         },
       },
@@ -1301,6 +1308,26 @@ export const OPENAPI: object = {
           principal: {
             description:
               'The principal that the warning concerns, if any. With an access file, only it and the operators get the warning.',
+            type: 'string',
+          },
+        },
+      },
+      LimitCheck: {
+        description: 'One limit of a monitored domain, compared with the present.',
+        type: 'object',
+        properties: {
+          domain: { description: 'The domain or semaphore.', type: 'string' },
+          limit: { description: '"every", "hold" or "vacancy".', type: 'string' },
+          limitMs: { description: 'The configured limit.', type: 'string', pattern: '^-?[0-9]+$' },
+          ageMs: {
+            description:
+              'The time since the last grant, or the length of the hold or vacancy. After a gap in the history, a lower bound.',
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+          verdict: {
+            description:
+              '"met", "exceeded", "unknown" if a gap in the history hides the last run, or "pending" while the node searches for it.',
             type: 'string',
           },
         },

@@ -190,6 +190,7 @@ export interface GetStatusRequest {
   readonly allMembers: boolean;
   readonly includeWarnings: boolean;
   readonly includeInitRun: boolean;
+  readonly includeLimitChecks: boolean;
 }
 
 export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
@@ -197,7 +198,8 @@ export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
   fields: [
     { id: 1, name: 'allMembers', protoName: 'all_members', kind: 'bool' },
     { id: 2, name: 'includeWarnings', protoName: 'include_warnings', kind: 'bool', omitDefault: true },
-    { id: 5, name: 'includeInitRun', protoName: 'include_init_run', kind: 'bool', omitDefault: true },
+    { id: 3, name: 'includeInitRun', protoName: 'include_init_run', kind: 'bool', omitDefault: true },
+    { id: 4, name: 'includeLimitChecks', protoName: 'include_limit_checks', kind: 'bool', omitDefault: true },
   ],
   read: readGetStatusRequest,
   write: writeGetStatusRequest,
@@ -207,6 +209,7 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
   let $allMembers: boolean = false;
   let $includeWarnings: boolean = false;
   let $includeInitRun: boolean = false;
+  let $includeLimitChecks: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -216,21 +219,31 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
       case 2:
         $includeWarnings = from.bool();
         break;
-      case 5:
+      case 3:
         $includeInitRun = from.bool();
+        break;
+      case 4:
+        $includeLimitChecks = from.bool();
         break;
       default:
         from.skipType(tag & 7);
     }
   }
   from.leave(outer);
-  return { allMembers: $allMembers, includeWarnings: $includeWarnings, includeInitRun: $includeInitRun };
+  return {
+    allMembers: $allMembers,
+    includeWarnings: $includeWarnings,
+    includeInitRun: $includeInitRun,
+    includeLimitChecks: $includeLimitChecks,
+  };
 }
 
 function writeGetStatusRequest(to: FieldWriter, message: runtime.Init<GetStatusRequest>): void {
   if (message.allMembers !== undefined && message.allMembers !== false) to.bool(1, message.allMembers);
   if (message.includeWarnings !== undefined && message.includeWarnings !== false) to.bool(2, message.includeWarnings);
-  if (message.includeInitRun !== undefined && message.includeInitRun !== false) to.bool(5, message.includeInitRun);
+  if (message.includeInitRun !== undefined && message.includeInitRun !== false) to.bool(3, message.includeInitRun);
+  if (message.includeLimitChecks !== undefined && message.includeLimitChecks !== false)
+    to.bool(4, message.includeLimitChecks);
 }
 
 export interface GetStatusResponse {
@@ -256,6 +269,7 @@ export interface GetStatusResponse {
   readonly caller: Caller | undefined;
   readonly warnings: readonly Warning[];
   readonly initRun: string;
+  readonly limitChecks: readonly LimitCheck[];
 }
 
 export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
@@ -290,7 +304,16 @@ export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
       many: 'list',
       omitDefault: true,
     },
-    { id: 24, name: 'initRun', protoName: 'init_run', kind: 'string', omitDefault: true },
+    { id: 22, name: 'initRun', protoName: 'init_run', kind: 'string', omitDefault: true },
+    {
+      id: 23,
+      name: 'limitChecks',
+      protoName: 'limit_checks',
+      kind: 'message',
+      type: () => LimitCheck,
+      many: 'list',
+      omitDefault: true,
+    },
   ],
   read: readGetStatusResponse,
   write: writeGetStatusResponse,
@@ -319,6 +342,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
   let $caller: Caller | undefined;
   let $warnings: Warning[] | undefined;
   let $initRun: string = '';
+  let $limitChecks: LimitCheck[] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -385,8 +409,11 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
       case 21:
         ($warnings ??= []).push(readWarning(from, from.enter()));
         break;
-      case 24:
+      case 22:
         $initRun = from.string();
+        break;
+      case 23:
+        ($limitChecks ??= []).push(readLimitCheck(from, from.enter()));
         break;
       default:
         from.skipType(tag & 7);
@@ -416,6 +443,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
     caller: $caller,
     warnings: $warnings ?? runtime.EMPTY,
     initRun: $initRun,
+    limitChecks: $limitChecks ?? runtime.EMPTY,
   };
 }
 
@@ -467,7 +495,73 @@ function writeGetStatusResponse(to: FieldWriter, message: runtime.Init<GetStatus
     writeWarning(to, value);
     to.end(begun);
   }
-  if (message.initRun !== undefined && message.initRun !== '') to.string(24, message.initRun);
+  if (message.initRun !== undefined && message.initRun !== '') to.string(22, message.initRun);
+  for (const value of message.limitChecks ?? runtime.EMPTY) {
+    const begun = to.begin(23);
+    writeLimitCheck(to, value);
+    to.end(begun);
+  }
+}
+
+export interface LimitCheck {
+  readonly domain: string;
+  readonly limit: string;
+  readonly limitMs: runtime.Int64;
+  readonly ageMs: runtime.Int64;
+  readonly verdict: string;
+}
+
+export const LimitCheck: runtime.MessageType<LimitCheck> = {
+  name: 'fencepost.v1.LimitCheck',
+  fields: [
+    { id: 1, name: 'domain', protoName: 'domain', kind: 'string', omitDefault: true },
+    { id: 2, name: 'limit', protoName: 'limit', kind: 'string', omitDefault: true },
+    { id: 3, name: 'limitMs', protoName: 'limit_ms', kind: 'int64', omitDefault: true },
+    { id: 4, name: 'ageMs', protoName: 'age_ms', kind: 'int64', omitDefault: true },
+    { id: 5, name: 'verdict', protoName: 'verdict', kind: 'string', omitDefault: true },
+  ],
+  read: readLimitCheck,
+  write: writeLimitCheck,
+};
+
+function readLimitCheck(from: FieldReader, outer: number): LimitCheck {
+  let $domain: string = '';
+  let $limit: string = '';
+  let $limitMs: runtime.Int64 = 0;
+  let $ageMs: runtime.Int64 = 0;
+  let $verdict: string = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $domain = from.string();
+        break;
+      case 2:
+        $limit = from.string();
+        break;
+      case 3:
+        $limitMs = from.exactInteger();
+        break;
+      case 4:
+        $ageMs = from.exactInteger();
+        break;
+      case 5:
+        $verdict = from.string();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { domain: $domain, limit: $limit, limitMs: $limitMs, ageMs: $ageMs, verdict: $verdict };
+}
+
+function writeLimitCheck(to: FieldWriter, message: runtime.Init<LimitCheck>): void {
+  if (message.domain !== undefined && message.domain !== '') to.string(1, message.domain);
+  if (message.limit !== undefined && message.limit !== '') to.string(2, message.limit);
+  if (message.limitMs !== undefined && message.limitMs !== 0) to.int64(3, message.limitMs, 'limitMs');
+  if (message.ageMs !== undefined && message.ageMs !== 0) to.int64(4, message.ageMs, 'ageMs');
+  if (message.verdict !== undefined && message.verdict !== '') to.string(5, message.verdict);
 }
 
 export interface Warning {

@@ -218,8 +218,19 @@ describe('member can-stop', () => {
 });
 
 describe('missed work', () => {
-  const check = (domain: string, verdict: string, limit = 'every') => ({ domain, limit, limitMs: 5_000, ageMs: 9_000, verdict });
-  const follower = [check('skewed', 'exceeded'), check('ran', 'met'), check('late', 'exceeded'), check('restored', 'pending')];
+  const check = (domain: string, verdict: string, limit = 'every') => ({
+    domain,
+    limit,
+    limitMs: 5_000,
+    ageMs: 9_000,
+    verdict,
+  });
+  const follower = [
+    check('skewed', 'exceeded'),
+    check('ran', 'met'),
+    check('late', 'exceeded'),
+    check('restored', 'pending'),
+  ];
   const leader = [
     ...['ran', 'restored', 'late'].map((domain) => check(domain, 'unknown')),
     check('skewed', 'met'),
@@ -238,7 +249,8 @@ describe('missed work', () => {
   });
 
   it('is a field of the JSON only if a node has checked a limit', async () => {
-    const json = async (given: Replies): Promise<unknown> => JSON.parse((await run('health --json --endpoints a:1', given)).out);
+    const json = async (given: Replies): Promise<unknown> =>
+      JSON.parse((await run('health --json --endpoints a:1', given)).out);
     const missedWork = [check('late', 'exceeded'), check('hung', 'exceeded', 'hold'), check('restored', 'unknown')];
     expect(await json(replies)).toMatchObject({ healthy: true, missedWork });
     expect(await json(through([up('n2'), up('n3')]))).not.toHaveProperty('missedWork');

@@ -1,5 +1,5 @@
 -- Generated from src/guard by `npm run generate`. Do not edit.
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 8.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 9.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. If a newer version is installed, it
 -- changes nothing, and fails unless that version is compatible. To make tables reject unfenced writes, also apply
@@ -29,7 +29,7 @@ perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 create schema if not exists fencing;
 if pg_catalog.to_regprocedure('fencing.compatible_from(integer)') is not null
   and pg_catalog.to_regclass('fencing.settings') is not null then
-  if exists (select from fencing.settings s where s.version > 8 and fencing.compatible_from(s.version) <= 8) then
+  if exists (select from fencing.settings s where s.version > 9 and fencing.compatible_from(s.version) <= 9) then
     return;
   end if;
 end if;
@@ -59,11 +59,11 @@ create table if not exists fencing.settings (
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 );
-if exists (select from fencing.settings s where s.version > 8) then
+if exists (select from fencing.settings s where s.version > 9) then
   raise exception 'this database has a newer version of fencing than this file: apply the newer file';
 end if;
-insert into fencing.settings (version) select 8 where not exists (select from fencing.settings);
-update fencing.settings set version = 8 where version < 8;
+insert into fencing.settings (version) select 9 where not exists (select from fencing.settings);
+update fencing.settings set version = 9 where version < 9;
 -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
 if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
   perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
@@ -72,7 +72,7 @@ end if;
 -- Returns the oldest version whose `migrate` may leave a schema of `version` as it is, or null if that is unknown. Each
 -- version replaces this function. A new column of the settings would make the upgrade wait for every holder.
 create or replace function fencing.compatible_from(version integer) returns integer language sql stable as $$
-  select case version when 8 then 8 end
+  select case when version in (8, 9) then 8 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
@@ -266,6 +266,8 @@ create or replace function fencing.flush() returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
   if current_setting('transaction_read_only') = 'on' then
+    -- On a standby, this call fails with the SQLSTATE that makes a guard leave. The next one has only an internal error.
+    perform pg_current_xact_id();
     return pg_logical_emit_message(true, 'fencing', '') is not null;
   end if;
   return setval('fencing.flushed', 1) = 1;
@@ -947,7 +949,8 @@ begin
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
-        'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures')
+        'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures',
+        'outbox_stalls', 'outbox_note')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -1044,11 +1047,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 8 then
-  if fencing.compatible_from(installed) <= 8 then return; end if;
+if installed > 9 then
+  if fencing.compatible_from(installed) <= 9 then return; end if;
 end if;
-if installed is distinct from 8 then
-  raise exception 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 9 then
+  raise exception 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- Delivered messages are deleted. The states of the others:
@@ -1084,6 +1087,27 @@ create table if not exists fencing.outbox_turn (
   position bigint,
   due_at timestamptz not null,
   primary key (queue, domain, id)
+);
+
+-- The domains whose next message is large, and found all places for large messages taken. Later claims skip them without
+-- measuring the payload again. A new column of the turns would make the upgrade wait for every producer and every dump.
+create table if not exists fencing.outbox_large (
+  queue text collate "C",
+  domain text collate "C",
+  primary key (queue, domain)
+);
+
+-- What a queue's dispatchers leave for their successors and for fencing.outbox_stalls.
+create table if not exists fencing.outbox_queue (
+  queue text collate "C" primary key,
+  -- The time of a recent claim, even an empty one. It is renewed every ten seconds.
+  served_at timestamptz,
+  -- The pause that the receiver has asked for, and the message that got this response.
+  paused_until timestamptz,
+  paused_by uuid,
+  -- The last reason that a dispatcher gave for not serving the queue.
+  note text,
+  noted_at timestamptz
 );
 
 -- Keeps the turns right for every writer, including an operator's own statements.
@@ -1188,9 +1212,15 @@ create or replace function fencing.outbox_put(
 declare
   given uuid;
   problem text := fencing.outbox_queue_problem(outbox_put.queue);
+  bytes integer := octet_length(outbox_put.payload::text);
 begin
   -- A dispatcher with the tokens of another coordinator can serve any name.
   if problem is not null then raise warning '%', problem; end if;
+  -- A dispatcher with a fast link can deliver more, so an error would reject programs that work.
+  if bytes > 16 * 1024 * 1024 then
+    raise warning 'a payload for the queue % has % bytes, and may never be delivered: the limit is 16 MiB. Store the data '
+      'elsewhere, and enqueue a reference', outbox_put.queue, bytes;
+  end if;
   insert into fencing.outbox as o (queue, domain, token, payload, cancel_if_superseded)
     values (outbox_put.queue, outbox_put.domain, fencing.outbox_token(outbox_put.domain, 'outbox_put'), outbox_put.payload,
       outbox_put.cancel_if_superseded)
@@ -1218,6 +1248,10 @@ $$;
 --   keep_order      Whether a claimed message blocks its domain even when it is parked.
 --   retry_for_ms    How long a claimed message is retried. It replaces max_attempts.
 --   retry_after_ms  The shortest delay for the message that is marked as failed.
+--   pause_ms        How long no message of the queue is claimed after that failure.
+--   large_rows      How many of the claimed messages may be large. The claim then returns null for their payloads.
+--   payload_of      The id of such a message. outbox_claim only returns it with its payload. That needs no fence, so a
+--                   slow transfer blocks nobody.
 create or replace function fencing.outbox_setting(name text) returns jsonb language sql as $$
   select nullif(current_setting('fencing.outbox_' || name, true), '')::jsonb
 $$;
@@ -1236,10 +1270,34 @@ begin
 end
 $$;
 
--- Returns the oldest pending message of a domain. With an equality, the planner may search the whole primary key.
+-- Returns the end of a queue's pause, or null. An operator ends it early by retrying or discarding its message.
+create or replace function fencing.outbox_pause_end(queue text) returns timestamptz language plpgsql as $$
+begin
+  return (select q.paused_until from fencing.outbox_queue q
+    where q.queue = outbox_pause_end.queue and q.paused_until > clock_timestamp()
+      and q.paused_until <= (select o.retry_at from fencing.outbox o where o.id = q.paused_by));
+end
+$$;
+
+-- Records that a dispatcher serves the queue.
+create or replace function fencing.outbox_heartbeat(queue text) returns void language plpgsql as $$
+declare
+  previous timestamptz;
+begin
+  select q.served_at into previous from fencing.outbox_queue q where q.queue = outbox_heartbeat.queue;
+  if clock_timestamp() - previous between interval '0' and interval '10 seconds' then return; end if;
+  -- Concurrent claims must not wait for each other.
+  if not pg_try_advisory_xact_lock(1718969207, hashtext(queue)) then return; end if;
+  insert into fencing.outbox_queue (queue, served_at) values (outbox_heartbeat.queue, clock_timestamp())
+    on conflict on constraint outbox_queue_pkey do update set served_at = excluded.served_at;
+end
+$$;
+
+-- Returns the position and the id of a domain's oldest pending message. Returning its payload would copy all of it.
+-- With an equality, the planner may search the whole primary key.
 create or replace function fencing.outbox_head(turn fencing.outbox_turn, out head fencing.outbox) language plpgsql as $$
 begin
-  select * into head from fencing.outbox o
+  select o.position, o.id into head.position, head.id from fencing.outbox o
     where o.queue = turn.queue and o.domain between turn.domain and turn.domain and o.state = 'pending'
     order by o.domain, o.position limit 1;
 end
@@ -1264,6 +1322,7 @@ $$;
 
 -- Claims the due messages of a queue. Only the oldest pending message of each domain is eligible, which preserves the
 -- order. A claim counts as an attempt. A message that is still pending after `max_attempts` claims is parked.
+-- A claim ends once it has returned 1 MiB or a large payload, so that the transfer fits the transaction's time limit.
 -- The planner's settings keep a plan that was made for an empty queue fit for a backlog.
 create or replace function fencing.outbox_claim(
   queue text, max_rows integer, max_attempts integer,
@@ -1273,7 +1332,8 @@ set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off set j
 set plan_cache_mode = force_generic_plan as $$
 #variable_conflict use_column
 declare
-  by_token bigint := fencing.outbox_token('outbox/' || outbox_claim.queue, 'outbox_claim');
+  large_bytes constant integer := 256 * 1024;
+  by_token bigint;
   options jsonb := fencing.outbox_setting('options');
   skipped text[] := array(select jsonb_array_elements_text(options -> 'busy'));
   -- A long run of cancelled messages must not exceed the transaction's time limit. The next claim continues it.
@@ -1283,16 +1343,35 @@ declare
   head fencing.outbox;
   merged boolean;
   successor bigint;
+  large_rows integer := options ->> 'large_rows';
+  has_large_waiting boolean;
+  bytes_left integer := 1024 * 1024;
+  bytes integer;
+  omits_payload boolean;
 begin
+  if options ->> 'payload_of' is not null then
+    return query select o.id, o.domain, o.token, o.payload, o.attempts from fencing.outbox o
+      where o.id = (options ->> 'payload_of')::uuid and (o.queue = outbox_claim.queue and o.state = 'pending') is true;
+    return;
+  end if;
+  by_token := fencing.outbox_token('outbox/' || outbox_claim.queue, 'outbox_claim');
   perform fencing.outbox_report('[]');
   delete from fencing.outbox_turn t where t.queue = '';
   if found then perform fencing.outbox_add_turns(); end if;
-  while coalesce(max_rows, 1) > 0 and clock_timestamp() < ends_at loop
+  perform fencing.outbox_heartbeat(outbox_claim.queue);
+  if fencing.outbox_pause_end(outbox_claim.queue) is not null then return; end if;
+  has_large_waiting := exists (select from fencing.outbox_large l where l.queue = outbox_claim.queue);
+  while coalesce(max_rows, 1) > 0 and bytes_left > 0 and clock_timestamp() < ends_at loop
     moment := clock_timestamp();
     select * into turn from fencing.outbox_turn t
       where t.queue = outbox_claim.queue and t.due_at <= moment and t.due_at < 'infinity' and t.domain <> all(skipped)
+        and (large_rows is distinct from 0
+          or not exists (select from fencing.outbox_large l where l.queue = t.queue and l.domain = t.domain))
       order by t.due_at limit 1 for no key update skip locked;
     exit when not found;
+    if has_large_waiting then
+      delete from fencing.outbox_large l where l.queue = turn.queue and l.domain = turn.domain;
+    end if;
     delete from fencing.outbox_turn where ctid = any(array(select t.ctid from fencing.outbox_turn t
       where t.queue = turn.queue and t.domain = turn.domain and t.id <> turn.id limit 100000 for update skip locked));
     merged := found;
@@ -1329,10 +1408,23 @@ begin
           due_at = least(greatest(head.retry_at, moment), moment + interval '5 minutes')
         where (t.queue, t.domain, t.id) = (turn.queue, turn.domain, turn.id);
     else
+      -- The stored size costs nothing to read, but compression can hide a large text.
+      bytes := pg_column_size(head.payload);
+      if bytes <= large_bytes then bytes := octet_length(head.payload::text); end if;
+      omits_payload := bytes > large_bytes and large_rows is not null;
+      if omits_payload and large_rows = 0 then
+        insert into fencing.outbox_large values (turn.queue, turn.domain) on conflict do nothing;
+        continue;
+      elsif omits_payload then
+        large_rows := large_rows - 1;
+      else
+        bytes_left := case when bytes > large_bytes then 0 else bytes_left - bytes end;
+      end if;
       return query update fencing.outbox o set attempts = o.attempts + 1, claimed_by = by_token,
           keep_order = coalesce((options ->> 'keep_order')::boolean, o.keep_order),
           give_up_at = coalesce(o.give_up_at, moment + (options ->> 'retry_for_ms')::bigint * interval '1 ms')
-        where o.position = head.position returning o.id, o.domain, o.token, o.payload, o.attempts;
+        where o.position = head.position
+        returning o.id, o.domain, o.token, case when not omits_payload then o.payload end, o.attempts;
       skipped := skipped || turn.domain;
       max_rows := max_rows - 1;
     end if;
@@ -1350,6 +1442,8 @@ declare
   by_token bigint := fencing.outbox_token('outbox/' || outbox_mark.queue, 'outbox_mark');
   message fencing.outbox;
   delay interval;
+  pause interval;
+  failed_at timestamptz;
 begin
   perform fencing.outbox_report('[]');
   select * into message from fencing.outbox o where o.id = outbox_mark.id for update;
@@ -1363,8 +1457,16 @@ begin
   -- Jitter spreads the retries after an outage. It would shorten the span that a number of attempts covers.
   if message.give_up_at is not null then delay := delay * (1 - random() / 4); end if;
   delay := greatest(delay, (fencing.outbox_setting('options') ->> 'retry_after_ms')::bigint * interval '1 ms');
-  update fencing.outbox o set error = outbox_mark.error, retry_at = clock_timestamp() + delay
+  pause := (fencing.outbox_setting('options') ->> 'pause_ms')::bigint * interval '1 ms';
+  failed_at := clock_timestamp();
+  update fencing.outbox o set error = outbox_mark.error, retry_at = failed_at + greatest(delay, pause)
     where o.position = message.position;
+  if pause > interval '0' then
+    insert into fencing.outbox_queue (queue, paused_until, paused_by) values (message.queue, failed_at + pause, message.id)
+      on conflict on constraint outbox_queue_pkey
+      do update set paused_until = excluded.paused_until, paused_by = excluded.paused_by
+      where excluded.paused_until > coalesce(fencing.outbox_pause_end(message.queue), failed_at);
+  end if;
   if max_attempts = 0 or coalesce(message.give_up_at <= clock_timestamp(), message.attempts >= max_attempts) then
     perform fencing.outbox_park(message, outbox_mark.error);
   end if;
@@ -1396,6 +1498,88 @@ create or replace function fencing.outbox_failures(
   order by state <> 'parked', state = 'cancelled', not keep_order, position limit max_rows
 $$;
 
+-- Stores why a dispatcher cannot serve a queue. It needs no lease, because the lack of one may be the reason.
+create or replace function fencing.outbox_note(queue text, note text) returns void
+language sql security definer set search_path = pg_catalog, pg_temp set lock_timeout = '1s' as $$
+  insert into fencing.outbox_queue (queue, note, noted_at) values (queue, left(note, 1000), clock_timestamp())
+    on conflict on constraint outbox_queue_pkey do update set note = excluded.note, noted_at = excluded.noted_at
+$$;
+
+-- Explains why a message has been due for over a minute, although a dispatcher serves its queue.
+create or replace function fencing.outbox_overdue(only_queue text, out cause text, out detail text)
+returns setof record language plpgsql as $$
+declare
+  turn fencing.outbox_turn;
+  head fencing.outbox;
+  backend integer;
+begin
+  select * into turn from fencing.outbox_turn t
+    where t.queue = only_queue and t.due_at < clock_timestamp() - interval '1 minute'
+      and exists (select from fencing.outbox o where o.queue = t.queue and o.domain = t.domain and o.state = 'pending')
+    order by t.due_at limit 1;
+  if not found then return; end if;
+  head := fencing.outbox_head(turn);
+
+  -- The dispatcher locks messages too, and its lock of the queue's fence identifies it.
+  with locks as materialized (select * from pg_locks where granted)
+  select l.pid into backend from locks l join fencing.outbox o on o.xmax = l.transactionid
+    where o.position = head.position and not exists (select from locks f
+      where f.pid = l.pid and f.locktype = 'advisory' and f.objid = hashtext('outbox/' || only_queue)::oid);
+  if found then
+    return query select 'locked', format('an open transaction of database process %s locks message %s: end it', backend, head.id);
+    return;
+  end if;
+
+  return query select 'slow', format('message %s of %s has been due for %s s: the receiver or the database does not keep up',
+    head.id, turn.domain, floor(extract(epoch from clock_timestamp() - turn.due_at)));
+  return query select 'old_snapshot', format('database process %s holds a snapshot that is %s transactions old, which slows '
+      'every claim: end its transaction or its dump', a.pid, age(a.backend_xmin))
+    from pg_stat_activity a where a.datname = current_database() and age(a.backend_xmin) > 5000
+    order by age(a.backend_xmin) desc limit 1;
+end
+$$;
+
+-- Lists the reasons why pending messages of a queue are not being delivered. docs/guards/outbox.md describes each cause.
+create or replace function fencing.outbox_stalls(only_queue text, out cause text, out detail text)
+returns setof record language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  known fencing.outbox_queue;
+  pause_end timestamptz := fencing.outbox_pause_end(only_queue);
+begin
+  if pg_is_in_recovery() or current_setting('default_transaction_read_only')::boolean then
+    return query select 'read_only', 'this address leads to a standby or is read-only: a sender needs the primary';
+  end if;
+  if not exists (select from fencing.outbox o where o.queue = only_queue and o.state = 'pending') then return; end if;
+
+  select * into known from fencing.outbox_queue q where q.queue = only_queue;
+  if known.served_at is null or known.served_at < clock_timestamp() - interval '30 seconds' then
+    return query select 'no_sender', concat('no sender has served this queue',
+      ' for ' || floor(extract(epoch from clock_timestamp() - known.served_at)) || ' s',
+      case when known.noted_at > coalesce(known.served_at, '-infinity')
+        then format('. One reported %s s ago: %s', floor(extract(epoch from clock_timestamp() - known.noted_at)), known.note)
+        else ': start fencepost outbox run, or read its log' end);
+  elsif pause_end is null then
+    return query select * from fencing.outbox_overdue(only_queue);
+  end if;
+
+  return query select 'paused', format('the queue pauses for another %s s, unless message %s is retried: %s',
+      ceil(extract(epoch from pause_end - clock_timestamp())), o.id, o.error)
+    from fencing.outbox o where o.id = known.paused_by and pause_end is not null;
+  return query select 'failing', format('message %s of %s has failed: %s', o.id, o.domain, o.error)
+    from fencing.outbox o where o.queue = only_queue and o.state = 'pending' and o.error is not null
+    order by o.position limit 1;
+  return query select 'parked', format('message %s blocks %s: run fencepost outbox retry or discard', p.id, p.domain)
+    from fencing.outbox p where p.queue = only_queue and p.state = 'parked' and p.keep_order and exists (
+      select from fencing.outbox o
+      where o.queue = p.queue and o.domain = p.domain and o.state = 'pending' and o.position > p.position)
+    order by p.position limit 1;
+  return query select 'unscheduled', format('no claim can find the messages of %s, as after a partial restore: run '
+      'fencepost fence migrate', o.domain)
+    from fencing.outbox o where o.queue = only_queue and o.state = 'pending'
+      and not exists (select from fencing.outbox_turn t where t.queue = o.queue and t.domain = o.domain) limit 1;
+end
+$$;
+
 -- For operators: requeues a parked or cancelled message and resets its attempts. Returns false if there is none.
 -- Unlike fencing.reset, this function changes no fence, so a grant of EXECUTE is enough to call it.
 create or replace function fencing.outbox_retry(id uuid) returns boolean
@@ -1411,8 +1595,10 @@ $$;
 do $$
 begin
   perform fencing.own_like('fencing.outbox_claim', false, 'outbox_turn', 'outbox_keep_turn', 'outbox_setting',
-    'outbox_report', 'outbox_park', 'outbox_head', 'outbox_end_turn', 'outbox_add_turns');
-  perform fencing.own_like('fencing.outbox_claim', true, 'outbox_status', 'outbox_failures');
+    'outbox_report', 'outbox_park', 'outbox_head', 'outbox_end_turn', 'outbox_add_turns', 'outbox_large', 'outbox_queue',
+    'outbox_pause_end', 'outbox_heartbeat', 'outbox_overdue');
+  perform fencing.own_like('fencing.outbox_claim', true, 'outbox_status', 'outbox_failures', 'outbox_note');
+  perform fencing.own_like('fencing.outbox_status', true, 'outbox_stalls');
   perform fencing.own_like('fencing.outbox_put', true, 'enqueue', 'outbox_queue_problem');
 end
 $$;
@@ -1444,11 +1630,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 8 then
-  if fencing.compatible_from(installed) <= 8 then return; end if;
+if installed > 9 then
+  if fencing.compatible_from(installed) <= 9 then return; end if;
 end if;
-if installed is distinct from 8 then
-  raise exception 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 9 then
+  raise exception 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- Part 1: the record of observe mode
@@ -2270,11 +2456,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 8 then
-  if fencing.compatible_from(installed) <= 8 then return; end if;
+if installed > 9 then
+  if fencing.compatible_from(installed) <= 9 then return; end if;
 end if;
-if installed is distinct from 8 then
-  raise exception 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 9 then
+  raise exception 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- Validates a call, and waits for any other. fencing.try_advance relies on the update of the settings.
