@@ -42,7 +42,10 @@ it('the table has one row for a semaphore, wherever a page ends', async () => {
   let after = '';
   do {
     const { page, lists } = await searched('', after, listed);
-    expect(lists.length).toBeLessThan(6);
+    const local = lists.filter((freshness) => freshness === 'FRESHNESS_LOCAL');
+    expect(lists.length - local.length).toBeLessThan(6);
+    // One local read finds the age of each large semaphore.
+    expect(local).toHaveLength(page.semaphores.length);
     found.push(...(page.rows ?? []).map(({ name }) => [name, page.semaphores.some((each) => each.name === name)]));
     after = page.next;
   } while (after !== '');

@@ -1,8 +1,8 @@
 /** The panel of the selected domain: its lease, its queue and its recent holders. */
-import type { Domain, Metadata, Tenure } from '../api/types.js';
+import type { Domain, Metadata } from '../api/types.js';
 import type { Cluster } from '../model/cluster.js';
 import { count, duration, moment, timeOf } from '../model/format.js';
-import { isHeld } from '../model/history.js';
+import { type History, isHeld } from '../model/history.js';
 import { hashOf, type Route } from '../model/route.js';
 import type { Session } from '../model/session.js';
 import { byId, type Child, h, render } from './dom.js';
@@ -53,7 +53,7 @@ export function renderDomain({ selection, cluster, route }: Session): void {
     h(
       'div.now',
       {},
-      h('div', { id: 'current' }, h('h3', {}, 'Lease'), facts(domain, slots, tenures[0], cluster)),
+      h('div', { id: 'current' }, h('h3', {}, 'Lease'), facts(domain, slots, history, cluster)),
       h('div', { id: 'queue' }, h('h3', {}, 'Queue'), ...queue(domain, route)),
     ),
     h('div.past', { id: 'history' }, h('h3', {}, 'Recent holders'), ...timeline(history, cluster)),
@@ -61,7 +61,7 @@ export function renderDomain({ selection, cluster, route }: Session): void {
 }
 
 /** A semaphore has no lease of its own, so the panel links to the held `slots` in its history. */
-function facts(domain: Domain, slots: readonly Element[], latest: Tenure | undefined, cluster: Cluster): Element {
+function facts(domain: Domain, slots: readonly Element[], history: History, cluster: Cluster): Element {
   const now = cluster.activity?.nowUnixMs ?? 0;
   const fact = (name: string, ...value: Child[]): Element =>
     h('div', { 'data-key': name }, h('dt', {}, name), h('dd', {}, ...value));
@@ -71,6 +71,9 @@ function facts(domain: Domain, slots: readonly Element[], latest: Tenure | undef
   ];
   const { lease, coolDownLeftMs = 0 } = domain;
   if (lease === undefined && slots.length > 0) return h('dl.facts', {}, fact('Slots', h('ul.labels', {}, ...slots)));
+  if (lease === undefined && (history.tenures === undefined || history.problem !== undefined))
+    return h('dl.facts', {}, fact('State', 'This name has no lease of its own. Its slots have not been read.'));
+  const latest = history.tenures?.[0];
   if (lease === undefined)
     return h(
       'dl.facts',

@@ -5,7 +5,7 @@ import type { Cluster } from '../model/cluster.js';
 import { noteOf } from '../model/feed.js';
 import { duration, type Label, moment, timeOf } from '../model/format.js';
 import { type History, isHeld, tenureLabel } from '../model/history.js';
-import { utcMinute } from '../model/local-time.js';
+import { MINUTE_MS, utcMinute } from '../model/local-time.js';
 import { type Child, h } from './dom.js';
 import { badge, HELD_TOO_LONG, sentence, time, token, userText } from './parts.js';
 
@@ -46,8 +46,10 @@ export function timeline(history: History, cluster: Cluster): Child[] {
     // The node's clock was read up to one poll ago, so a grant may be newer.
     return { ...tenure, from, to: Math.max(from, timeOf(tenure.endedAtUnixMs) ?? now), outcome };
   });
+  // An empty track means that nobody held the domain, so it must not cover a later time than the query.
+  const readUntil = at === undefined ? now : Math.min(now, at + MINUTE_MS);
   return [
-    spans.length === 0 ? h('p.muted', {}, noTenure(history)) : lanes(spans, gaps, now),
+    spans.length === 0 ? h('p.muted', {}, noTenure(history)) : lanes(spans, gaps, readUntil),
     spans.length + gaps.length > 0 && table(spans, gaps),
     hasMore && h('p.muted.footnote', {}, 'For further tenures, run ', h('code', {}, command), '.'),
     failure,
@@ -69,7 +71,7 @@ function gapText({ fromUnixMs, toUnixMs, reason }: HistoryGap): string {
   return `Tenures that ended ${period} may be missing: ${GAP_REASONS.get(reason) ?? reason ?? ''}.`;
 }
 
-function lanes(spans: readonly Span[], gaps: readonly HistoryGap[], now: number): Element {
+function lanes(spans: readonly Span[], gaps: readonly HistoryGap[], readUntil: number): Element {
   const byHolder = new Map<string, Span[]>();
   for (const span of spans) {
     if (!byHolder.has(span.holder) && byHolder.size === MAX_LANES) break;
@@ -79,7 +81,7 @@ function lanes(spans: readonly Span[], gaps: readonly HistoryGap[], now: number)
   const last = Math.max(...shown.map(({ to }) => to));
   const start = Math.min(last - MIN_SPAN_MS, ...shown.map(({ from }) => from));
   // A missed run shows as a vacancy, but the tenures of a domain that has long been free must stay readable.
-  const end = Math.max(last, Math.min(now, last + MAX_VACANCY * (last - start)));
+  const end = Math.max(last, Math.min(readUntil, last + MAX_VACANCY * (last - start)));
   const share = (ms: number): string => (ms / (end - start)).toFixed(4);
   const bar = (kind: string, from: number, to: number, title: string): Element =>
     h(`i.${kind}`, { title, '--at': share(from - start), '--share': share(to - from) });

@@ -11,7 +11,7 @@ import { acquireCall, callsOf, expectNoOverflow, grant, LONG_TTL_MS, untilDomain
 const SHARDS = Array.from({ length: 40 }, (_, at) => `shards/${String(at).padStart(2, '0')}`);
 const MARKUP = '<img src="http://127.0.0.1:1/x" onerror="alert(1)"><script>alert(2)</script>';
 /** A time gets its date after midnight. */
-const TIME = String.raw`(?:\w{3} \d\d )?\d\d:\d\d:\d\d`;
+const TIME = String.raw`(?:\w{3} \d\d )?\d\d:\d\d:\d\d UTC\S*`;
 
 describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing ?? 'in Chromium'})`, () => {
   let cluster: ProcessCluster;
