@@ -152,7 +152,7 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
   it('shows the slots of a semaphore together', async () => {
     for (const holder of ['first', 'second']) await take('gpu', holder, { slots: 3 });
     await show('prefix=gp');
-    await tab.untilText('#lease-rows tr', /^gpu 2 of 3 slots taken[ –]*$/);
+    await tab.untilText('#lease-rows tr', /^gpu 2 of 3 slots taken[ –]*\d+ /);
     await tab.page.getByRole('link', { name: '2 of 3 slots taken' }).click();
     await untilDomains(tab, ['gpu#0', 'gpu#1']);
     await show('domain=gpu');
