@@ -22,7 +22,12 @@ export interface ClusterStatus {
   readonly relayed: readonly RelayedStatus[];
 }
 
-const WHOLE_STATUS: GetStatusCall = { type: 'getStatus', includeWarnings: true, includeInitRun: true, includeLimitChecks: true };
+const WHOLE_STATUS: GetStatusCall = {
+  type: 'getStatus',
+  includeWarnings: true,
+  includeInitRun: true,
+  includeLimitChecks: true,
+};
 
 /** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */
 export function leaderOf(nodes: readonly NodeStatus[]): NodeId | undefined {

@@ -21,7 +21,9 @@ const GAP_REASONS = new Map<string | undefined, string>([
   ['not_recorded', 'no member has recorded them'],
   ['unreachable', 'a member did not respond'],
   ['behind', 'this node may lack the latest changes'],
-  ['before_bootstrap', 'the cluster was bootstrapped then'],
+  ['before_bootstrap', 'the cluster was bootstrapped or restored then'],
+  ['outage', 'all members may have been down then, which loses tenures only if their directories were rolled back'],
+  ['clock_step', 'a clock was set back, so the recorded times are unreliable'],
 ]);
 
 /** A tenure with its times in Unix milliseconds. A live one lasts until now. */
