@@ -264,6 +264,8 @@ it('move copies the history', async () => {
   await afterOneRun();
   const [next] = await nodes('new', 'n1');
   await fencepost(`move --from old-n1 --data-dir new-n1 --members n1=${next.config.peerAddress}`);
+  // The log is short, so its replay would find the tenure even without the copy.
+  expect(await readdir(join(home, 'new-n1/history'))).toEqual(await readdir(join(home, 'old-n1/history')));
   await next.start();
   expect(await historyOfJob(next)).toMatchObject({ tenures: [{ reason: 'released' }], gaps: [{ reason: 'outage' }] });
 });
