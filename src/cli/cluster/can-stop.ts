@@ -12,30 +12,25 @@ export interface StopVerdict {
   readonly reason: string;
 }
 
-/** Asks for up to `waitMs`, because an election may be in flight. Rejects if no endpoint responds. */
+/**
+ * Asks for up to `waitMs`, because an election may be in flight. Each endpoint is polled by itself, because the node in
+ * question may hang, or may deny the caller's token. Rejects if every endpoint fails.
+ */
 export async function canStop(cluster: Cluster, node: NodeId, waitMs: number): Promise<StopVerdict> {
   const end = performance.now() + waitMs;
-  for (;;) {
-    const verdict = await askEndpoints(cluster, node);
-    if (verdict.canStop || performance.now() + POLL_MS >= end) return verdict;
-    await sleep(POLL_MS);
-  }
-}
-
-/** One endpoint that reaches the leader decides. The node in question may be down, or may deny the caller's token. */
-async function askEndpoints(cluster: Cluster, node: NodeId): Promise<StopVerdict> {
-  const verdicts = cluster.endpoints.map(async (endpoint) => {
-    const { answer } = await cluster.ask(endpoint, { type: 'getStatus', allMembers: true });
-    return verdictOf(answer, node);
-  });
-  const decided = verdicts.map(async (verdict) => (await verdict) ?? Promise.reject(new Error('no leader')));
-  try {
-    return await Promise.any(decided);
-  } catch {
-    // If every call has failed, the caller gets the first error.
-    await Promise.any(verdicts).catch(() => Promise.all(verdicts));
-    return { canStop: false, reason: `do not stop ${node}: the cluster has no leader; run fencepost health` };
-  }
+  let latest: StopVerdict | undefined;
+  const poll = async (endpoint: string): Promise<void> => {
+    for (;;) {
+      const { answer } = await cluster.ask(endpoint, { type: 'getStatus', allMembers: true });
+      latest = verdictOf(answer, node) ?? latest;
+      if (latest?.canStop === true || performance.now() + POLL_MS >= end) return;
+      await sleep(POLL_MS);
+    }
+  };
+  // The other polls end when the caller closes the connection.
+  const polls = cluster.endpoints.map(poll);
+  await Promise.any(polls).catch(() => Promise.all(polls));
+  return latest ?? { canStop: false, reason: `do not stop ${node}: the cluster has no leader; run fencepost health` };
 }
 
 /** Returns undefined if the responses include no leader's. */

@@ -4,6 +4,8 @@ import type { GetStatusAnswer, PeerStatus } from '../../../src/base/api.js';
 import { NOT_JOINED } from '../../../src/base/handshake.js';
 import type { Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
+import { canStop } from '../../../src/cli/cluster/can-stop.js';
+import type { Cluster } from '../../../src/cli/connection/cluster.js';
 import { errorWith } from '../../../src/client/errors.js';
 import { HEADER, type Replies, run } from '../kit.js';
 
@@ -210,6 +212,16 @@ describe('member can-stop', () => {
   ])('judges the stop of %s in case %#', async (node, peers, exit, reason) => {
     const { code, out } = await run(`member can-stop ${node} --timeout-ms 1 --endpoints b:1,a:1`, through(peers));
     expect([code, out]).toEqual([exit, expect.stringContaining(reason)]);
+  });
+
+  it('outlasts an election while another endpoint hangs', async () => {
+    const views = [[DOWN], [up('n2'), DOWN]];
+    const ask = (endpoint: string): Promise<unknown> =>
+      endpoint === 'a:1'
+        ? Promise.resolve({ answer: status('n1', { peers: views.shift() ?? [] }) })
+        : new Promise(() => undefined);
+    const cluster = { endpoints: ['b:1', 'a:1'], ask } as unknown as Cluster;
+    expect(await canStop(cluster, 'n3' as NodeId, 60_000)).toMatchObject({ canStop: true });
   });
 
   it('fails if no endpoint responds', async () => {

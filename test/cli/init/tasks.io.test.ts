@@ -187,8 +187,8 @@ describe('a repeated command', () => {
 });
 
 it.each([
-  ['--replace n2', 'can-stop'],
-  ['--node n2=d.test', 'can-stop'],
+  ['--replace n2', 'can-stop --timeout 30s'],
+  ['--node n2=d.test', 'can-stop --timeout 30s'],
   ['--remove n2', 'remove'],
 ])('%s stops the node only if the cluster can spare it', async (flags, check) => {
   const { init } = await deployed();

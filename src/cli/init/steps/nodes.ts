@@ -47,7 +47,7 @@ function changeMembers(nodes: NodeChanges, hosts: Hosts, renews: boolean): strin
 
 /** A wrong id must neither stop nor empty a member that the majority needs. */
 function replace(node: Node, nodes: NodeChanges, hosts: Hosts): string[] {
-  const onlyAfter = `fencepost member can-stop ${node.name}`;
+  const onlyAfter = `fencepost member can-stop --timeout 30s ${node.name}`;
   return [
     ...hosts.stop(`Stop ${node.name}, unless the majority needs it.`, [formerly(nodes, node)], onlyAfter),
     ...(nodes.emptied.includes(node) ? hosts.startFrom([[node, { type: 'empty', onlyAfter }]]) : hosts.start([node])),
