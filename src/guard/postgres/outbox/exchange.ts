@@ -67,7 +67,7 @@ export async function exchange(tx: FencedTransaction, rules: Rules, request: Req
   ];
   // The driver returns an array of results for a multi-statement query.
   const answers = (await withSetupAdvice(tx.query(statements.join('; ')))) as unknown as readonly PostgresResult[];
-  const claimed = answers.at(-2)?.rows as readonly Claimed[];
+  const claimed = answers.at(-2)?.rows as unknown as readonly Claimed[];
   const report = String(answers.at(-1)?.rows[0]?.['parked']);
   if (report !== '') return { claimed, parked: JSON.parse(report) as ParkedMessage[], isOldSchema: false };
   if (keepOrder === true || retryForMs !== undefined) {
