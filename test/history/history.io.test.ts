@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
-import { cpSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { cursorOf, type GetHistoryCall, type HistoryGap, type TenureView } from '../../src/base/history.js';
 import type { Command } from '../../src/lease/commands.js';
 import type { Lease } from '../../src/lease/types.js';
+import { decodeBlock, decodeSummary } from '../../src/history/block.js';
 import { LocalHistory } from '../../src/history/local.js';
 import { readPage, type Source } from '../../src/history/page.js';
 import type { Context } from '../../src/replica/state.js';
@@ -384,4 +385,11 @@ it('reads the frozen files of format 1', async () => {
   expect(await member.ask({ prefix: 'jobs/' })).toMatchObject({ tenures: [{ reason: '' }, forced], gaps: [] });
   expect((await member.ask({ domain: 'doc', token: BASE + 8 })).names).toBe('doc#0 doc#1');
   expect((await member.ask({ domain: 'orders/7' })).gaps).toMatchObject([{ reason: 'pruned' }]);
+});
+
+it('reads the frozen marks of a recovery, a step of the clock and an outage', async () => {
+  const frozen = (name: string) => readFileSync(join(import.meta.dirname, '../suites/compat/fixtures/history-1-marks', name));
+  expect(decodeSummary(200, frozen('100.block')).span.hasReversedTenure).toBe(true);
+  expect((await decodeBlock(frozen('100.block'))).tenures).toMatchObject([{ grantedAtUnixMs: 9_000, endedAtUnixMs: 1_000 }]);
+  expect(decodeSummary(200, frozen('200.block')).span.outage).toEqual({ afterRevision: 200, sinceUnixMs: 500 });
 });
