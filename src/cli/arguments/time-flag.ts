@@ -3,7 +3,6 @@ import type { Io } from '../io.js';
 import type { Reading } from './calendar-time.js';
 import type { Input } from './input.js';
 import { formatTime, readingsOf, TIME_FORM } from './times.js';
-import { formatOffset, localZone } from './zones.js';
 
 /** The forms that can be ambiguous, and for which 0.5.0 took the first reading. */
 const RELEASED_FORM =
@@ -24,16 +23,12 @@ export function readTime(input: Input, io: Io, flag: 'at' | 'since'): Reading | 
     input.addProblem(`--${flag} is ${formatTime(first.from)}, which is in the future; check the date and the zone`);
   else if (readings.length > 1) {
     const problem = `--${flag} ${quoted} is ambiguous: write ${readings.map(described).join(', or ')}`;
-    if (mayComeFromProgram(input, text, first)) io.err(`Warning: ${problem}. The first is used.`);
+    // A program that worked must keep working, so only a person at a terminal loses a released form.
+    const isPerson = io.colour && !input.has('json');
+    if (!isPerson && RELEASED_FORM.test(text)) io.err(`Warning: ${problem}. The first is used.`);
     else input.addProblem(problem);
   }
   return first;
-}
-
-/** A program that worked must keep working. Its marks are `--json`, a full date, and the offset that `date` prints. */
-function mayComeFromProgram(input: Input, text: string, { from }: Reading): boolean {
-  const hasMark = input.has('json') || /^\d{4}/.test(text) || text.endsWith(formatOffset(localZone(from)));
-  return hasMark && RELEASED_FORM.test(text);
 }
 
 function described({ from, to, spelling, isRange }: Reading): string {

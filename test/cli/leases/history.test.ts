@@ -75,10 +75,10 @@ it('suggests --prefix for a name that only has domains below it', async () => {
 });
 
 it('rejects what may be a range or an offset, but only warns a program', async () => {
-  const rejected = await run('history job --at 02:00-12:00', pages({}));
+  const rejected = await run('history job --at 02:00-12:00', pages({}), { colour: true });
   expect(rejected).toMatchObject({ code: 2, calls: [] });
   expect(rejected.err).toMatch(/ambiguous.*"02:00 UTC-12:00".*"02:00 to 12:00"/s);
-  for (const flags of ['--at 02:00-12:00 --json', '--since 02:00-12:00']) {
+  for (const flags of ['--at 02:00-12:00', '--at 02:00-12:00 --json', '--since 02:00-12:00']) {
     const { code, err, calls } = await run(`history job ${flags}`, pages({}));
     const hours = calls.map((call) => 'sinceUnixMs' in call && new Date(call.sinceUnixMs).getUTCHours());
     expect([code, hours[0], err.includes('ambiguous')]).toEqual([0, 14, flags.includes('--at')]);
