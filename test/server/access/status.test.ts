@@ -8,7 +8,7 @@ const status = { ...own, peers: [{ type: 'answered', node: 'n2', status: own }] 
 const domainsIn = (shown: GetStatusAnswer): string[] => JSON.stringify(shown).match(/\w+\/job/g) ?? [];
 
 it("shows a reader only its own monitored domains, also in the peers' statuses", () => {
-  const roles = new Map([['reader', { operator: false, holder: [], reader: ['team/'] }]]);
+  const roles = new Map([['reader', { operator: false, backup: false, holder: [], reader: ['team/'] }]]);
   const shown = statusFor({ roles, tokens: new Map(), issuers: [] }, 'reader', status);
   expect(domainsIn(shown)).toEqual(['team/job', 'team/job']);
 });

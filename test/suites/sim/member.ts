@@ -350,7 +350,7 @@ export class SimMember implements Server {
     };
     const replica = createReplica(options, codec, store.loaded, {
       ...lifelineMeter(this.#ports.coverage),
-      applied: (...entry) => observer.applied?.(process, ...entry),
+      applied: (...entry) => observer.entryApplied?.(process, ...entry),
     });
     const watched: Replica = {
       context: replica.context,

@@ -31,7 +31,7 @@ export interface Observer {
   /** A process has loaded its disk. Its first step comes later. */
   started(process: Process, loaded: Loaded, context: Readonly<Context>): void;
   /** The process has applied an entry, in the middle of a step. */
-  applied?(process: Process, ...entry: Parameters<Meter['applied']>): void;
+  entryApplied?(process: Process, ...entry: Parameters<Meter['applied']>): void;
   stepped(step: Step): void;
   /** The process has ended through a crash, a stop or a failed write. */
   ended(process: Process): void;

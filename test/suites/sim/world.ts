@@ -348,8 +348,8 @@ export class World {
         this.#safety(process).started(process, loaded, context);
         for (const each of all()) each.started(process, loaded, context);
       },
-      applied: (...entry) => {
-        this.tenures.applied(...entry);
+      entryApplied: (...entry) => {
+        this.tenures.entryApplied(...entry);
       },
       stepped: (step) => {
         this.trace.stepped(step);

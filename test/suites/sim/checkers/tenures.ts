@@ -73,7 +73,7 @@ export class TenureChecker implements Observer {
     this.#running.set(node, { node, context, own, ...progress });
   }
 
-  applied({ member }: Process, index: number, applied: Applied, command: Command | undefined): void {
+  entryApplied({ member }: Process, index: number, applied: Applied, command: Command | undefined): void {
     const running = this.#running.get(member.node);
     if (running === undefined) return;
     const { lease, leadership, genesis, appliedTerm } = running.context;
