@@ -106,7 +106,10 @@
             </goals>
             <configuration>
               <rules>
-                <requireFilesExist>
+                <!-- The rule requireFilesExist rejects a path with "..". -->
+                <requireFilesSize>
+                  <minsize>1</minsize>
+                  <maxsize>100000000</maxsize>
                   <message>The build needs the folders clients/go and proto. Build in a whole clone, or use the jar of a release.</message>
                   <files>
                     <file>${project.basedir}/../../go/sqlfence/fencing/postgres.sql</file>
@@ -116,7 +119,7 @@
                     <file>${project.basedir}/../../go/redisfence/fencing/redis.lua</file>
                     <file>${project.basedir}/../../../proto/fencepost/v1/lease.proto</file>
                   </files>
-                </requireFilesExist>
+                </requireFilesSize>
               </rules>
             </configuration>
           </execution>
