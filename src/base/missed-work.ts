@@ -38,7 +38,7 @@ export function missedWork(nodes: readonly NodeChecks[]): LimitCheckView[] {
 export function missedWorkText(check: LimitCheckView, duration: (ms: number) => string): string {
   const limit = duration(check.limitMs);
   const age = duration(check.ageMs);
-  if (check.verdict === 'pending') return 'has an unknown last run, because the nodes are still searching the history';
+  if (check.verdict === 'pending') return 'is not checked yet, because the nodes are still searching the history';
   if (!isExceeded(check))
     return `has an unknown last run: none is on record within its limit of ${limit}, but the history does not cover all of that time`;
   switch (check.limit) {

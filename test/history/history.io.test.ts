@@ -388,8 +388,11 @@ it('reads the frozen files of format 1', async () => {
 });
 
 it('reads the frozen marks of a recovery, a step of the clock and an outage', async () => {
-  const frozen = (name: string) => readFileSync(join(import.meta.dirname, '../suites/compat/fixtures/history-1-marks', name));
+  const frozen = (name: string) =>
+    readFileSync(join(import.meta.dirname, '../suites/compat/fixtures/history-1-marks', name));
   expect(decodeSummary(200, frozen('100.block')).span.hasReversedTenure).toBe(true);
-  expect((await decodeBlock(frozen('100.block'))).tenures).toMatchObject([{ grantedAtUnixMs: 9_000, endedAtUnixMs: 1_000 }]);
+  expect((await decodeBlock(frozen('100.block'))).tenures).toMatchObject([
+    { grantedAtUnixMs: 9_000, endedAtUnixMs: 1_000 },
+  ]);
   expect(decodeSummary(200, frozen('200.block')).span.outage).toEqual({ afterRevision: 200, sinceUnixMs: 500 });
 });

@@ -19,8 +19,9 @@ export function printMissedWork(status: ClusterStatus, io: Io): void {
   for (const check of missedWorkField(status).missedWork ?? []) {
     const text = `${check.domain} ${missedWorkText(check, roughDuration)}`;
     const command = check.limit === 'hold' ? 'get' : 'history';
+    const advice = check.verdict === 'pending' ? 'ask again in a few seconds' : "check the program's own log";
     if (check.verdict === 'exceeded')
       io.out(toned(`missed work: ${text}; see fencepost ${command} ${check.domain}`, 'bad', io.colour));
-    else io.out(toned(`warning: ${text}; check the job's own log`, 'plain', io.colour));
+    else io.out(toned(`warning: ${text}; ${advice}`, 'plain', io.colour));
   }
 }

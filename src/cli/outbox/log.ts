@@ -30,7 +30,12 @@ export class Log {
       return false;
     }
     this.#last.set(event, { at: performance.now(), skipped: 0 });
-    this.say(event, last.skipped === 0 ? message : `${message} (and ${last.skipped} more since the last such line)`);
+    this.say(
+      event,
+      last.skipped === 0
+        ? message
+        : `${message} (and ${last.skipped} more since the last such line, possibly with other causes)`,
+    );
     return true;
   }
 }

@@ -14,13 +14,14 @@ const BODY_WAIT_MS = 100;
 export interface Receiver {
   readonly webhook: Webhook;
   readonly connections: Dispatcher;
+  readonly proxyNote: string | undefined;
   /** Without it, no response pauses the queue. */
   readonly throttle: Throttle | undefined;
 }
 
 /** Throws unless the response has a status of 2xx. */
 export async function post(receiver: Receiver, message: StoredMessage, signal: AbortSignal): Promise<void> {
-  const { webhook, connections, throttle } = receiver;
+  const { webhook, connections, proxyNote, throttle } = receiver;
   const { origin, pathname, search } = new URL(webhook.url);
   const request = connections.request({
     origin,
@@ -31,7 +32,9 @@ export async function post(receiver: Receiver, message: StoredMessage, signal: A
     signal,
   });
   // The library notices an abort only once it has a connection.
-  const { statusCode, headers, body } = await untilAborted(request, signal);
+  const { statusCode, headers, body } = await untilAborted(request, signal).catch((cause: unknown) => {
+    throw proxyNote === undefined ? cause : new Error(`the receiver gave no response (${proxyNote})`, { cause });
+  });
   await discard(body);
   const retryAfterMs = retryAfterMsOf(headers);
   const pauseMs = throttle?.pauseAfter(statusCode, retryAfterMs) ?? 0;

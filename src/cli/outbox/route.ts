@@ -128,3 +128,10 @@ export async function openRoute({ proxy, identity }: Route): Promise<Dispatcher>
       });
   }
 }
+
+/** Names the proxy for an error message, because a bare address looks like the receiver's. */
+export function proxyNote({ proxy }: Route): string | undefined {
+  if (proxy.kind === 'none') return undefined;
+  const note = `requests go through the proxy ${new URL(proxy.url).host}`;
+  return proxy.kind === 'environment' && proxy.noProxy !== '' ? `${note}, unless NO_PROXY matches` : note;
+}

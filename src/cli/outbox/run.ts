@@ -24,7 +24,7 @@ import { checkSchema, leaveNote, openPool, type Pool, readQueue } from './databa
 import { Log } from './log.js';
 import { type Obstacle, OutboxMetrics } from './metrics.js';
 import { post, type Receiver } from './receiver.js';
-import { openRoute, readRoute, type Route, ROUTE_OPTIONS } from './route.js';
+import { openRoute, proxyNote, readRoute, type Route, ROUTE_OPTIONS } from './route.js';
 import { Throttle } from './throttle.js';
 import { readWebhook, type Webhook, WEBHOOK_OPTIONS } from './webhook.js';
 
@@ -109,7 +109,12 @@ export async function run(
       ? new ResourceError(error.code === 'NOT_MIGRATED' ? error.code : 'REFUSED', error.message)
       : openFailure(address, source, error);
   const metrics = new OutboxMetrics(queue, () => readQueue(pool, queue));
-  const receiver = { webhook, connections: await openRoute(route), throttle: pausesQueue ? new Throttle() : undefined };
+  const receiver = {
+    webhook,
+    connections: await openRoute(route),
+    proxyNote: proxyNote(route),
+    throttle: pausesQueue ? new Throttle() : undefined,
+  };
   const sender = { ...settings, pool, receiver, log, metrics, failure };
   try {
     // A standby must not learn of a wrong password only when it is needed.

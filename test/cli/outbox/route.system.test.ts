@@ -8,6 +8,7 @@ import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { issue } from '../../../src/cli/cert/authority.js';
 import { startTestServer, type TestServer } from '../../../src/testing/index.js';
+import { freeAddress } from '../../../src/testing/processes/ports.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { asClient, SERVER, TEST_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { endWithTest } from '../../support/cleanup.js';
@@ -107,6 +108,14 @@ describe.skipIf(KIND === undefined)('outbox run', () => {
     const url = `http://127.0.0.1:${port}/pay?a=1`;
     await expectDelivery(sender(url, ['--proxy', proxy.url]));
     expect(proxy.seen).toEqual([`POST ${url} ${LOGIN}`]);
+  });
+
+  it('names a proxy that is down, without its password', async () => {
+    const [receiver, proxy] = [await freeAddress(), await freeAddress()];
+    const child = sender(`http://${receiver}/`, ['--proxy', `http://user:hidden@${proxy}`]);
+    await child.until('the failure', () => child.stderr.includes('ECONNREFUSED'));
+    expect(child.stderr).toContain(`through the proxy ${proxy}`);
+    expect(child.output).not.toContain('hidden');
   });
 
   it('posts to a port that browsers block, and does not wait for an endless body', async () => {
