@@ -7,7 +7,7 @@ import type { Database, Dialect } from './database.js';
 import { SHARED, Stage } from './stage.js';
 
 const READ_ONLY = /read-only|during recovery|in a hot standby/;
-/** The adapter connects anew for each call of these libraries. Python's `test_switchover.py` covers their pools. */
+/** The adapter reconnects for each call of these libraries. Python's `test_switchover.py` covers their pools. */
 const UNPOOLED = /^(psycopg|asyncpg|pymysql|django)/;
 const TYPESCRIPT_ORMS = ['kysely', 'drizzle', 'knex', 'typeorm', 'sequelize'];
 
