@@ -186,7 +186,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect(metrics).toContain('fencepost_outbox_messages{state="parked",queue="pay"} 1');
       expect(metrics).toMatch(/oldest_pending_seconds{queue="pay"} 18\d{3}\n/);
       const namesIn = (source: string) => [...new Set(source.match(/fencepost_outbox_\w+/g))].sort();
-      expect(namesIn(metrics)).toEqual(namesIn(readFileSync('docs/guards/outbox.md', 'utf8')));
+      expect(namesIn(metrics)).toEqual(namesIn(readFileSync('docs/operations/outbox.md', 'utf8')));
       expect(namesIn(metrics)).toEqual(namesIn(metrics + readFileSync('cluster/monitoring/alerts.yml', 'utf8')));
 
       status = 200;
