@@ -1,7 +1,8 @@
 /**
  * `npm run generate`: writes the types, codecs and descriptors of the `.proto` files. They are source files, so that a
  * bundle needs no other files. It also copies the guards' SQL and Lua into the Go and Python clients, and the protocol's
- * times into those and Java's. With `--check`, the command writes nothing and fails if a file is stale.
+ * times into those and Java's. It copies the quick starts' common passages from the Python page into the others.
+ * With `--check`, the command writes nothing and fails if a file is stale.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,6 +14,7 @@ import { guardFiles, mysqlProtectFile } from './generate/guards.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
 import { jsonTypes, publicCodecs } from './generate/public.js';
+import { quickStartFiles } from './generate/quick-starts.js';
 import { load } from './generate/schema.js';
 import { timeFiles } from './generate/times.js';
 import { root } from './prepare.js';
@@ -24,6 +26,7 @@ const descriptors = publicDescriptors();
 // The Go module's copy is made from this file.
 await update('src/guard/mysql/protect.sql', mysqlProtectFile());
 const files = {
+  ...quickStartFiles(),
   ...(await guardFiles()),
   ...(await timeFiles()),
   'clients/go/internal/generated/lease.go': goMessages(api),
