@@ -12,7 +12,7 @@ from support import ENDPOINTS, LIMIT, SERVERS
 
 PAGES = [Path(__file__).parents[1] / "README.md", Path(__file__).parents[3] / "docs/test-your-application.md"]
 BLOCKS = [code for page in PAGES for code in re.findall(r"^```python\n(.*?)^```$", page.read_text(), re.M | re.S)]
-OUTPUTS = [r"", r"balance \d+0\n", r"\[\d+\]\n\d+\n", r"(?s).*\n1 passed in .*"]
+OUTPUTS = [r"", r"balance \d+0\n", r"balance \d+0\n", r"\[\d+\]\n\d+\n", r"(?s).*\n1 passed in .*"]
 
 
 @pytest.mark.parametrize(("code", "output"), list(zip(BLOCKS, OUTPUTS, strict=True)), ids=range(len(BLOCKS)))

@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"os"
 	"testing"
 
@@ -31,6 +32,7 @@ func TestManual(t *testing.T) {
 	client, err := fencepost.NewClient(fencepost.Config{})
 	must(err)
 	defer client.Close()
+	must(printToken(ctx, client))
 	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
 	must(err)
 	db, err := gorm.Open(postgres.Open(os.Getenv("DATABASE_URL")))
