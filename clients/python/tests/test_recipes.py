@@ -1,4 +1,4 @@
-"""Runs the Python recipes of docs/guides/migrations.md. The first line of each block names its file."""
+"""Runs the Python recipes for migrations and rolled-back tests. The first line of each block names its file."""
 
 import os
 import re
@@ -11,13 +11,15 @@ import pytest
 import sqlalchemy
 from databases import MARIADB, POSTGRES
 from guard_libraries import engine
-from support import LIMIT
+from support import ENDPOINTS, LIMIT
 
 import fencepost
 
-PAGE = (Path(__file__).parents[3] / "docs/guides/migrations.md").read_text()
-FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", PAGE, re.M | re.S))
-[MIGRATE] = re.findall(r"^.* python manage.py migrate$", PAGE, re.M)
+ROOT = Path(__file__).parents[3]
+PAGES = ["docs/frameworks/django.md", "docs/frameworks/alembic.md", "docs/guides/rolled-back-tests.md"]
+RECIPES = "".join((ROOT / page).read_text() for page in PAGES)
+FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", RECIPES, re.M | re.S))
+[MIGRATE] = re.findall(r"^.* python manage.py migrate$", RECIPES, re.M)
 
 SETTINGS = """import pymysql
 pymysql.install_as_MySQLdb()
@@ -32,6 +34,11 @@ from alembic import context
 target_metadata = sa.MetaData()
 sa.Table("account", target_metadata, sa.Column("balance", sa.Integer))
 connection = sa.create_engine(os.environ["DATABASE_URL"]).connect()
+"""
+WORKER = """import fencepost, psycopg
+client, db, code = fencepost.Client(), psycopg.connect(), "adopted/7"
+{}
+client.close()
 """
 
 
@@ -151,3 +158,14 @@ def test_rollback_fixture(file, tmp_path):
         0,
         0,
     )
+
+
+def test_worker_of_the_adoption_guide(tmp_path):
+    [code] = re.findall(r"^```python\n(.*?)^```$", (ROOT / "docs/guides/adopt.md").read_text(), re.M | re.S)
+    project = Project(tmp_path, POSTGRES)
+    project.sql("create table accounts as select 'adopted/7' as code, 0 as balance")
+    with project.engine.connect() as db:
+        fencepost.migrate(db, protect={"accounts": "adopted/7"})
+    project.write("worker.py", WORKER.format(code))
+    project.run(f"FENCEPOST_ENDPOINTS={ENDPOINTS} python worker.py")
+    assert project.sql("select balance from accounts") == 10

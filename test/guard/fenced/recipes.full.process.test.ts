@@ -1,4 +1,4 @@
-/** Runs the recipes of docs/guides/migrations.md for TypeScript, Go and Java. */
+/** Runs the recipes for migrations and rolled-back tests in TypeScript, Go and Java. */
 import { readFileSync } from 'node:fs';
 import { copyFile, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,10 +12,11 @@ import { javaMissing } from '../../suites/clients/java/toolchain.js';
 import { type Database, SERVERS } from './database.js';
 
 const NPM = join(ROOT, 'test/support/third-party/node_modules');
-const BLOCKS = blocksIn(readFileSync(join(ROOT, 'docs/guides/migrations.md'), 'utf8'), 'sql', 'ts', 'go', 'java');
+const PAGES = ['docs/frameworks/prisma.md', 'docs/frameworks/flyway.md', 'docs/guides/rolled-back-tests.md'];
+const BLOCKS = PAGES.flatMap((page) => blocksIn(readFileSync(join(ROOT, page), 'utf8'), 'sql', 'ts', 'go', 'java'));
 /** The first line of each block names its file. */
 const block = (name: string): string =>
-  BLOCKS.find((code) => code.split('\n')[0]?.endsWith(name)) ?? expect.unreachable(`The guide has no ${name}.`);
+  BLOCKS.find((code) => code.split('\n')[0]?.endsWith(name)) ?? expect.unreachable(`The pages have no ${name}.`);
 
 /** A second test could not insert this row if the first had committed. */
 const INSERT = 'insert into ledger values (2, 10)';

@@ -69,8 +69,8 @@ it('the adoption guide fails no writer and loses no update', async (context) => 
 it('psql writes in maintenance, or under a lease that the fence checks', async (context) => {
   const { owner, env, cluster, balance } = await prepare(context);
   await owner.query(ENFORCE);
-  const section = readFileSync('docs/guides/migrations.md', 'utf8').split('## psql')[1] ?? '';
-  const [maintenance = '', script = '', leased = ''] = blocksIn(section, 'sh', 'sql');
+  const page = readFileSync('docs/frameworks/psql.md', 'utf8');
+  const [maintenance = '', script = '', leased = ''] = blocksIn(page, 'sh', 'sql');
   const cwd = temporaryFolder();
   writeFileSync(join(cwd, 'fence.sql'), script);
   writeFileSync(join(cwd, 'change.sql'), 'update accounts set balance = balance + 1;');
