@@ -56,9 +56,8 @@ function remainingOf(input: Input, plan: Plan, current: Deployment): Plan {
   const { nodes, clients, task } = plan;
   const tokens = new Map(clients.tokens);
   for (const { name } of clients.added) tokens.delete(name);
-  // A script may renew the certificates with the command that describes the whole deployment.
-  const describesAll = nodes.given.length === nodes.all.length && !asksForTask(input);
-  const renews = plan.renews || describesAll || task?.type === 'switch-ca';
+  // A run that adds nothing and names no task renews the certificates. A script may rely on that, also in a repeat.
+  const renews = !asksForTask(input) || task?.type === 'switch-ca';
   return {
     ...plan,
     before: current,

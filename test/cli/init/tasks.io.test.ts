@@ -143,6 +143,20 @@ describe('a repeated command', () => {
   it.each([
     ['--node n3=d.test', 'replace the host of n3'],
     ['--node n4=d.test --client a=a/', 'add n4, a'],
+    ['--client a=a/', 'add a'],
+  ])('prints the same task, and still renews the certificates: %s', async (flags, title) => {
+    const { init, read } = await deployed();
+    const first = (await init(flags)).out;
+    expect(first.split('\n')[0]).toContain(title);
+    const access = read('n1/access.yaml');
+    const { out } = await init(flags);
+    expect(out).toContain('Renewed the certificates of n1');
+    // A renewal also starts a node that an expired certificate has stopped.
+    expect(stepsIn(out)).toEqual(stepsIn(first.replaceAll(' --no-start', '')));
+    expect(read('n1/access.yaml')).toBe(access);
+  });
+
+  it.each([
     ['--remove n3', 'remove n3'],
     ['--revoke billing', 'revoke billing'],
     ['--move --node n1=d.test --node n2=e.test', 'move it to new machines'],
