@@ -37,7 +37,7 @@ export async function post(receiver: Receiver, message: StoredMessage, signal: A
   });
   await discard(body);
   const retryAfterMs = retryAfterMsOf(headers);
-  const pauseMs = throttle?.pauseAfter(statusCode, retryAfterMs) ?? 0;
+  const pauseMs = throttle?.pauseAfter(message.domain, statusCode, retryAfterMs) ?? 0;
   if (statusCode >= 200 && statusCode < 300) return;
   const hint = 'location' in headers ? ', and redirects are not followed' : '';
   throw new DeliveryError(`the receiver responded with status ${statusCode}${hint}`, { retryAfterMs, pauseMs });

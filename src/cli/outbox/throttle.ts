@@ -1,26 +1,29 @@
 /** Decides from the receiver's responses when the whole queue pauses, as Standard Webhooks recommends. */
 
-const TOO_MANY_REQUESTS = 429;
 /** The statuses of an endpoint that is gone, limits its rate, or is overloaded. */
-const THROTTLING = [410, TOO_MANY_REQUESTS, 502, 503, 504];
-/** A single message can cause a gateway's error. So many in a row show that the receiver as a whole is in trouble. */
+const THROTTLING = [410, 429, 502, 503, 504];
+/**
+ * A receiver may limit a single account, and a single message can cause a gateway's error. Neither may stop the other
+ * domains. So many different domains in a row show that the receiver as a whole needs a pause.
+ */
 const OVERLOAD_STREAK = 16;
 const DEFAULT_PAUSE_MS = 1_000;
 /** One wrong header must not stop all payments for a day. A receiver that needs more time can ask again. */
 const MAX_PAUSE_MS = 300_000;
 
 export class Throttle {
-  #streak = 0;
+  /** The domains that were throttled since the last response of another kind. */
+  readonly #streak = new Set<string>();
 
   /** Takes every response, and returns the pause in milliseconds, or 0. */
-  pauseAfter(status: number, askedMs: number): number {
+  pauseAfter(domain: string, status: number, askedMs: number): number {
     if (!THROTTLING.includes(status)) {
-      this.#streak = 0;
+      this.#streak.clear();
       return 0;
     }
-    this.#streak++;
-    if (askedMs > 0) return Math.min(askedMs, MAX_PAUSE_MS);
-    return status === TOO_MANY_REQUESTS || this.#streak >= OVERLOAD_STREAK ? DEFAULT_PAUSE_MS : 0;
+    if (this.#streak.size < OVERLOAD_STREAK) this.#streak.add(domain);
+    if (this.#streak.size < OVERLOAD_STREAK) return 0;
+    return askedMs > 0 ? Math.min(askedMs, MAX_PAUSE_MS) : DEFAULT_PAUSE_MS;
   }
 }
 

@@ -83,7 +83,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await fence(`migrate --grant app --at ${at('postgres')}`);
     }, 120_000);
     afterAll(() => Promise.all([db[Symbol.asyncDispose](), node.stop()]));
-    beforeEach(() => db.pool.query('truncate fencing.outbox'));
+    beforeEach(() => db.pool.query('truncate fencing.outbox, fencing.outbox_turn'));
 
     it("posts what the standard's library verifies, and hands over to a standby at a signal", async () => {
       using shop = await receiver(() => [204]);
@@ -123,30 +123,31 @@ describe.each(POSTGRES)('$name', (kind) => {
     it('pauses the queue in sight of the operator, until a retry', async () => {
       let status = 429;
       using shop = await receiver(() => [status, { 'retry-after': '3600' }]);
-      for (let index = 0; index < 20; index++) await put('1', `d${index}`);
+      for (let index = 0; index < 40; index++) await put('1', `d${index}`);
       const address = `127.0.0.1:${await freePort()}`;
       await using child = sender(shop.url, ['--metrics-address', address]);
-      await child.until(
-        'the errors',
-        async () => Number(await db.one('select count(error) from fencing.outbox')) >= 16,
-      );
+      await child.until('the pause', async () => (await outbox('status', 'app')).out.includes('paused:'));
+      const inFlight = 'select count(*)::int from fencing.outbox where attempts > 0 and error is null';
+      await child.until('the errors', async () => (await db.one(inFlight)) === 0);
       expect((await outbox('status', 'app')).out).toMatch(/stalled +paused: .* another \d+ s.*status 429/);
       const metrics = await (await fetch(`http://${address}/metrics`)).text();
       expect(metrics.match(/(?<=cause=")\w+(?=.* 1$)/gm)).toEqual(['paused', 'failing']);
-      expect(shop.requests).toHaveLength(16);
+      // The 16th rejection starts the pause, and up to 15 further requests are in flight by then.
+      const rejected = shop.requests.length;
+      expect(rejected).toBeLessThan(32);
       status = 200;
       await outbox('retry pay --all');
-      await child.until('all', () => shop.requests.length === 36);
+      await child.until('all', () => shop.requests.length === rejected + 40);
       await child.kill('SIGTERM');
     });
 
     it('delays only the domain with --pause-per-domain', async () => {
       using shop = await receiver(() => [429, { 'retry-after': '3600' }]);
-      for (let index = 0; index < 20; index++) await put('1', `d${index}`);
+      for (let index = 0; index < 40; index++) await put('1', `d${index}`);
       await using child = sender(shop.url, ['--pause-per-domain']);
-      await child.until('every domain', () => shop.requests.length >= 20);
+      await child.until('every domain', () => shop.requests.length >= 40);
       await child.kill('SIGTERM');
-      expect(shop.requests).toHaveLength(20);
+      expect(shop.requests).toHaveLength(40);
     });
 
     it('tells status and the metrics that it cannot reach the cluster', async () => {

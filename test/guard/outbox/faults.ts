@@ -47,8 +47,8 @@ export function faultsOf(route: Route, dispatchers: Child[], receivers: Child[])
       const report = await receiver.until('the end of the pause', () =>
         receiver.lines.slice(printed).find((line) => line.startsWith('throttled')),
       );
-      // Every free place of the sender has a rejection to record first, and that record starts the pause.
-      expect(Number(report.split(' ')[1]), 'the requests during a pause').toBeLessThanOrEqual(PLACES);
+      // The 16th rejection starts the pause, and the sender has refilled its other places by then.
+      expect(Number(report.split(' ')[1]), 'the requests during a pause').toBeLessThan(2 * PLACES);
     },
     killReceiver: async () => {
       receivers[0]?.signal('SIGUSR2');
