@@ -1,4 +1,4 @@
-/** A holder that uses one recipe of `docs/guards/mysql-orms.md`. It performs the steps that the test names. */
+/** A holder that uses one recipe of `docs/guards/orms.md`. It performs the steps that the test names. */
 import process from 'node:process';
 import { isStale, mysqlFence, mysqlRows, mysqlTransactions } from 'fencepost/guard/mysql';
 

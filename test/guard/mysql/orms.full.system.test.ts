@@ -1,4 +1,4 @@
-/** Runs the text of each recipe in `docs/guards/mysql-orms.md` in a holder process that the test pauses. */
+/** Runs the text of each MySQL recipe in `docs/guards/orms.md` in a holder process that the test pauses. */
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import ts from 'typescript';
@@ -8,16 +8,21 @@ import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { execute } from '../../support/processes/child.js';
 import { IpcChild } from '../../support/processes/ipc-child.js';
 import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
-import { UserProject } from '../../support/snippets.js';
+import { blocksIn, UserProject } from '../../support/snippets.js';
 import { lease } from '../lease.js';
-import { editionsOf } from '../../suites/compat/editions.js';
+import { editionsOf, TODAY } from '../../suites/compat/editions.js';
 import { recipesOf } from '../orm-recipes.js';
 import { FencedDatabase } from './database.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];
-const PAGE = await readFile('docs/guards/mysql-orms.md', 'utf8');
-const EDITIONS = await editionsOf('docs/guards/mysql-orms.md', 'ts');
+const PAGE = await readFile('docs/guards/orms.md', 'utf8');
+/** Earlier releases had these recipes on a page of their own, which today only links to them. */
+const SEPARATE_PAGES = await editionsOf('docs/guards/mysql-orms.md', 'ts');
+const EDITIONS = [
+  ...(await editionsOf('docs/guards/orms.md', 'ts')),
+  ...SEPARATE_PAGES.filter(({ version }) => version !== TODAY),
+];
 
 const PRISMA_SCHEMA = `generator client {
   provider = "prisma-client-js"
@@ -86,7 +91,7 @@ const LIBRARIES = [
   },
 ];
 const RECIPES = LIBRARIES.flatMap(({ name, given, begin, write, raw }) =>
-  recipesOf(EDITIONS, name).map(({ version, recipe }) => {
+  recipesOf(EDITIONS, name, 'mysql').map(({ version, recipe }) => {
     const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
@@ -119,8 +124,9 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
   }, 180_000);
   afterAll(() => project[Symbol.asyncDispose]());
 
-  it('cover every block of the page, and compile', { timeout: 300_000 }, async () => {
-    expect(PAGE.match(/^```ts$/gm)).toHaveLength(LIBRARIES.length);
+  it('cover every MySQL block of the page, and compile', { timeout: 300_000 }, async () => {
+    const blocks = blocksIn(PAGE, 'ts').filter((code) => code.includes('mysqlTransactions'));
+    expect(blocks).toHaveLength(LIBRARIES.length);
     expect(await project.typeErrors(RECIPES.map(({ code }) => code))).toEqual(RECIPES.map(() => []));
   });
 

@@ -1,4 +1,4 @@
-/** Runs the text of each recipe in `docs/guards/orms.md` through PgBouncer, in a holder process that the test pauses. */
+/** Runs the text of each PostgreSQL recipe in `docs/guards/orms.md` through PgBouncer, in a holder process that the test pauses. */
 import { copyFile, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { startTestServer } from 'fencepost/testing';
@@ -91,7 +91,7 @@ const LIBRARIES = [
   },
 ];
 const RECIPES = LIBRARIES.flatMap(({ name, given, begin, write, raw }) =>
-  recipesOf(EDITIONS, name).map(({ version, recipe }) => {
+  recipesOf(EDITIONS, name, 'postgres').map(({ version, recipe }) => {
     const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
@@ -152,8 +152,10 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
       expect((await successor.run(lease, (tx) => tx.query('update stock set qty = 6'))).status).toBe('applied');
     }
 
-    it('cover every block of the page, and compile', { timeout: 300_000 }, async () => {
-      expect(PAGE.match(/^```ts$/gm)).toHaveLength(LIBRARIES.length + 3);
+    it('cover every PostgreSQL block of the page, and compile', { timeout: 300_000 }, async () => {
+      // The ORM test in `test/guard/mysql` covers the other blocks.
+      const blocks = blocksIn(PAGE, 'ts').filter((code) => !code.includes('mysqlTransactions'));
+      expect(blocks).toHaveLength(LIBRARIES.length + 3);
       const codes = [...RECIPES.map(({ code }) => code), WITH_LEASE, WITH_ADVANCE];
       expect(await project.typeErrors(codes)).toEqual(codes.map(() => []));
     });
