@@ -33,7 +33,7 @@ export default defineConfig(
     'coverage/',
     'src/*/generated/',
     '.fencepost/',
-    '.cache/',
+    '**/.cache/',
     'examples/*/build/',
     'clients/java/**/target/',
   ]),

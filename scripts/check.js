@@ -3,7 +3,7 @@
  * `npm run fix` corrects the lint and format problems that can be fixed automatically.
  */
 import { spawnSync } from 'node:child_process';
-import { checkNode, install, installServers, npm, root } from './prepare.js';
+import { checkNode, install, installServers, installSiteTools, npm, root } from './prepare.js';
 
 const CHECKS = [
   'types',
@@ -16,6 +16,7 @@ const CHECKS = [
   'breaking',
   'api',
   'docs',
+  'site',
   'version',
 ];
 
@@ -26,6 +27,7 @@ if (!installServers()) process.exit(1);
 // The BullMQ example has its own dependencies, so that `npm start` and `npm test` need not install them.
 const example = spawnSync(...npm(['install', '--prefix', 'examples/bullmq']), { cwd: root, stdio: 'inherit' });
 if (example.status !== 0) process.exit(1);
+installSiteTools();
 const failed = CHECKS.filter((check) => {
   console.log(`— ${check}`);
   const { status } = spawnSync(...npm(['run', '--silent', `check:${check}`]), { cwd: root, stdio: 'inherit' });

@@ -81,10 +81,23 @@ export function hasCompiler() {
 export function install() {
   if (hasCompiler() && writtenAt(INSTALLED) >= writtenAt('package-lock.json')) return;
   console.log('Installing packages (npm ci) …');
+  installLocked();
+}
+
+/** Installs the packages that build the manual's site, unless they are installed. */
+export function installSiteTools() {
+  if (writtenAt(join('site', INSTALLED)) >= writtenAt('site/package-lock.json')) return;
+  console.log('Installing the tools for the site (npm ci --prefix site) …');
+  installLocked('--prefix', 'site');
+}
+
+/** @param {...string} flags further flags for `npm ci` */
+function installLocked(...flags) {
   step(
     'npm ci',
     ...npm([
       'ci',
+      ...flags,
       // No package needs its install script, so no C++ compiler is needed. It also keeps `postprepare` from building.
       '--ignore-scripts',
       '--no-audit',

@@ -22,13 +22,14 @@ import { dirname, join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { version } from './package-version.js';
-import { checkNode, install, recordCommit, root } from './prepare.js';
+import { checkNode, install, installSiteTools, recordCommit, root } from './prepare.js';
 import { filesIn } from './release/files.js';
 import { buildGoProxy } from './release/go-proxy.js';
 import { buildMavenRepository, hasJavaToolchain } from './release/maven.js';
 import { writeRuntime } from './release/runtime.js';
 import { buildServerWheel } from './release/server-wheel.js';
 import { buildServerArchive, SERVER } from './release/server.js';
+import { buildSite } from './site/build.js';
 
 const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 const TOOLS = [
@@ -47,6 +48,7 @@ checkNode();
 const { target, runtime } = options();
 checkPrerequisites();
 install();
+installSiteTools();
 
 // Without a handler, a signal would skip the removal of the temporary folders.
 for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
@@ -125,7 +127,7 @@ function copySources(to) {
     const isFile = lstatSync(join(root, path), { throwIfNoEntry: false })?.isFile() ?? false;
     if (isFile) cpSync(join(root, path), join(to, path));
   }
-  symlinkSync(join(root, 'node_modules'), join(to, 'node_modules'));
+  for (const packages of ['node_modules', 'site/node_modules']) symlinkSync(join(root, packages), join(to, packages));
 }
 
 /**
@@ -163,6 +165,9 @@ function buildArtefacts(from, to) {
     console.log('Building the Maven repository …');
     buildMavenRepository(from, to);
   } else warnings.push('The Maven repository is LEFT OUT. It needs Maven and JDK 17 or newer.');
+
+  console.log('Building the site …');
+  buildSite(from, join(to, 'site'));
 }
 
 /**

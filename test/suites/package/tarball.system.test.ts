@@ -113,6 +113,7 @@ describe('npm run release', () => {
       expect.stringMatching(/fencepost_server-[\d.]+-py3-none-manylinux_2_\d+_\w+\.whl$/),
       'release/go',
       ...(javaMissing === undefined ? ['release/maven'] : []),
+      'release/site',
     ]);
     const report = await output('sh', '-c', 'cd release && sha256sum --check --strict SHA256SUMS');
     const all = await output('find', 'release', '-type', 'f', '!', '-name', 'SHA256SUMS', '-printf', '%P: OK\n');
@@ -132,7 +133,7 @@ describe('npm run release', () => {
     const { stderr } = await execute('npm', ['run', 'release', '--', join(folder, 'release')], { env });
     expect(stderr).toMatch(/server archive and its wheel are LEFT OUT.*Maven repository is LEFT OUT/s);
     const files = readdirSync(join(folder, 'release')).map((name) => `release/${name}`);
-    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART, CLIENT_TARBALL, 'release/go']);
+    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART, CLIENT_TARBALL, 'release/go', 'release/site']);
   });
 
   it('fails if Maven cannot build', { tags: ['full'], timeout: 300_000 }, async () => {
