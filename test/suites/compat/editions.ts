@@ -16,9 +16,21 @@ export interface Edition {
 /** A page with examples in four languages is asked for four times, and each read starts git. */
 const releasedPages = new Map<string, string>();
 
+/** The further pages that today have the examples of a released page. */
+const SPLIT_INTO: Readonly<Record<string, readonly string[]>> = {
+  'docs/guides/migrations.md': [
+    'docs/frameworks/alembic.md',
+    'docs/frameworks/django.md',
+    'docs/frameworks/prisma.md',
+    'docs/frameworks/typeorm.md',
+    'docs/guides/rolled-back-tests.md',
+  ],
+};
+
 /** Returns today's page, and then the page of each release that has a block in `languages` which no later one has. */
 export async function editionsOf(page: string, ...languages: readonly string[]): Promise<Edition[]> {
-  const editions = [{ version: TODAY, text: readFileSync(page, 'utf8') }];
+  const parts = [page, ...(SPLIT_INTO[page] ?? [])].map((path) => readFileSync(path, 'utf8'));
+  const editions = [{ version: TODAY, text: parts.join('\n') }];
   for (const release of COMPARED_RELEASES.toReversed()) {
     const key = `${release.commit}:${page}`;
     const text = releasedPages.get(key) ?? (await releasedFiles(release, page)).get(page) ?? '';

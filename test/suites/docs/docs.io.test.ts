@@ -66,6 +66,21 @@ describe('links', () => {
   });
 });
 
+it('the table of contents lists every page of the manual', () => {
+  const contents = read('docs/README.md');
+  const manual = PAGES.filter((page) => page.startsWith('docs/')).map((page) => page.slice('docs/'.length));
+  // The second page only points to another one, for the messages that name its path.
+  expect(manual.filter((page) => !contents.includes(`](${page})`))).toEqual(['README.md', 'guards/mysql-orms.md']);
+});
+
+it('comments and messages name only headings that exist', () => {
+  const sources = FILES.filter((file) => /^(src|clients|cluster|proto)\//.test(file) && !/\.(md|pyc)$/.test(file));
+  const mentions = sources.flatMap((file) => [...read(file).matchAll(/\b(docs\/[\w/-]+\.md)#([\w-]+)/g)]);
+  const missing = mentions.filter(([, page = '', anchor = '']) => !anchorsOf(page).includes(anchor));
+  expect(mentions).not.toEqual([]);
+  expect(missing.map(([mention]) => mention)).toEqual([]);
+});
+
 it('pages, comments and messages name only files that exist', () => {
   const mention = /(?<![\w/.-])(?:docs|src|test|scripts)\/[\w./-]+\.(?:md|ts|txt|sql|pml|json|js)\b/g;
   // Tests invent paths, a lock file lists those of other packages, and last-release those of a release.
