@@ -192,7 +192,8 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
   });
 
   it('plays the demo', async () => {
-    const { stderr } = await execute(process.execPath, ['scripts/demo/play.js']);
-    expect(stderr).toContain('REJECTED as stale');
+    const { stdout, stderr } = await execute(process.execPath, ['scripts/demo/play.js']);
+    expect(stdout).toMatch(/REJECTED as stale[^]*With the guard, the balance is correct[^]*the balance is wrong/);
+    expect(stdout + stderr).not.toMatch(/ --[a-z]|Not tested|FAILED/);
   });
 });
