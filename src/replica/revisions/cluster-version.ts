@@ -3,7 +3,7 @@
  * higher version once every member, learners included, is connected and allows it.
  */
 import { FIRST_CLUSTER_VERSION } from '../../base/cluster-version.js';
-import { followers } from '../../raft/view.js';
+import { followers, lastIndex, termOf } from '../../raft/view.js';
 import { proposeInternal } from '../leader/propose.js';
 import { peerView } from '../peers/state.js';
 import { type Context, type Leadership, log } from '../state.js';
@@ -19,10 +19,18 @@ export function raiseClusterVersion(context: Context, leadership: Leadership): b
   if (context.options.maxClusterVersion <= current) return false;
   const version = Math.min(...allowedVersions(context).map((each) => each ?? FIRST_CLUSTER_VERSION));
   if (version <= current) return false;
+  const detail = isNewCluster(context) ? ' of a new cluster' : '; members can no longer go back to an older release';
   if (proposeInternal(context, leadership, { type: 'raiseVersion', version }) === undefined) return false;
   leadership.revisions.proposedVersion = version;
-  log(context, 'info', 'raising the cluster version; members can no longer go back to an older release', { version });
+  log(context, 'info', `raising the cluster version${detail}`, { version });
   return true;
+}
+
+/** Whether the log has room for nothing but each leader's no-op. Only a log line depends on this. */
+function isNewCluster({ lease, raft }: Context): boolean {
+  const last = lastIndex(raft);
+  const terms = termOf(raft, last) ?? 0;
+  return lease.clusterVersion === FIRST_CLUSTER_VERSION && last <= terms;
 }
 
 /** Whether only members that are not connected keep the cluster version from rising. */

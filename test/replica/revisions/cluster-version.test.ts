@@ -10,6 +10,11 @@ function versions(cluster: MemoryCluster) {
   return [...cluster.nodes.values()].flatMap(({ running }) => running?.replica.context.lease.clusterVersion ?? []);
 }
 
+function versionLines(cluster: MemoryCluster): string[] {
+  const messages = [...cluster.nodes.values()].flatMap(({ logs }) => logs.map(({ message }) => message));
+  return messages.filter((message) => message.includes('cluster version'));
+}
+
 async function upgrade(cluster: MemoryCluster, ...names: string[]) {
   for (const name of names) {
     cluster.kill(name);
@@ -28,6 +33,7 @@ describe('the cluster version', () => {
     const cluster = new MemoryCluster({ nodes });
     await granted(cluster, 'n1', acquireOf('d'));
     expect(versions(cluster)).toContain(8);
+    expect(versionLines(cluster)).toEqual(['raising the cluster version of a new cluster']);
   });
 
   it('rises when the last member is upgraded, and not before', async () => {
@@ -37,6 +43,7 @@ describe('the cluster version', () => {
     expect(versions(cluster)).toEqual([1, 1, 1]);
     await upgrade(cluster, followers[1]);
     expect(versions(cluster)).toEqual([2, 2, 2]);
+    expect(versionLines(cluster)).toEqual([expect.stringContaining('members can no longer go back')]);
     await expectEqualStates(cluster);
   });
 
