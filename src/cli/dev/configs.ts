@@ -29,7 +29,7 @@ export async function loadNodes(directory: string): Promise<LocalNode[]> {
       return [];
     }
   });
-  if (problems.length > 0) throw new UsageError('The nodes cannot be run', problems);
+  if (problems.length > 0) throw new UsageError("The nodes' configuration cannot be used", problems);
   return nodes;
 }
 
@@ -39,7 +39,7 @@ export async function loadOrCreateNodes(directory: string, count: number): Promi
   if (existsSync(configs)) {
     const nodes = await loadNodes(configs);
     if (nodes.length !== count)
-      throw new UsageError('The nodes cannot be run', [
+      throw new UsageError('The data directory does not match --nodes', [
         `${directory} holds a ${nodes.length}-node cluster: give --nodes ${nodes.length}, or another --data-dir`,
       ]);
     return nodes;

@@ -14,16 +14,23 @@ export const spec: CommandSpec = {
       value: 'DIR',
       about: 'keep the data in DIR for the next run (default: a temporary directory, deleted on exit)',
     },
-    { flag: 'config-dir', value: 'DIR', about: 'instead, run one node for each JSON configuration file in DIR' },
+    {
+      flag: 'config-dir',
+      value: 'DIR',
+      about: 'run one node for each JSON configuration file in DIR, in place of --nodes and --data-dir',
+    },
     {
       flag: 'control',
       about: 'for tests: use free ports, and read commands such as {"op":"killLeader"} from standard input',
     },
   ],
-  notes:
-    'Uses the default ports (7101–7103, 7201–7203, 7301–7303, 7401–7403) if they are free, otherwise any free ports.\nCtrl-C stops the nodes. With --control, the end of the input does too; see docs/test-your-application.md.',
-  exitCodes:
-    'Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use. If all nodes exit by\nthemselves, the highest of their exit codes (see fencepost start --help). With --control: 3 if a node cannot start.',
+  notes: `Uses the default ports (7101–7103, 7201–7203, 7301–7303, 7401–7403) if they are free. Otherwise the command chooses
+free ports, and prints the environment variables that point clients to them.
+
+Ctrl-C stops the nodes. With --control, closing standard input also stops them. See docs/test-your-application.md.`,
+  exitCodes: `Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use; 3 a node of --control
+cannot start. If all nodes exit by themselves, dev exits with the highest of their codes (see fencepost start
+--help).`,
   async run(input, io) {
     const nodes = input.text('nodes') ?? '3';
     if (!['1', '3', '5'].includes(nodes)) input.addProblem(`--nodes must be 1, 3 or 5, not ${JSON.stringify(nodes)}`);

@@ -7,7 +7,6 @@ import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseAddress } from '../../base/address.js';
-import { DEFAULT_ENDPOINTS, ENDPOINTS_VARIABLE } from '../../base/endpoints.js';
 import { NO_HTTP, type NodeConfig } from '../../config/types.js';
 import { UsageError } from '../../config/usage-error.js';
 import { packageRoot } from '../../testing/package-root.cjs';
@@ -16,7 +15,8 @@ import { leaderOf, type NodeStatus, queryEndpoints } from '../cluster/survey.js'
 import type { Io } from '../io.js';
 import { type Cell, pairs, toned } from '../output/table.js';
 import { commandName } from './command-name.js';
-import { isRoutine, readableLine, StartupLog } from './log.js';
+import { ClusterLog, isRoutine, readableLine } from './log.js';
+import { variablesAdvice } from './variables.js';
 
 /** A node's configuration file and its parsed content. */
 export interface LocalNode {
@@ -54,8 +54,8 @@ export async function runLocalCluster(
   stop: AbortSignal,
 ): Promise<number> {
   await checkPortsFree(nodes);
-  io.out(`Starting ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} …`);
-  const log = new StartupLog((line) => {
+  io.out(`Starting ${nodeCount(nodes.length)} …`);
+  const log = new ClusterLog((line) => {
     io.out(line);
   });
   const folder = retention.temporary === true ? retention.folder : undefined;
@@ -72,12 +72,21 @@ export async function runLocalCluster(
   const announced = announce(running, retention, io, log, cancelled.signal);
   await Promise.race([stopped, allEnded]);
   cancelled.abort();
+  if (stop.aborted) {
+    log.holdBack();
+    const alive = running.filter(({ process }) => process.exitCode === null && process.signalCode === null);
+    io.out(`Stopping ${nodeCount(alive.length)} …`);
+  }
   await announced;
   await launcher.close(() => {
     io.err(`Killing the nodes that did not stop within ${STOP_MS / 1_000} s.`);
   });
   const codes = await allEnded;
   return stop.aborted ? 0 : Math.max(...codes.map((code) => (code < 0 ? 1 : code)));
+}
+
+function nodeCount(count: number): string {
+  return count === 1 ? '1 node' : `${count} nodes`;
 }
 
 /** Checks the ports before any node starts, so that one error lists every conflict. */
@@ -117,7 +126,7 @@ export function isFree(address: string): Promise<boolean> {
   });
 }
 
-function start(node: LocalNode, launcher: Launcher, io: Io, log: StartupLog, stop: AbortSignal): NodeProcess {
+function start(node: LocalNode, launcher: Launcher, io: Io, log: ClusterLog, stop: AbortSignal): NodeProcess {
   const child = spawnNode(packageRoot(), ['start', '--config', node.file], io.environment);
   const name = node.config.nodeId;
   if (child.stderr !== null)
@@ -131,9 +140,12 @@ function start(node: LocalNode, launcher: Launcher, io: Io, log: StartupLog, sto
   });
   const ended = launcher.adopt(child).then((end) => {
     const again = stop.aborted ? '' : `; to start it again: ${commandName(process.cwd())} start --config ${node.file}`;
-    log.important(
-      `${toned(name, 'strong', io.colour)}  ended (${typeof end === 'string' ? end : `exit code ${end}`})${again}`,
-    );
+    const how = typeof end === 'string' ? end : `exit code ${end}`;
+    const line = `${toned(name, 'strong', io.colour)}  ended (${how})${again}`;
+    // A node that is still loading has no handler for the stop signal yet.
+    const asRequested = stop.aborted && (end === 0 || end === 'SIGTERM');
+    if (asRequested) io.out(line);
+    else log.important(line);
     return typeof end === 'string' ? -1 : end;
   });
   return { node, process: child, ended };
@@ -144,7 +156,7 @@ async function announce(
   running: readonly NodeProcess[],
   retention: DataRetention,
   io: Io,
-  log: StartupLog,
+  log: ClusterLog,
   cancelled: AbortSignal,
 ): Promise<void> {
   const endpoints = running.map((one) => one.node.config.clientAddress);
@@ -185,7 +197,6 @@ function nextSteps(
   io: Io,
 ): string {
   const endpoints = running.map((one) => one.node.config.clientAddress).join(',');
-  const usual = endpoints === DEFAULT_ENDPOINTS.join(',');
   const apiUrls = running.flatMap(({ node: { config } }) =>
     config.apiAddress === NO_HTTP ? [] : [`${config.clientCertFile === '' ? 'http' : 'https'}://${config.apiAddress}`],
   );
@@ -207,9 +218,7 @@ function nextSteps(
     io.colour,
   );
   const windows = process.platform === 'win32';
-  const setEndpoints = windows
-    ? `$env:${ENDPOINTS_VARIABLE}='${endpoints}'`
-    : `export ${ENDPOINTS_VARIABLE}=${endpoints}`;
+  const configs = running.map(({ node }) => node.config);
   const kill =
     running.length > 1
       ? `\n  ${windows ? 'Stop-Process' : 'kill -9'} PID   # kill the leader that status shows, then run status and acquire again`
@@ -223,9 +232,9 @@ function nextSteps(
   return `
 ${about}
 
-Try in another terminal, in this folder:${usual ? '' : `\n  ${setEndpoints}`}
+${variablesAdvice(configs, process.platform)}Try in another terminal, in this folder:
   ${command} status
-  ${command} acquire orders/eu --ttl-ms 60000   # prints the fencing token
+  ${command} acquire orders/eu --ttl 1m   # prints the fencing token
   ${command} get orders/eu
   ${command} release orders/eu TOKEN${kill}
 

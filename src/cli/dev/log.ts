@@ -46,10 +46,11 @@ function fieldsOf(line: string): Map<string, unknown> {
 }
 
 /**
- * Prints the log lines of a local cluster, but holds routine lines back until the cluster is ready. A healthy start
- * discards them, so the endpoints are the first thing a user reads. After a problem they are printed as its context.
+ * Prints the log lines of a local cluster, but holds routine lines back while the cluster starts or stops. The nodes
+ * then fail to reach each other, which is expected but looks like trouble. After a problem, the held lines are printed
+ * as its context.
  */
-export class StartupLog {
+export class ClusterLog {
   readonly #print: (line: string) => void;
   /** Undefined once lines are printed as they arrive. */
   #held: string[] | undefined = [];
@@ -68,6 +69,11 @@ export class StartupLog {
   important(line: string): void {
     this.flush();
     this.#print(line);
+  }
+
+  /** Starts to hold routine lines back again. */
+  holdBack(): void {
+    this.#held ??= [];
   }
 
   /** Prints the held lines and stops holding. */

@@ -78,6 +78,9 @@ describe('fencepost dev', () => {
       const { code, stdout, stderr } = await dev.end('SIGINT');
       expect({ code, stderr, warnings: warningsIn(stdout) }, round).toEqual({ code: 0, stderr: '', warnings: [] });
       expect(stdout, round).toMatch(/^Starting (1 node|3 nodes) …\n/);
+      expect(stdout, round).toMatch(/\nStopping (1 node|3 nodes) …\n/);
+      // A stall of the test machine is a warning, which brings the routine lines with it.
+      if (!stdout.includes(' warn ')) expect(stdout, round).toMatch(/ …\n(n\d {2}ended \(exit code 0\)\n)+$/);
     }
   });
 
