@@ -1,5 +1,5 @@
 /** The `fencepost` program: its commands, its help and its error handling. */
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Option } from 'commander';
 import { FencepostError } from '../client/errors.js';
 import { ResourceError } from '../guard/admin/resource-error.js';
 import { UsageError } from '../config/usage-error.js';
@@ -28,8 +28,8 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
   ],
   'Use leases': [
     { name: 'run', about: 'run a command while holding a lease', load: () => import('./run/run.js') },
-    { name: 'lock', about: 'wait for a lease; hold it or run a command', load: () => import('./run/lock.js') },
-    { name: 'elect', about: 'campaign in a leader election, or follow it', load: () => import('./run/elect.js') },
+    { name: 'lock', about: 'wait for a lease, then hold it or run a command', load: () => import('./run/lock.js') },
+    { name: 'elect', about: 'elect a leader among your processes, or show it', load: () => import('./run/elect.js') },
     { name: 'acquire', about: 'acquire a lease and its fencing token', load: () => import('./leases/acquire.js') },
     { name: 'renew', about: 'renew a lease', load: () => import('./leases/renew.js') },
     { name: 'release', about: 'release a lease that you hold', load: () => import('./leases/release.js') },
@@ -40,7 +40,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     { name: 'list', about: 'list the domains that are in use', load: () => import('./leases/list.js') },
     { name: 'history', about: 'show who held a domain, and when', load: () => import('./leases/history.js') },
     { name: 'watch', about: 'print lease changes as they happen', load: () => import('./leases/watch.js') },
-    { name: 'group', about: 'show which worker has which shard', load: () => import('./leases/group.js') },
+    { name: 'group', about: "show how a group's workers divide their work", load: () => import('./leases/group.js') },
   ],
   'Manage leases and fences': [
     {
@@ -50,7 +50,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'end-cool-down',
-      about: 'open a domain that a cool-down or a minimum hold has closed',
+      about: 'end the delay before a domain is granted again',
       load: () => import('./leases/end-cool-down.js'),
     },
     {
@@ -60,19 +60,23 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'fence',
-      about: 'manage the fences of a resource: migrate, show, reset, doctor, prune, allow-issuer',
+      about: "install, inspect or repair a resource's fences",
       load: () => import('./fence/fence.js'),
     },
     {
       name: 'outbox',
-      about: 'send the messages of fenced transactions: run, status, retry, discard',
+      about: 'send the messages that transactions have queued',
       load: () => import('./outbox/outbox.js'),
     },
   ],
   'Set up a cluster': [
     { name: 'init', about: 'write the files of a secure cluster', load: () => import('./init/init.js') },
     { name: 'cert', about: 'create or renew TLS certificates', load: () => import('./cert/cert.js') },
-    { name: 'token', about: 'create a bearer token for the access file', load: () => import('./node/token.js') },
+    {
+      name: 'token',
+      about: 'create a bearer token, which authenticates a caller',
+      load: () => import('./node/token.js'),
+    },
     { name: 'config', about: "check a node's configuration", load: () => import('./node/config.js') },
     { name: 'start', about: 'run one node', load: () => import('./node/start.js') },
   ],
@@ -124,10 +128,15 @@ export const COMMANDS = Object.entries(COMMANDS_BY_TASK).flatMap(([task, entries
   entries.map((entry) => ({ ...entry, task })),
 );
 
-const ENCODE_OPTION: OptionSpec = { flag: 'encode', about: 'accept any text as the domain, and encode it' };
+const ENCODE_OPTION: OptionSpec = {
+  flag: 'encode',
+  about: 'accept any text as the domain, and encode it as a valid domain name',
+};
 
-const EXIT_CODES = `Exit codes: 0 success; 1 not granted, or the lease is not live; 2 usage or configuration error (one message lists all
-problems); 3 the cluster was unreachable or returned an error.`;
+const DURATION_NOTE = 'A DURATION has a unit, as in 500ms, 30s, 1h30m or 7d.';
+
+const EXIT_CODES = `Exit codes: 0 success; 1 the lease was not granted, or is not live; 2 usage or configuration error (one message lists
+all problems); 3 the cluster was unreachable or returned an error.`;
 
 /** Runs a command line and returns its exit code. `args` excludes `node` and the script. Prints expected errors. */
 export async function runProgram(typed: readonly string[], given: Io): Promise<number> {
@@ -246,9 +255,11 @@ function redirect(command: Command, io: Io): Command {
 function describe(command: Command, whole: CommandSpec, args: readonly string[]): void {
   const spec = forHelp(whole, ownArgs(args));
   const subcommands = spec.subcommands?.map(({ name, about }) => `${name}: ${about}`).join('\n');
-  const notes = [subcommands, spec.notes].filter((text) => text !== undefined).join('\n\n');
+  const options = optionsOf(spec);
+  const units = options.some(({ value }) => value === 'DURATION') ? DURATION_NOTE : undefined;
+  const notes = [subcommands, spec.notes, units].filter((text) => text !== undefined).join('\n\n');
   command.usage(`[flags] ${spec.operands}`.trimEnd()).allowUnknownOption().allowExcessArguments();
-  for (const option of optionsOf(spec)) addOption(command, option);
+  for (const option of options) addOption(command, option);
   command.addHelpText('after', `${notes === '' ? '' : `\n${notes}`}\n${spec.exitCodes ?? EXIT_CODES}`);
 }
 
@@ -263,13 +274,10 @@ function forHelp(spec: CommandSpec, args: readonly string[]): CommandSpec {
 
 function addOption(command: Command, option: OptionSpec): void {
   const short = option.short === undefined ? '' : `-${option.short}, `;
-  if (option.value === undefined) command.option(`${short}--${option.flag}`, option.about);
-  else if (option.repeatable === true)
-    command.option(`--${option.flag} [${option.value}]`, option.about, (text, before: string[] | undefined) => [
-      ...(before ?? []),
-      text,
-    ]);
-  else command.option(`--${option.flag} [${option.value}]`, option.about);
+  const flags = option.value === undefined ? `${short}--${option.flag}` : `--${option.flag} [${option.value}]`;
+  const declared = new Option(flags, option.about).hideHelp(option.hidden === true);
+  if (option.repeatable === true) declared.argParser((text, before: string[] | undefined) => [...(before ?? []), text]);
+  command.addOption(declared);
 }
 
 function inputOf(command: Command, args: readonly string[]): Input {

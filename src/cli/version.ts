@@ -10,8 +10,8 @@ const COMMIT = new URL('../../dist/commit.txt', import.meta.url);
 export const spec: CommandSpec = {
   operands: '',
   options: [{ flag: 'json', about: 'print the result as JSON' }],
-  notes: `Prints the version of this command. Standard error names the commit of its build, with "-dirty" for uncommitted
-changes. \`fencepost status\` shows the versions of the nodes.`,
+  notes: `Prints the version of this command. The git commit of the build goes to standard error, with "-dirty" if the build
+had uncommitted changes. To see the versions of the nodes, run "fencepost status".`,
   exitCodes: 'Exit codes: 0 success; 2 usage error.',
   run(input, io) {
     input.finish();

@@ -13,6 +13,8 @@ export interface OptionSpec {
   readonly about: string;
   /** Whether the flag may be repeated. */
   readonly repeatable?: boolean;
+  /** Whether `--help` omits the flag, because it lists another spelling. */
+  readonly hidden?: boolean;
 }
 
 /** The help text of a subcommand. The command itself reads the subcommand's name as its first operand. */
@@ -39,11 +41,14 @@ export interface CommandSpec {
   run(input: Input, io: Io): Promise<number>;
 }
 
-/** Adds the spelling with a unit after each flag that takes milliseconds. */
+/** Adds the spelling with a unit after each flag that takes milliseconds. Help lists only the added spelling. */
 export function withDurationFlags(options: readonly OptionSpec[]): readonly OptionSpec[] {
   return options.flatMap((option) => {
     const flag = durationFlagOf(option.flag);
     if (flag === undefined || options.some((other) => other.flag === flag)) return [option];
-    return [option, { flag, value: 'DURATION', about: `--${option.flag} with a unit, such as 30s or 5m` }];
+    return [
+      { ...option, hidden: true },
+      { ...option, flag, value: 'DURATION' },
+    ];
   });
 }

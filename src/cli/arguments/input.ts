@@ -69,10 +69,7 @@ export class Input {
   finish(): void {
     this.rejectExtraOperands();
     if (this.#problems.length > 0)
-      throw new UsageError(
-        `fencepost ${this.#command} cannot be run (fencepost ${this.#command} --help)`,
-        this.#problems,
-      );
+      throw new UsageError(`Invalid arguments (see fencepost ${this.#command} --help)`, this.#problems);
   }
 
   /** Reports unread operands, unless there is a problem already: they may be the values of unknown flags. */
@@ -107,7 +104,8 @@ export class Input {
     }
     if (name !== undefined)
       for (const [flag, owners] of Object.entries(flags))
-        if (this.has(flag) && !owners.includes(name)) this.addProblem(`--${flag} applies only to ${owners.join(', ')}`);
+        if (this.has(flag) && !owners.includes(name))
+          this.addProblem(`${this.asTyped(flag)} applies only to ${owners.join(', ')}`);
     return name;
   }
 
@@ -153,6 +151,12 @@ export class Input {
   /** Whether the flag was given. */
   has(flag: string): boolean {
     return this.#options[flag] !== undefined;
+  }
+
+  /** The flag with its dashes, for a message. A duration has two spellings, and this is the one that was given. */
+  asTyped(flag: string): string {
+    const withUnit = durationFlagOf(flag);
+    return `--${withUnit !== undefined && this.has(withUnit) ? withUnit : flag}`;
   }
 
   /** The value of a flag, or `true` if it was given without one. Unlike `text`, this records no problem. */

@@ -22,10 +22,12 @@ export const spec: CommandSpec = {
     { flag: 'members', value: 'ID=HOST:PORT,…', about: 'the new peer addresses of all members (required)' },
     JSON_OPTION,
   ],
-  notes: `Use this command if the peer addresses of a majority change at once. Stop all members, and run it on each with the
-same --members. All leases, tokens and the history are kept. The moved members form a new incarnation, which rejects
-all members that were not moved. No node starts on --from again.
-For a single member, use "fencepost member set-address".
+  notes: `Use this command if a majority of the members change their peer addresses at once. A peer address is where the other
+members reach a node. To move a single member, use "fencepost member set-address" instead.
+
+Stop all members, and run this command on each of them with the same --members. All leases, tokens and the lease
+history are kept. The moved cluster gets a new incarnation, which is the id that tells it from the old cluster. It
+therefore rejects any member that was not moved. After the move, no node can start on the --from directory.
 
 See docs/operations/membership.md.`,
   exitCodes: 'Exit codes: 0 success; 1 a directory was rejected, or cannot be read or written; 2 usage error.',

@@ -15,15 +15,15 @@ export const RESTORE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'floor',
     value: 'TOKEN',
-    about: 'all new tokens will be higher than this one, even if the clocks are behind',
+    about: 'the token floor: all new tokens will be higher than TOKEN, even if the clocks are behind',
   },
   {
     flag: 'grant-freeze-ms',
     value: 'MS',
     about:
-      'grant nothing for this long after the restore (default: the longest TTL plus cool-down in the backup, plus 2 %)',
+      'grant no lease for this long after the restore, so that the old leases run out (default: the longest TTL plus cool-down in the backup, plus 2 %)',
   },
-  { flag: 'hold-ms', value: 'MS', about: 'the same as --grant-freeze-ms' },
+  { flag: 'hold-ms', value: 'MS', about: 'the same as --grant-freeze', hidden: true },
 ];
 
 /** Reads {@link RESTORE_OPTIONS}. */

@@ -19,10 +19,12 @@ export const spec: CommandSpec = {
     ...RESTORE_OPTIONS,
     JSON_OPTION,
   ],
-  notes: `Use this command only if a majority of the members has lost its disks for good. It saves the survivor's snapshot and
-log as a backup, and restores that backup as "fencepost snapshot restore" does. The survivor's data is kept. Restore the
-same file on every other member, and start all of them with --form. All leases and waiters are dropped.
-The survivor's history is copied into --data-dir.
+  notes: `Use this command only if a majority of the members have lost their disks for good. The command saves the surviving
+member's data as a backup, and restores that backup as "fencepost snapshot restore" does. All leases and waiters are
+dropped. The data in --from is kept, and its lease history is copied into --data-dir.
+
+Then restore the same file on every other member. Start all members with --form, which lets them bootstrap a
+cluster.
 
 See docs/operations/backup.md.`,
   exitCodes:

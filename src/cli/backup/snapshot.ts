@@ -15,10 +15,17 @@ import { MAX_KEPT, pathInSeries, pruneSeries } from './series.js';
 import { inspectedView, printOutcome, restoredView, savedView, sizeOf } from './views.js';
 
 const SAVE_OPTIONS: readonly OptionSpec[] = [
-  { flag: 'local', about: "save the responding node's own state; needs no leader, but may be stale" },
-  { flag: 'keep', value: 'N', about: "put the time into the file's name, and then keep only the latest N such files" },
+  {
+    flag: 'local',
+    about: "with save: save the responding node's own state, which needs no leader but may be out of date",
+  },
+  {
+    flag: 'keep',
+    value: 'N',
+    about: "with save: add the time to the file's name, and keep only the latest N such files",
+  },
   ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms' && flag !== JSON_OPTION.flag),
-  { flag: 'timeout-ms', value: 'MS', about: 'give up on a node that sends nothing for this long (default 10000)' },
+  { flag: 'timeout-ms', value: 'MS', about: 'give up on a node that sends nothing for this long (default 10s)' },
 ];
 const OPTIONS_OF = { save: SAVE_OPTIONS, inspect: [], restore: RESTORE_OPTIONS } as const;
 const ACTIONS = ['save', 'inspect', 'restore'] as const;
@@ -31,16 +38,17 @@ export const spec: CommandSpec = {
     {
       name: 'save',
       operands: '<file>',
-      about: `save a backup of a running cluster from any of its nodes. It has every change that was acknowledged before the
-  command began. An existing file is replaced only by a complete, verified backup.`,
+      about: `save a backup of a running cluster from any of its nodes. The backup has every change that was
+  acknowledged before the command began. An existing file is replaced only by a complete, verified backup.`,
       takes: takenBy('save'),
     },
     { name: 'inspect', operands: '<file>', about: 'verify a backup and show its contents.', takes: takenBy('inspect') },
     {
       name: 'restore',
       operands: '<file>',
-      about: `prepare an empty data directory for a new incarnation of the cluster. Stop the old cluster for good, restore
-  the same file on every member, and start all of them with --form. All leases and waiters are dropped.`,
+      about: `write a backup into an empty data directory. Stop the old cluster for good, and restore the same file on
+  every member. Then start all members with --form, which lets them bootstrap a cluster. All leases and waiters are
+  dropped.`,
       takes: takenBy('restore'),
     },
   ],
@@ -82,7 +90,7 @@ function readAction(input: Input): (typeof ACTIONS)[number] | undefined {
   }
   for (const other of ACTIONS.filter((each) => each !== action))
     for (const { flag } of OPTIONS_OF[other])
-      if (input.has(flag)) input.addProblem(`--${flag} applies only to ${other}`);
+      if (input.has(flag)) input.addProblem(`${input.asTyped(flag)} applies only to ${other}`);
   return action;
 }
 

@@ -20,7 +20,7 @@ const ORIGINS = {
 
 /** A backup cannot show whether a semaphore grew later, so every restore of a semaphore gets this warning. */
 const DROPPED_SLOTS =
-  'a semaphore that grew after the backup loses the added slots, and no new token fences their stale holders: check fencepost semaphore list, and grow it again during the grant freeze';
+  'a semaphore that grew after the backup loses the added slots, so no new token will make their old holders stale: check fencepost semaphore list, and grow it again during the grant freeze';
 
 /** Formats a number of bytes for people. */
 export function sizeOf(bytes: number): string {

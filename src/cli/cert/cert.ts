@@ -17,13 +17,19 @@ export const spec: CommandSpec = {
       about: 'a node, and the host names and IP addresses that clients use to reach it; may be repeated',
       repeatable: true,
     },
-    { flag: 'client', value: 'NAME', about: 'a client, whose principal is CN=NAME; may be repeated', repeatable: true },
+    {
+      flag: 'client',
+      value: 'NAME',
+      about: 'a client, which the nodes will identify as CN=NAME; may be repeated',
+      repeatable: true,
+    },
   ],
-  notes: `Creates two CAs in FOLDER/${CA_DIRECTORY}, one for the client port and one for the peer port, and a directory for each node
-and client. A later run keeps the CAs and issues new certificates for the given names. Certificates are valid for
-${VALID_DAYS} days. New keys are readable only by their owner. The CA keys are stored unencrypted.
+  notes: `Creates two certificate authorities (CAs) in FOLDER/${CA_DIRECTORY}: one for connections from clients, and one for
+connections between nodes. Each node and client gets a directory with its certificates. A later run keeps the CAs
+and issues new certificates for the given names. Certificates are valid for ${VALID_DAYS} days. New keys are
+readable only by their owner. The CA keys are stored unencrypted.
 
-fencepost init also writes the configuration and the roles of a whole cluster.`,
+To write the configuration and the access rules of a cluster as well, use fencepost init instead.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the directory cannot be used.',
   async run(input, io) {
     const dir = readDirectory(input);

@@ -32,13 +32,17 @@ const MAX_WAIT_MS = 172_800_000;
 export const spec: CommandSpec = {
   operands: '',
   options: [
-    { flag: 'wait-ms', value: 'MS', about: 'wait up to this long for the cluster to become healthy (default 0)' },
+    { flag: 'wait-ms', value: 'MS', about: 'wait up to this long for the cluster to become healthy (default 0s)' },
     ...CLUSTER_OPTIONS,
   ],
-  notes:
-    'Checks all members, even through one endpoint, and prints one line for each problem. It also lists each\nexceeded limit of the setting monitoredDomains. Such missed work does not change the exit code.',
-  exitCodes:
-    'Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an\nalarm, or the access files differ; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied the call.',
+  notes: `Checks all members, even if you give only one endpoint, and prints one line for each problem. An alarm is a problem
+that a node reports about itself or the cluster, such as low disk space.
+
+The command also lists each domain that exceeds a limit in the setting monitoredDomains, such as a scheduled job
+that has not run in time. Those lines do not change the exit code.`,
+  exitCodes: `Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an
+alarm, or the nodes have different access files; 2 usage error; 3 no endpoint knows a leader, or an endpoint denied
+the call.`,
   async run(input, io) {
     const waitMs = input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0;
     const connection = readEndpoints(input, io);

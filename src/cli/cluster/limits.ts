@@ -38,8 +38,15 @@ export const spec: CommandSpec = {
     { flag: 'remove-quota', value: 'PREFIX', about: 'with set: remove the quota of one prefix' },
     ...CLUSTER_OPTIONS,
   ],
-  notes:
-    'Shows the cluster-wide limits, as reported by the most up-to-date node.\n\n--prefix-quotas replaces the whole list. --set-quota and --remove-quota keep the other quotas.\nLowering a limit does not affect existing leases or waiters; only new requests are rejected. Also update the\nconfiguration of each node, or the node will report a mismatch.',
+  notes: `Shows the cluster-wide limits, as reported by the most up-to-date node.
+
+A principal is the identity of a caller, such as the name of its bearer token or certificate.
+
+A quota limits the number of leases and waiters under one domain prefix. --prefix-quotas replaces the whole list of
+quotas, whereas --set-quota and --remove-quota keep the other quotas.
+
+Lowering a limit does not affect existing leases or waiters; only new requests are rejected. After a change, put the
+new value into the configuration of each node too, or the node will report a mismatch.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const operand = input.optionalOperand();
@@ -49,7 +56,7 @@ export const spec: CommandSpec = {
     const given = FLAGS.filter((flag) => input.value(flag) !== undefined);
     if (operand === 'set' && given.length === 0) input.addProblem(`set needs at least one of --${FLAGS.join(', --')}`);
     if (operand === undefined && given.length > 0)
-      input.addProblem(`--${given[0] ?? ''} needs set: fencepost limits set …`);
+      input.addProblem(`${input.asTyped(given[0] ?? '')} needs set: fencepost limits set …`);
     if (given.length > 1 && given.some((flag) => ONE_QUOTA_FLAGS.includes(flag)))
       input.addProblem(`--${given.join(' and --')} cannot be combined: change one quota in a command of its own`);
     const json = input.has('json');

@@ -27,13 +27,13 @@ export const spec: CommandSpec = {
   options: [
     {
       flag: 'force',
-      about: 'apply the change even if the cluster may lose quorum; prints the reason first',
+      about: 'apply the change even if the cluster may lose its majority, after printing a warning',
     },
     ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms'),
     {
       flag: 'timeout-ms',
       value: 'MS',
-      about: 'give up if the cluster (default 10000) or a new node (default: no limit) does not respond for this long',
+      about: 'give up if the cluster (default 10s) or a new node (default: no limit) does not respond for this long',
     },
   ],
   subcommands: [
@@ -46,14 +46,14 @@ export const spec: CommandSpec = {
     {
       name: 'replace',
       operands: '<node> [host:port]',
-      about: `replace a member that has lost its disk. First start the node with an empty data directory (--form may stay
-  set), on the same machine or another. The new directory receives the data and replaces the lost one.`,
+      about: `replace a member that has lost its disk. First start the node with an empty data directory, on the same
+  machine or another. The node may keep its --form flag. The cluster then copies its data to the new directory.`,
     },
     {
       name: 'add',
       operands: '<node> <host:port>',
-      about:
-        'add a learner, a member that does not vote. First start the node with an empty directory and without --form.',
+      about: `add a learner, which is a member that receives the data but does not vote. First start the node with an
+  empty data directory and without --form.`,
     },
     {
       name: 'promote',
@@ -73,8 +73,8 @@ export const spec: CommandSpec = {
       takes: (flag) => flag !== 'force',
     },
   ],
-  notes: `host:port is the member's peerAddress (usually port 7201). The command reports progress until the change is complete.
-It is safe to interrupt: run the same command again to resume.`,
+  notes: `host:port is the member's peerAddress, at which the other members reach it (usually port 7201). The command reports
+progress until the change is complete. You can interrupt it safely, and run the same command again to resume.`,
   exitCodes:
     'Exit codes: 0 success, or the change was already made; 1 can-stop advises against the stop; 2 usage error; 3 the\ncluster was unreachable or returned an error.',
   async run(input, io) {

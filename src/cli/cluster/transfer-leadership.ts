@@ -7,7 +7,7 @@ import { print } from '../output/print.js';
 export const spec: CommandSpec = {
   operands: '[node]',
   options: CLUSTER_OPTIONS,
-  notes: 'If no node is given, the most up-to-date voter becomes leader. No lease is shortened.',
+  notes: 'If you name no node, the most up-to-date voting member becomes the leader. The transfer shortens no lease.',
   async run(input, io) {
     const to = input.optionalNode();
     return await runOnCluster(input, io, async (cluster) => {

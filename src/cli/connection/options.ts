@@ -52,12 +52,12 @@ const BEARER_OPTIONS: readonly OptionSpec[] = [
   {
     flag: BEARER_FLAG,
     value: 'FILE',
-    about: `file with the bearer token to present (default ${FILE_VARIABLE}, or the token in ${TOKEN_VARIABLE})`,
+    about: `file with the bearer token that authenticates you (default ${FILE_VARIABLE}, or the value of ${TOKEN_VARIABLE})`,
   },
   {
     flag: TOKEN_COMMAND.flag,
     value: 'CMD',
-    about: `shell command that prints a bearer token; runs again before it expires (default ${TOKEN_COMMAND.variable})`,
+    about: `shell command that prints a bearer token, and is run again before that bearer token expires (default ${TOKEN_COMMAND.variable})`,
   },
 ];
 
@@ -69,7 +69,8 @@ function readBearer(input: Input, io: Io, folder: ClientFolder, plaintext: reado
   const variables = hasFlag ? {} : io.environment;
   const path = input.text(BEARER_FLAG) ?? readVariable(variables, FILE_VARIABLE) ?? folder.bearerTokenFile;
   const command = input.text(TOKEN_COMMAND.flag) ?? readVariable(variables, TOKEN_COMMAND.variable);
-  if (command?.trim() === '') input.addProblem(`--${TOKEN_COMMAND.flag} is empty: give a command that prints a token`);
+  if (command?.trim() === '')
+    input.addProblem(`--${TOKEN_COMMAND.flag} is empty: give a command that prints a bearer token`);
   const bearer = {
     bearerToken: readVariable(variables, TOKEN_VARIABLE)?.trim(),
     bearerTokenFile: path && resolve(io.folder, path),
@@ -111,9 +112,13 @@ export const CLUSTER_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'endpoints',
     value: 'HOST:PORT,…',
-    about: `client addresses of the nodes (default ${ENDPOINTS_VARIABLE}, else the folder in ${FOLDER_VARIABLE}, else ${DEFAULT_ENDPOINTS.join(',')})`,
+    about: `client addresses of the nodes (default ${ENDPOINTS_VARIABLE}, else the addresses in the folder that ${FOLDER_VARIABLE} names, else ${DEFAULT_ENDPOINTS.join(',')})`,
   },
-  { flag: 'timeout-ms', value: 'MS', about: `give up on a call after this long (default ${DEFAULT_TIMEOUT_MS})` },
+  {
+    flag: 'timeout-ms',
+    value: 'MS',
+    about: `give up on a call after this long (default ${DEFAULT_TIMEOUT_MS / 1_000}s)`,
+  },
   ...TLS_OPTIONS,
   ...BEARER_OPTIONS,
   JSON_OPTION,
@@ -178,7 +183,7 @@ export function runOnCluster<T>(input: Input, io: Io, use: (cluster: Cluster) =>
 /** The flag that lets a read skip the leader. */
 export const LOCAL_OPTION: OptionSpec = {
   flag: 'local',
-  about: "read the responding node's local state; needs no leader, but may be stale",
+  about: "read the responding node's own state, which needs no leader but may be out of date",
 };
 
 /** Reads {@link LOCAL_OPTION}. */

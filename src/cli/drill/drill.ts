@@ -15,20 +15,31 @@ export const spec: CommandSpec = {
     {
       flag: 'duration-ms',
       value: 'MS',
-      about: `how long faults are started (default ${DEFAULT_DURATION_MS})`,
+      about: `how long to inject faults (default ${DEFAULT_DURATION_MS / 1_000}s)`,
     },
-    { flag: 'seed', value: 'N', about: 'chooses the order and the lengths of the faults (default: random)' },
+    {
+      flag: 'seed',
+      value: 'N',
+      about: 'the random seed, which decides the order and the lengths of the faults (default: random)',
+    },
     { flag: 'workers', value: 'N', about: `copies of the worker, 2 to ${MAX_WORKERS} (default ${DEFAULT_WORKERS})` },
-    { flag: 'expiry-only', about: 'let leases only expire, for a worker that relies on timing and has no guard' },
+    {
+      flag: 'expiry-only',
+      about: 'never end a lease by force, but wait for its expiry; for a worker that relies on timing and has no guard',
+    },
   ],
-  notes: `Starts a temporary cluster and copies of the worker. Takes leases from holders in the middle of their work, pauses
-holders and waiters past their TTL, kills holders, kills the leader and partitions members. Then stops the workers and
-runs the check. A worker that exits is restarted.
+  notes: `Starts a temporary cluster and several copies of your worker, and injects faults. The drill takes leases from
+holders in the middle of their work, pauses holders and waiters past their TTL, kills holders, kills the leader and
+partitions the nodes. A worker that exits is restarted. At the end, the drill stops the workers and runs your check.
 
-The worker must read FENCEPOST_ENDPOINTS or FENCEPOST_API_ENDPOINTS; other FENCEPOST_ variables are removed.
-Give it scratch data: the drill tries to corrupt what the worker writes.`,
-  exitCodes: `Exit codes: 0 the check passed, and enough holders were overtaken at work; 1 the check failed, or tokens were
-out of order; 2 usage error; 3 no result, for example because no worker took a lease or too few were overtaken.`,
+A holder is "overtaken" if its lease goes to another worker while it is paused in the middle of its work. A drill
+passes only if this happened often enough to test your guard.
+
+The worker must read the cluster's addresses from FENCEPOST_ENDPOINTS or FENCEPOST_API_ENDPOINTS. Other FENCEPOST_
+variables are removed from its environment. Give the worker scratch data, because the drill tries to corrupt that
+data.`,
+  exitCodes: `Exit codes: 0 the check passed, and enough holders were overtaken; 1 the check failed, or tokens were out of order;
+2 usage error; 3 no result, for example because no worker took a lease or too few holders were overtaken.`,
   async run(input, io) {
     const command = input.afterDashes();
     if ((command[0] ?? '') === '')

@@ -115,7 +115,7 @@ export class Faults {
     const limitMs = Math.min(faultsLeft * HOLDS_PER_FAULT * minHoldMs, MAX_HOLD_OVERTIME_MS);
     this.#stage.timeline.say(
       `the minimum hold of ${minHoldMs} ms allows few grants, so faults follow for up to ${Math.ceil(limitMs / 1_000)} s more; ` +
-        'a shorter hold makes the drill faster',
+        'a shorter minimum hold makes the drill faster',
     );
     await this.#forceReleases(performance.now() + limitMs, needsMore);
   }

@@ -42,19 +42,19 @@ export const spec: CommandSpec = {
       value: 'ADDRESS',
       about: `the resource that stores the fences: ${ADDRESS_FORMS} (default: DATABASE_URL)`,
     },
-    { flag: 'print', about: 'with migrate: print the SQL instead of applying it; does not connect' },
+    { flag: 'print', about: 'with migrate: print the SQL instead of applying it, without connecting to the database' },
     { flag: 'grant', value: 'ROLE', about: "with migrate: let the application's database role use the guard" },
     {
       flag: 'protect',
       value: 'TABLE=DOMAIN',
       repeatable: true,
-      about: 'with migrate: make the table reject every write that is not fenced for the domain',
+      about: 'with migrate: make the table reject every write whose transaction has not passed the guard for DOMAIN',
     },
     {
       flag: 'protect-column',
       value: 'TABLE=COLUMN',
       repeatable: true,
-      about: "with migrate: the same for a table with each row's domain in a column",
+      about: 'with migrate: like --protect, but read the domain of each row from COLUMN',
     },
     {
       flag: 'only-columns',
@@ -66,7 +66,7 @@ export const spec: CommandSpec = {
       flag: 'only-operations',
       value: 'TABLE=OPERATIONS',
       repeatable: true,
-      about: 'with migrate: protect only these of insert,update,delete',
+      about: 'with migrate: protect only the listed operations, chosen from insert,update,delete',
     },
     {
       flag: 'older-than-ms',
@@ -78,10 +78,18 @@ export const spec: CommandSpec = {
       value: 'TEXT',
       about: `with reset, prune and allow-issuer: the reason, stored in the fence's history (required, 1–${MAX_NOTE_BYTES} bytes)`,
     },
-    { flag: 'incarnation', value: 'ID', about: 'with reset: the incarnation of the new token (default: unchanged)' },
+    {
+      flag: 'incarnation',
+      value: 'ID',
+      about:
+        'with reset: the incarnation that granted the new token, which is the id that a cluster gets at its bootstrap (default: unchanged)',
+    },
     ...CLUSTER_OPTIONS.map((option) =>
       option.flag === 'endpoints'
-        ? { ...option, about: 'with doctor: compare each fence with the revision of this cluster' }
+        ? {
+            ...option,
+            about: 'with doctor: check that no fence is higher than the tokens that this cluster can have granted',
+          }
         : option,
     ),
   ],
@@ -89,47 +97,51 @@ export const spec: CommandSpec = {
     {
       name: 'migrate',
       operands: '',
-      about: `create or upgrade the fence schema. Safe to repeat. Redis needs no schema. With --print, --at may be just a
-  scheme, such as mysql, and defaults to DATABASE_URL or else to postgres.`,
+      about: `create or upgrade the schema that stores the fences. The command is safe to repeat. Redis needs no schema.
+  With --print, --at only chooses the SQL dialect, so a scheme such as mysql is enough. The dialect defaults to that
+  of DATABASE_URL, or else to postgres.`,
       takes: takenBy('migrate'),
     },
     {
       name: 'show',
       operands: '[domain]',
-      about: 'list the fences and the violations counted in observe mode.',
+      about: `list the fences. The column TOKEN TIME is the token read as a timestamp. That is roughly the time of the
+  last leader election before the grant, so the grant itself may be much later. For tables in observe mode, which
+  records unguarded writes instead of rejecting them, the command also lists those writes.`,
       takes: takenBy('show'),
     },
     {
       name: 'reset',
       operands: '<domain> <token>',
-      about: `raise or lower an existing fence. Use it only if the resource accepted a token that no cluster granted.
-  Give the token of the most recently granted lease; an older token lets stale holders write.`,
+      about: `raise or lower an existing fence. Use reset only if the resource accepted a token that no cluster granted.
+  Give the token of the most recently granted lease, because an older token lets stale holders write.`,
       takes: takenBy('reset'),
     },
     {
       name: 'doctor',
       operands: '',
-      about: `find problems that let a stale write through or block the next holder. Also prints the --floor to use when you
-  bootstrap a new cluster.`,
+      about: `find problems that let a stale write through or block the next holder. The report also has the token
+  floor, which the tokens of a rebuilt cluster must exceed. Pass that value as --floor when you rebuild the cluster.`,
       takes: takenBy('doctor'),
     },
     {
       name: 'prune',
       operands: '<prefix>',
-      about: `replace the old fences under a prefix by one floor, which rejects all their tokens. A lease under the prefix
-  that has been held for longer than --older-than can become stale.`,
+      about: `delete the old fences under a prefix. One row replaces them, and rejects every token up to the highest
+  deleted one. A lease under the prefix that has been held for longer than --older-than can therefore become stale.`,
       takes: takenBy('prune'),
     },
     {
       name: 'allow-issuer',
       operands: '<prefix> <issuer>',
-      about: `make the fences under a prefix accept only this cluster, such as staging. They keep their tokens.`,
+      about: `make the fences under a prefix accept tokens only from the named cluster (their issuer), for example after
+  you copy a production database to staging. The fences keep their tokens.`,
       takes: takenBy('allow-issuer'),
     },
   ],
-  notes: `The driver is loaded from the project in the current directory. Without one, this package's own driver is used; SQLite
-then needs Node 22.13 or later.
-Keep passwords off the command line where you can: pg reads PGPASSWORD and ~/.pgpass.`,
+  notes: `The database driver is loaded from the Node project in the current directory. If that project has no driver,
+Fencepost uses its own, which for SQLite needs Node 22.13 or later.
+Keep passwords off the command line where you can. The PostgreSQL driver reads PGPASSWORD and ~/.pgpass.`,
   exitCodes:
     'Exit codes: 0 success, and doctor found no problem; 1 the domain has no fence, or doctor found a problem; 2 usage\nerror; 3 the resource or the cluster was unreachable or returned an error, or the driver is not installed.',
   async run(input, io) {

@@ -73,7 +73,7 @@ export function aboveCluster(
       fault(
         'fence-above-cluster',
         domain,
-        `token ${token} is above the revision of cluster ${name}, ${revision}, so that cluster's holders are rejected. If the token was never granted, run fencepost fence reset. If the cluster has lost its earlier grants, bootstrap it again with the floor in this report`,
+        `token ${token} is above the revision of cluster ${name}, ${revision}, so that cluster's holders are rejected. If the token was never granted, run fencepost fence reset. If the cluster has lost its earlier grants, bootstrap it again with the token floor in this report`,
       ),
     );
 }

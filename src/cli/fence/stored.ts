@@ -22,7 +22,7 @@ export async function show(store: FenceStore, domain: string | undefined, io: Io
 
 /** The message of `show` and `reset` for a domain without a fence. */
 function noFence(domain: string): string {
-  return `${domain} has no fence: no token has been recorded for it in this resource; fencepost fence show lists all fences, and the floors of pruned ones`;
+  return `${domain} has no fence: no token has been recorded for it in this resource; fencepost fence show lists all fences, and the floors of pruned prefixes`;
 }
 
 async function fencesOf(store: FenceStore, domain: string | undefined): Promise<readonly StoredFence[]> {
@@ -36,7 +36,7 @@ async function fencesOf(store: FenceStore, domain: string | undefined): Promise<
 }
 
 function asTable(fences: readonly StoredFence[], colour: boolean): Iterable<string> {
-  const columns = ['domain', 'token', 'granted at', 'issuer', 'incarnation', 'raised at'];
+  const columns = ['domain', 'token', 'token time', 'issuer', 'incarnation', 'raised at'];
   return tableLines(
     columns.map((title) => ({ title, numeric: title === 'token' })),
     fences.map(({ domain, token, issuer, incarnation, raisedAt }): readonly Cell[] => [

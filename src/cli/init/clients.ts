@@ -44,7 +44,7 @@ export function readClients(input: Input, before: Deployment | undefined): Clien
   const revoked = readKnown(input, 'revoke', known);
   for (const { name } of revoked)
     if (given.includes(name))
-      input.addProblem(`${name} is both revoked and added: for a new token, give --rotate ${name}`);
+      input.addProblem(`${name} is both revoked and added: for a new bearer token, give --rotate ${name}`);
   const staying = known.filter((client) => !revoked.includes(client));
   if (revoked.some(isOperator) && ![...staying, ...added].some(isOperator))
     input.addProblem('--revoke would leave no operator: add one with --operator NAME, or give --rotate instead');
@@ -60,7 +60,9 @@ export function readClients(input: Input, before: Deployment | undefined): Clien
   const dropping = input.texts('drop-old').filter((name) => name !== CA_DIRECTORY);
   for (const client of readKnown(input, 'drop-old', rotated, dropping)) {
     if (client.rotatedTo === undefined)
-      input.addProblem(`${client.name} has no old token: to replace its token at once, add --rotate ${client.name}`);
+      input.addProblem(
+        `${client.name} has no old token: to replace its bearer token at once, add --rotate ${client.name}`,
+      );
     else kept.set(client.name, client.rotatedTo);
     client.rotatedTo = undefined;
   }

@@ -78,7 +78,7 @@ function fillClients(changes: Changes, { before, after, clients }: Plan, written
     if (token !== undefined) changes.write(`${name}/token`, `${token}\n`, SECRET);
     else if (clients.given.includes(name) && !changes.existed(`${name}/token`))
       changes.warnings.push(
-        `${name} got no new token, and its old one still works: to replace it, give --rotate ${name} --drop-old ${name}`,
+        `${name} got no new token, and its old bearer token still works: to replace it, give --rotate ${name} --drop-old ${name}`,
       );
     // The folder may have been moved to its client.
     if (token === undefined && !changes.existed(name)) continue;

@@ -24,29 +24,45 @@ export const spec: CommandSpec = {
     repeatable(
       'node',
       'ID=HOST,…',
-      "a node and its host, then other names for its certificate, such as a load balancer's",
+      "a node's id and host, followed by any other names for its certificate, such as a load balancer's",
     ),
     repeatable('client', 'NAME=PREFIX,…', 'a client, and the domain prefixes whose leases it may hold'),
-    repeatable('operator', 'NAME', 'an operator with a token of their own'),
+    repeatable('operator', 'NAME', 'an operator, who gets a personal bearer token'),
     {
       flag: 'cluster',
       value: 'NAME',
       about: `the name by which guards tell your clusters apart (default ${DEFAULT_CLUSTER})`,
     },
-    { flag: 'started', about: 'record that the cluster runs, so that empty nodes never start another by themselves' },
-    repeatable('replace', 'ID', 'give a node that has lost its data an empty directory'),
+    {
+      flag: 'started',
+      about:
+        'record that the cluster has started, so that nodes with empty data directories never bootstrap a second cluster',
+    },
+    repeatable(
+      'replace',
+      'ID',
+      'replace the lost data directory of a node with an empty one, which the cluster then fills',
+    ),
     repeatable('remove', 'ID', 'remove a node'),
-    { flag: 'upgrade', about: 'install this version on one node after another' },
-    repeatable('rotate', 'NAME', 'give a client or an operator a new token; the old one works until --drop-old'),
+    { flag: 'upgrade', about: 'upgrade the nodes, one at a time, to the version of this command' },
+    repeatable(
+      'rotate',
+      'NAME',
+      'give a client or an operator a new bearer token; the old one works until you run --drop-old',
+    ),
     repeatable('revoke', 'NAME', 'remove a client or an operator'),
-    { flag: 'rotate-ca', about: 'create new CAs, and trust them beside the old ones' },
+    { flag: 'rotate-ca', about: 'create new certificate authorities (CAs), and trust them beside the old ones' },
     { flag: 'switch-ca', about: 'after --rotate-ca, issue the certificates from the new CAs' },
-    repeatable('drop-old', 'NAME', 'end the old tokens after --rotate, or with the name ca the old CAs'),
+    repeatable(
+      'drop-old',
+      'NAME',
+      'after --rotate, revoke the old bearer tokens of NAME; after --switch-ca, "--drop-old ca" stops trusting the old CAs',
+    ),
     { flag: 'backup', value: 'HOST', about: 'schedule backups on this host' },
     {
       flag: 'backup-every-ms',
       value: 'MS',
-      about: `the time between two backups (default ${DEFAULT_SCHEDULE.everyMs})`,
+      about: `the time between two backups (default ${DEFAULT_SCHEDULE.everyMs / 60_000}m)`,
     },
     { flag: 'backup-keep', value: 'N', about: `the number of backups to keep (default ${DEFAULT_SCHEDULE.keep})` },
     { flag: 'restore', value: 'FILE', about: 'rebuild the cluster from a backup' },
@@ -55,20 +71,26 @@ export const spec: CommandSpec = {
     {
       flag: 'grant-freeze-ms',
       value: 'MS',
-      about: 'a rebuilt cluster grants nothing for this long, while old holders stop',
+      about: 'with --restore, --recover or --bootstrap: grant no lease for this long, so that the old leases run out',
     },
     {
       flag: 'floor',
       value: 'TOKEN',
-      about: 'a rebuilt cluster starts above this token, and above the time of tomorrow',
+      about:
+        'with --restore, --recover or --bootstrap: make all new tokens higher than TOKEN. Tokens count microseconds, and a rebuilt cluster starts at least a day ahead of the clock even without this flag',
     },
     { flag: 'move', about: 'move the whole cluster with its data to the machines in --node' },
-    { flag: 'readdress', about: 'keep the machines and their data, whose new addresses are in --node' },
+    {
+      flag: 'readdress',
+      about: 'give the nodes the new addresses in --node, when the machines and their data stay the same',
+    },
   ],
-  notes: `Writes a folder for each node, for each client and for the operator ${ADMIN}, and prints the remaining steps. TLS, roles
-and the dashboard are on. A later run adds the given nodes and clients, or does the given task. A run that does neither
-renews the certificates. A repeat of the latest command prints its steps again. The command changes only the directory,
-and connects to no host.
+  notes: `Writes a folder for each node, for each client and for the operator ${ADMIN}. The cluster has TLS, access control
+and the dashboard turned on. The command changes only the files under --dir, and connects to no host. It prints the
+steps that you then run to apply the change.
+
+Run init again with the same --dir to add nodes and clients, or for a task such as --upgrade. A run that adds
+nothing and has no task renews the certificates. If you repeat the latest command, it prints its steps again.
 
 See docs/operations/deploy.md.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the directory cannot be used.',

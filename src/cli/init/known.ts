@@ -10,7 +10,7 @@ export function readKnown<T extends { readonly name: string }>(
   const names = known.map(({ name }) => name);
   // "Unknown" must not read as "done": the name is gone from the directory before any host has the change.
   const hint = ['revoke', 'remove'].includes(flag)
-    ? '; if an earlier run deleted it, that takes effect only through its steps, which are in steps.log'
+    ? "; if an earlier run deleted it, the deletion takes effect only when you follow that run's steps, which are in steps.log"
     : '';
   for (const name of given)
     if (!names.includes(name) && names.length > 0)

@@ -16,12 +16,13 @@ export const spec: CommandSpec = {
     {
       flag: 'service-account',
       value: 'FOLDER',
-      about: `the directory with token, ca.crt and namespace (default ${SERVICE_ACCOUNT})`,
+      about: `the directory with the service account's files token, ca.crt and namespace (default ${SERVICE_ACCOUNT})`,
     },
   ],
-  notes: `Runs in a Kubernetes pod until it is stopped; the Helm chart starts it. It evicts the outdated pods of a StatefulSet
-whose update strategy is OnDelete, one at a time and only while the others are available. Once a pod is ready, it
-records in the ConfigMap <stateful-set>-bootstrap that the cluster exists.`,
+  notes: `The Helm chart runs this command in a pod, where it keeps running until it is stopped. The command evicts the
+outdated pods of a StatefulSet whose update strategy is OnDelete. It evicts one pod at a time, and only while the
+others are available. Once a pod is ready, the command records in the ConfigMap <stateful-set>-bootstrap that the
+cluster exists, so that pods with empty volumes do not bootstrap a second cluster.`,
   exitCodes: 'Exit codes: 0 stopped by SIGTERM or SIGINT; 2 usage error, or not in a pod.',
   async run(input, io) {
     const name = input.operand('stateful-set');

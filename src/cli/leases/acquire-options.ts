@@ -14,23 +14,30 @@ export const ACQUIRE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'wait-ms',
     value: 'MS',
-    about: `how long to wait if the domain is held or the cluster is not up yet, or ${FOREVER} (default 0)`,
+    about: `how long to wait if the domain is held or the cluster is not up yet; "${FOREVER}" sets no limit (default 0s)`,
   },
   {
     flag: 'slots',
     value: 'N',
-    about: 'use the domain as a semaphore and take one of N slots; the first acquire sets N (default 1: exclusive)',
+    about:
+      'use the domain as a semaphore, which allows N holders at once, and take one of its N slots; the first acquire sets N (default 1: a single holder)',
   },
-  { flag: 'shared', about: 'share the domain and its token with other readers; exclusive holders wait for them all' },
+  {
+    flag: 'shared',
+    about:
+      'take a shared lease, which several readers hold at once under one token; a request without --shared waits for all readers',
+  },
   {
     flag: 'cool-down-ms',
     value: 'MS',
-    about: 'block new grants for this long if the lease expires, for resources that cannot check tokens (default 0)',
+    about:
+      'the cool-down: if the lease expires, grant the domain to nobody for this long; for resources that cannot check tokens (default 0s)',
   },
   {
     flag: 'min-hold-ms',
     value: 'MS',
-    about: 'keep the domain closed for this long after the grant, so that a scheduled job runs on one host (default 0)',
+    about:
+      'the minimum hold: do not grant the domain again for this long after the grant, even if the lease is released, so that a scheduled job runs on one host only (default 0s)',
   },
   { flag: 'holder', value: 'NAME', about: 'holder name shown to operators (default user@host)' },
   { flag: 'meta', value: 'KEY=VALUE', about: 'metadata shown to operators; may be repeated', repeatable: true },

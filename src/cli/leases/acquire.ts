@@ -37,15 +37,21 @@ export const spec: CommandSpec = {
     {
       flag: 'ttl-ms',
       value: 'MS',
-      about: `how long the lease lasts without a renewal (default: the cluster's, ${DEFAULT_TTL_MS} unless configured)`,
+      about: `how long the lease lasts without a renewal (default: the cluster's default TTL, which is ${DEFAULT_TTL_MS / 1_000}s unless configured)`,
     },
     ...ACQUIRE_OPTIONS,
     {
       flag: 'request-id',
       value: 'UUID',
-      about: 'retry an earlier request; pass the same arguments (default: a new id)',
+      about:
+        'the id of an earlier acquire to retry, so that it takes effect only once; repeat its other arguments too (default: a new id)',
     },
-    { flag: 'seen-revision', value: 'REV', about: 'with --request-id: the seen revision of the earlier attempt' },
+    {
+      flag: 'seen-revision',
+      value: 'REV',
+      about:
+        'with --request-id: the number that the failed attempt printed for this flag, which lets the cluster reject a retry that comes too late',
+    },
     { flag: 'token-only', about: 'print only the token; the reason for a rejection goes to standard error' },
     ...CLUSTER_OPTIONS,
   ],

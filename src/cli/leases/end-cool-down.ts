@@ -11,8 +11,11 @@ export const spec: CommandSpec = {
     { flag: 'note', value: 'TEXT', about: `the reason, for the audit log (required, 1–${MAX_NOTE_BYTES} bytes)` },
     ...CLUSTER_OPTIONS,
   ],
-  notes:
-    'It also ends the minimum hold of a lease that has ended. The domain can be granted at once, so make sure that the last\nholder has stopped. For a semaphore, name a slot such as gpu#2.',
+  notes: `A cool-down is an optional time after an expiry in which the domain is not granted. A minimum hold is such a time
+counted from the grant. This command ends either of them, provided that the lease itself has ended.
+
+The domain can then be granted at once, so make sure that the last holder has stopped. For a semaphore, name one of
+its slots, such as gpu#2.`,
   async run(input, io) {
     const domain = input.leasedDomain();
     const note = input.note();
@@ -27,9 +30,9 @@ export const spec: CommandSpec = {
           .released;
       const why =
         answer.lease !== undefined
-          ? `no, the domain is held: fencepost force-release ends lease ${answer.lease.token} and its hold`
+          ? `no, the domain is held: fencepost force-release ends lease ${answer.lease.token} and its minimum hold`
           : answer.coolDownLeftMs > 0
-            ? 'no: for a semaphore, name one of the slots that fencepost list shows; all members need this release'
+            ? 'no: for a semaphore, name one of the slots that fencepost list shows; otherwise, upgrade all members to this release'
             : 'no, the domain is not in a cool-down';
       print(io, input.has('json'), { ended, domain }, [
         ['ended', ended ? { text: 'yes', tone: 'good' } : { text: why, tone: 'bad' }],

@@ -16,8 +16,10 @@ export const spec: CommandSpec = {
     },
     ...CLUSTER_OPTIONS,
   ],
-  notes:
-    'The holder may keep acting on the lease until its local deadline. Take the token from `fencepost get`. It is\nrequired so that you cannot end a newer lease by accident.',
+  notes: `The holder may keep working until it learns of the loss, or until its own clock says that the TTL has run out. Only
+a guard stops its writes, once a successor has raised the fence.
+
+Take the token from "fencepost get". The token is required so that you cannot end a newer lease by accident.`,
   async run(input, io) {
     const domain = input.leasedDomain();
     const token = input.token();

@@ -11,8 +11,8 @@ import { domainJson, leaseJson, leaseRows, waiterJson } from './views.js';
 export const spec: CommandSpec = {
   operands: '<domain>',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
-  notes:
-    'For a semaphore, it shows each slot that is held or in a cool-down. --json lists those in "slots", and "lease" is null.',
+  notes: `For a semaphore, which allows several holders, the command shows each slot that is held or in a cool-down. --json
+then lists those slots in "slots", and "lease" is null.`,
   exitCodes:
     'Exit codes: 0 success, whether the domain is held or free; 2 usage error;\n3 the cluster was unreachable or returned an error.',
   async run(input, io) {

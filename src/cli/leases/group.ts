@@ -19,7 +19,8 @@ const COLUMNS: readonly Column[] = [
 export const spec: CommandSpec = {
   operands: '<name>',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
-  notes: 'Lists the workers of a group, oldest first, with their shards. --json adds the token of each shard.',
+  notes: `A group divides numbered parts of a job, called shards, among its workers. Each shard is a lease. This command lists
+the workers, oldest first, with their shards. --json adds the token of each shard.`,
   exitCodes:
     'Exit codes: 0 success, even without workers; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {

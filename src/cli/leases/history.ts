@@ -53,16 +53,29 @@ export const spec: CommandSpec = {
   operands: '[domain]',
   options: [
     { flag: 'prefix', value: 'PREFIX', about: 'show all domains under this prefix, in place of one domain' },
-    { flag: 'at', value: 'TIME', about: 'show who held it at this time, such as the minute 03:12 or "02:00 to 04:00"' },
-    { flag: 'since', value: 'TIME', about: 'show who held it at this time or later' },
-    { flag: 'token', value: 'TOKEN', about: "show the tenure of a fencing token, such as one from a guard's error" },
-    { flag: 'limit', value: 'N', about: `show at most this many tenures (default ${DEFAULT_LIMIT})` },
-    { flag: 'encode', about: 'accept any text as the domain, and encode it' },
+    {
+      flag: 'at',
+      value: 'TIME',
+      about:
+        'show who held the domain at this time or in this range, such as 03:12 (that whole minute) or "02:00 to 04:00"',
+    },
+    { flag: 'since', value: 'TIME', about: 'show who held the domain at this time or later' },
+    {
+      flag: 'token',
+      value: 'TOKEN',
+      about: "show the lease that had this token, such as a token from a guard's error",
+    },
+    { flag: 'limit', value: 'N', about: `show at most this many leases (default ${DEFAULT_LIMIT})` },
+    { flag: 'encode', about: 'accept any text as the domain, and encode it as a valid domain name' },
     ...CLUSTER_OPTIONS,
   ],
-  notes: `Shows the live leases, and then the ended ones, latest end first. A name includes its slots and shares.\nTIME is like ${TIME_FORM}.\nThe output of date and journalctl works too. The default zone is the local one (TZ).`,
-  exitCodes:
-    'Exit codes: 0 success, even with no tenure or with gaps; 2 usage error; 3 the cluster was unreachable or returned an error.',
+  notes: `Shows the live leases, and then the ended ones, starting with the most recently ended. The output calls each lease a
+tenure. The name of a semaphore matches all its slots, and the domain of a shared lease matches all its readers.
+
+Write a TIME like ${TIME_FORM}.
+Timestamps copied from date or journalctl work too. The default time zone is the local one (TZ).`,
+  exitCodes: `Exit codes: 0 success, even if no lease matches or the history has gaps; 2 usage error; 3 the cluster was
+unreachable or returned an error.`,
   async run(input, io) {
     const query = readQuery(input, io);
     const limit = input.integer('limit', 1, MAX_LIMIT) ?? DEFAULT_LIMIT;

@@ -46,20 +46,28 @@ export const spec: CommandSpec = {
   options: [
     {
       flag: 'details',
-      about: 'show principals, ages, waits, lifelines and possible deadlocks; the next three flags imply it',
+      about:
+        "also show each lease's principal, age, longest wait and lifeline, and possible deadlocks; implied by --sort, --waiting and --principal",
     },
     {
       flag: 'sort',
       value: 'ORDER',
-      about: `show the top ${SORTED_ROWS} by age, wait or queue; wait and queue imply --waiting`,
+      about: `show the ${SORTED_ROWS} oldest leases (age), longest waits (wait) or longest queues (queue); wait and queue imply --waiting`,
     },
     { flag: 'waiting', about: 'show only domains with waiters' },
-    { flag: 'principal', value: 'NAME', about: 'show only the leases of this principal, such as token:billing' },
+    {
+      flag: 'principal',
+      value: 'NAME',
+      about: 'show only the leases of this principal, such as token:billing for the bearer token named billing',
+    },
     LOCAL_OPTION,
     ...CLUSTER_OPTIONS,
   ],
-  notes:
-    'Lists the domains and slots that are held, are in cool-down or have waiters. --json prints one line for each.',
+  notes: `Lists the domains and semaphore slots that are held, are in a cool-down or have waiters. --json prints one line for
+each.
+
+A principal is the identity under which a holder called the cluster. A lifeline is a connection that a holder with
+--crash-grace keeps open, so that the cluster notices when the holder dies.`,
   exitCodes:
     'Exit codes: 0 success, even if the list is empty; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {

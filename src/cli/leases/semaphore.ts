@@ -38,24 +38,27 @@ export const spec: CommandSpec = {
     {
       name: 'grow',
       operands: '<name> <slots>',
-      about: 'raise the number of slots. Programs that name the old number keep working, and may get any slot.',
+      about:
+        'raise the number of slots. Programs that still ask for the old number keep working, and may get any slot.',
       takes: (flag) => flag !== 'yes',
     },
     {
       name: 'shrink',
       operands: '<name> <slots>',
-      about: 'lower the number of slots of an idle semaphore. Programs that name more slots are then rejected.',
+      about: 'lower the number of slots of an idle semaphore. Programs that ask for more slots are then rejected.',
     },
     { name: 'delete', operands: '<name>', about: 'delete an idle semaphore, which frees its name for any use.' },
   ],
   options: [
     { flag: 'yes', about: 'with shrink and delete: confirm that no former holder of a dropped slot is still running' },
-    { flag: 'encode', about: 'accept any text as the name, and encode it' },
+    { flag: 'encode', about: 'accept any text as the name, and encode it as a valid domain name' },
     ...CLUSTER_OPTIONS,
   ],
-  notes: 'The first acquire with --slots creates a semaphore. It is idle if it has no lease, cool-down or waiter.',
-  exitCodes:
-    'Exit codes: 0 success; 1 the name is not a semaphore, it is not idle, or the number goes in the other direction;\n2 usage error, or --yes is missing; 3 the cluster was unreachable or returned an error.',
+  notes: `A semaphore is a name that allows a limited number of holders at once. Each holder gets one slot, such as gpu#2,
+which has its own tokens and its own fence. The first acquire with --slots creates the semaphore. A semaphore is
+idle if it has no lease, cool-down or waiter.`,
+  exitCodes: `Exit codes: 0 success; 1 the name is not a semaphore, the semaphore is not idle, or grow was given a lower number or
+shrink a higher one; 2 usage error, or --yes is missing; 3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const word = input.optionalOperand() ?? 'list';
     const action = ACTIONS.find((each) => each === word);

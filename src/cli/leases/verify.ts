@@ -7,8 +7,8 @@ import { showLeaseState } from './views.js';
 export const spec: CommandSpec = {
   operands: '<domain> <token>',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
-  notes:
-    'This does not replace a guard: the result may be stale by the time you act on it. Only a token check at the\nresource protects the resource.',
+  notes: `This command does not replace a guard, because the lease may end before you act on the result. Only a token check at
+the resource protects the resource.`,
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
     const freshness = readFreshness(input);

@@ -38,12 +38,12 @@ export function reasonOf({ reason, by }: Pick<EndedView, 'reason' | 'by'>): stri
 /** The description of each `NotGranted.reason`. */
 export const NOT_GRANTED: Readonly<Record<NotGrantedReason, string>> = {
   held: 'the domain is held by the lease below; it ends when it is released or not renewed in time',
-  wait_over: 'the domain did not become free within --wait-ms',
+  wait_over: 'the domain did not become free within --wait-ms or --wait',
   queue_full: 'the queue for this domain is full',
   cool_down: 'the domain is in cool-down because its last lease expired or had a minimum hold',
   slots_differ:
-    'the domain has a different number of slots; fencepost semaphore list shows it, and a name not listed is exclusive',
-  recovering: 'the cluster is holding back grants after its bootstrap (a restore, or --hold-ms); retry later',
+    'the domain has a different number of slots; fencepost semaphore list shows the number, and a domain that it does not list has one slot',
+  recovering: 'the cluster is holding back grants after its bootstrap (a restore, or --grant-freeze); retry later',
 };
 
 /** Converts a lease of the library's client to the type that this module formats. */

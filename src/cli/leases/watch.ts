@@ -16,13 +16,20 @@ export const spec: CommandSpec = {
   options: [
     { flag: 'from', value: 'REV', about: 'the first revision to show (default: only new changes)' },
     ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms' && flag !== 'json'),
-    { flag: 'timeout-ms', value: 'MS', about: 'give up if no node is available for this long (default 10000)' },
-    { flag: 'json', about: 'print one JSON document per line: each change, and "progress" with the revision reached' },
+    { flag: 'timeout-ms', value: 'MS', about: 'give up if no node is available for this long (default 10s)' },
+    {
+      flag: 'json',
+      about:
+        'print one line of JSON for each change, and "progress" lines with the revision that the watch has reached',
+    },
   ],
-  notes:
-    'Prints grants, ended leases and queue lengths for the domains under the prefix, once each and in order, until\ninterrupted. Fails over to another node automatically. To resume later, pass the last revision + 1 as --from.',
-  exitCodes:
-    'Exit codes: 1 changes were missed because they are no longer retained; 2 usage error; 3 the cluster was unreachable\nor returned an error. The command does not otherwise exit by itself.',
+  notes: `Prints grants, ended leases and queue lengths for the domains under the prefix, until you interrupt the command.
+Each change appears once and in order, even if the command has to switch to another node.
+
+Each change has a revision, which is its position in the cluster's log. To resume later, add 1 to the last revision
+that was printed, and pass the result as --from.`,
+  exitCodes: `Exit codes: 1 changes were missed, because the cluster no longer keeps them; 2 usage error; 3 the cluster was
+unreachable or returned an error. The command does not otherwise exit by itself.`,
   async run(input, io) {
     const prefix = input.optionalOperand() ?? '';
     const bytes = Buffer.byteLength(prefix);

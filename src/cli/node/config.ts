@@ -16,7 +16,8 @@ export const spec: CommandSpec = {
   subcommands: [{ name: 'check', operands: '[file]', about: 'validate a configuration and show its settings.' }],
   options: [...SETTING_OPTIONS, { flag: 'json', about: 'print the result as JSON' }],
   notes: `Validates the settings, the certificates and the access file as fencepost start does, and prints each effective
-setting with its source. It opens no port and does not touch the data directory, so a node may be running.
+setting with its source. The check opens no port and does not touch the data directory, so it is safe beside a
+running node.
 
 ${SETTING_NOTES}`,
   exitCodes:

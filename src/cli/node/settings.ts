@@ -24,24 +24,23 @@ const VALUES: Readonly<Record<Kind, string | undefined>> = {
   boolean: undefined,
 };
 
-/** `--config`, and a flag for each spelling of each setting. */
+/** `--config`, and a flag for each spelling of each setting. Help lists one spelling. */
 export const SETTING_OPTIONS: readonly OptionSpec[] = [
   { flag: 'config', value: 'FILE', about: 'YAML or JSON file with these settings' },
   ...[...SPELLINGS].map(([key, name]): OptionSpec => {
     const flag = flagName(key).slice(2);
-    const unitless = unitlessName(key);
-    if (unitless !== key)
-      return { flag, value: 'NUMBER', about: `like ${flagName(unitless)}, but the unit is optional` };
-    const first = unitlessName(name);
-    const about = key === first ? FIELDS[name].about : `the same as ${flagName(first)}`;
-    const value = VALUES[FIELDS[name].kind];
-    return value === undefined ? { flag, about } : { flag, value, about };
+    const { alias, about, kind } = FIELDS[name];
+    const hidden = key !== unitlessName(alias ?? name);
+    const otherName = alias === undefined ? '' : ` (also spelled ${flagName(unitlessName(name))})`;
+    const option = { flag, about: `${about}${otherName}`, hidden };
+    const value = VALUES[kind];
+    return value === undefined ? option : { ...option, value };
   }),
 ];
 
 /** The help text about the sources and the units. */
 export const SETTING_NOTES = `Flags override environment variables (${environmentName('cluster')} and so on), which override the file.
-A DURATION or a SIZE has a unit, as in 100ms, 30s or 512MiB.`;
+A SIZE has a unit, as in 512MiB or 2GB.`;
 
 /** Loads the configuration. Call this after reading all operands. @throws {@link UsageError} with every problem. */
 export function readSettings(file: string | undefined, input: Input, io: Io): ExplainedConfig {

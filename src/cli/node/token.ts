@@ -14,28 +14,41 @@ const MAX_LIFETIME_MS = 3_650 * 86_400_000;
 /** `fencepost token create <name>`. */
 export const spec: CommandSpec = {
   operands: 'create <name>',
-  subcommands: [{ name: 'create', operands: '<name>', about: 'create a token for the principal with this name.' }],
+  subcommands: [
+    {
+      name: 'create',
+      operands: '<name>',
+      about: 'create a bearer token, which is the secret with which a client or an operator authenticates.',
+    },
+  ],
   options: [
     {
       flag: 'reader',
       value: 'PREFIX',
-      about: 'may read the domains with this prefix; may be repeated',
+      about: 'allow reading the domains with this prefix; may be repeated',
       repeatable: true,
     },
-    { flag: 'holder', value: 'PREFIX', about: 'may also hold their leases; may be repeated', repeatable: true },
-    { flag: 'backup', about: 'may take backups' },
-    { flag: 'operator', about: 'may do everything' },
-    { flag: 'expires-in-ms', value: 'N', about: 'the time until the token expires; by default it never does' },
+    {
+      flag: 'holder',
+      value: 'PREFIX',
+      about: 'allow reading the domains with this prefix, and holding their leases; may be repeated',
+      repeatable: true,
+    },
+    { flag: 'backup', about: 'allow saving backups' },
+    { flag: 'operator', about: 'allow every call' },
+    { flag: 'expires-in-ms', value: 'N', about: 'the time until the bearer token expires (default: never)' },
     {
       flag: 'out',
       value: 'FILE',
-      about: 'write the token to this new file, for its owner only, instead of printing it',
+      about: 'write the bearer token to this new file, readable only by its owner, instead of printing it',
     },
     { flag: 'json', about: 'print the result as JSON' },
   ],
-  notes: `Creates a bearer token for the principal token:<name>, and prints the entry to add to "principals" in the access file
-of every node. The entry has only the token's hash, so a lost token cannot be recovered. The prefix '' matches every
-domain. This command calls no cluster and changes no access file.`,
+  notes: `The access file lists who may call the cluster. This command prints the entry to add to "principals" in the access
+file of every node. It calls no cluster and changes no access file itself.
+
+The cluster will identify the caller as token:<name>. The entry has only a hash, so a lost bearer token cannot be
+recovered. The empty prefix '' matches every domain.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the file cannot be created.',
   async run(input, io) {
     const { token, hash } = newBearerToken();
@@ -49,7 +62,7 @@ domain. This command calls no cluster and changes no access file.`,
       ['entry', JSON.stringify(entry)],
     ]);
     for (const warning of warnings) io.err(`warning: ${warning}`);
-    if (!json) io.err('Add the entry to "principals" in the access file of every node. Keep the token secret.');
+    if (!json) io.err('Add the entry to "principals" in the access file of every node. Keep the bearer token secret.');
     return EXIT.ok;
   },
 };

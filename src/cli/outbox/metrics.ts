@@ -71,7 +71,7 @@ export class OutboxMetrics {
         );
     });
     await once(this.#server.listen(port, host), 'listening').catch((error: unknown) => {
-      throw new UsageError('fencepost outbox cannot be run', [
+      throw new UsageError('The metrics port cannot be opened', [
         `--metrics-address: ${errorMessage(error)}; choose another`,
       ]);
     });

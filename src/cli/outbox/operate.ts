@@ -50,7 +50,11 @@ export async function status(
 async function suggestQueues(db: PostgresConnection, queue: string, io: Io): Promise<void> {
   const names = (await statusOf(db)).map((each) => each.queue);
   if (names.length > 0 && !names.includes(queue))
-    io.err(printable(`the queue ${queue} has no messages, unlike ${names.slice(0, LISTED.text).join(', ')}`));
+    io.err(
+      printable(
+        `the queue ${queue} has no messages; these queues have some: ${names.slice(0, LISTED.text).join(', ')}`,
+      ),
+    );
 }
 
 function sectionsOf(
@@ -96,7 +100,7 @@ export function readChange(input: Input, action: Change['action']): Change {
   const queue = input.operand('the queue');
   const ids: string[] = [];
   for (let id = input.optionalOperand(); id !== undefined; id = input.optionalOperand()) {
-    if (!UUID.test(id)) input.addProblem(`${JSON.stringify(id)} is no UUID: fencepost outbox status lists the ids`);
+    if (!UUID.test(id)) input.addProblem(`${JSON.stringify(id)} is not a UUID: fencepost outbox status lists the ids`);
     ids.push(id.toLowerCase());
   }
   const allowed = action === 'retry' ? (['all'] as const) : (['parked', 'cancelled'] as const);

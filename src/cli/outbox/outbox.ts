@@ -26,17 +26,30 @@ export const spec: CommandSpec = {
   options: [
     { flag: 'at', value: 'ADDRESS', about: `the database: ${postgres.addressFormat} (default: DATABASE_URL)` },
     ...RUN_OPTIONS,
-    { flag: 'all', about: 'with retry: all parked and failing messages' },
-    { flag: 'parked', about: 'with discard: all parked messages' },
-    { flag: 'cancelled', about: 'with discard: all cancelled messages' },
+    { flag: 'all', about: 'with retry: retry all parked and failing messages' },
+    { flag: 'parked', about: 'with discard: delete all parked messages' },
+    { flag: 'cancelled', about: 'with discard: delete all cancelled messages' },
     ...CLUSTER_OPTIONS,
   ],
   subcommands: (
     [
-      ['run', '<queue>', 'post each message as a Standard Webhook until the response is 2xx. Copies elect one sender.'],
-      ['status', '[queue]', 'show the backlog, why it is stalled, and the messages that have failed.'],
-      ['retry', '<queue> [id…]', 'make messages due now, with a new span of retries.'],
-      ['discard', '<queue> [id…]', 'delete messages, and print their payloads. An earlier attempt may have arrived.'],
+      [
+        'run',
+        '<queue>',
+        `post each message to the receiver in the Standard Webhooks format, and retry until the response is 2xx. If
+  you run several copies of this command, they elect one sender.`,
+      ],
+      ['status', '[queue]', 'show the backlog, the messages that have failed, and the cause if delivery has stalled.'],
+      [
+        'retry',
+        '<queue> [id…]',
+        'make messages due for delivery now, and restart the period in which they are retried.',
+      ],
+      [
+        'discard',
+        '<queue> [id…]',
+        'delete messages, and print their payloads. An earlier attempt may already have reached the receiver.',
+      ],
     ] as const
   ).map(([name, operands, about]) => ({
     name,
@@ -44,10 +57,15 @@ export const spec: CommandSpec = {
     about,
     takes: (flag) => SUBCOMMAND_FLAGS[flag]?.includes(name) ?? true,
   })),
-  notes: `retry and discard need the owner of the fencing schema. The others need a role of fence migrate --grant.
-Keep passwords off the command line: pg reads PGPASSWORD and ~/.pgpass.`,
-  exitCodes:
-    'Exit codes: 0 success, or run was stopped by a signal; 2 usage error; 3 a message does not exist, or the database or\nthe cluster returned an error. run waits while they are unreachable.',
+  notes: `The outbox is a PostgreSQL table of messages that guarded transactions have queued for delivery. A message that
+keeps failing is parked: it is not retried until an operator acts. A message that was queued with cancelIfSuperseded
+is cancelled if a higher token reaches its domain before delivery.
+
+For retry and discard, connect as the owner of the fencing schema. For run and status, use a database role that you
+have named in "fencepost fence migrate --grant". Keep passwords off the command line: the PostgreSQL driver reads
+PGPASSWORD and ~/.pgpass.`,
+  exitCodes: `Exit codes: 0 success, or run was stopped by a signal; 2 usage error; 3 a message does not exist, or the database or
+the cluster returned an error. While the database or the cluster is unreachable, run waits instead of exiting.`,
   async run(input, io) {
     const action = input.subcommand(ACTIONS, SUBCOMMAND_FLAGS);
     const resource = readResource(input, io.environment, [postgres]);

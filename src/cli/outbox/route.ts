@@ -17,10 +17,14 @@ export const ROUTE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'proxy',
     value: 'URL',
-    about: `with run: post through this proxy (default: ${PROXY_VARIABLE}; HTTPS_PROXY needs NODE_USE_ENV_PROXY=1)`,
+    about: `with run: post through this proxy (default: ${PROXY_VARIABLE}; HTTPS_PROXY is used only if NODE_USE_ENV_PROXY=1)`,
   },
   { flag: CERT_FLAG, value: 'FILE', about: 'with run: client certificate to present to the receiver' },
-  { flag: KEY_FLAG, value: 'FILE', about: 'with run: private key of that certificate' },
+  {
+    flag: KEY_FLAG,
+    value: 'FILE',
+    about: 'with run: private key of the certificate that is presented to the receiver',
+  },
 ];
 
 type Proxy =

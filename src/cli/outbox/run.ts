@@ -38,16 +38,27 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 export const RUN_OPTIONS: readonly OptionSpec[] = [
   ...WEBHOOK_OPTIONS,
   ...ROUTE_OPTIONS,
-  { flag: 'post-timeout-ms', value: 'MS', about: 'with run: the time limit of one attempt (default 30000)' },
+  { flag: 'post-timeout-ms', value: 'MS', about: 'with run: the timeout of one delivery attempt (default 30s)' },
   {
     flag: 'retry-for-ms',
     value: 'MS',
-    about: 'with run: park a message that has failed for this long (default 3 days)',
+    about: 'with run: park a message that has failed for this long (default 3d)',
   },
-  { flag: 'overtake-parked', about: 'with run: let the later messages of a domain pass a parked one' },
-  { flag: 'pause-per-domain', about: 'with run: let a 429 or a Retry-After delay only its domain, not the queue' },
+  {
+    flag: 'overtake-parked',
+    about: 'with run: keep sending the later messages of a domain while an earlier message is parked',
+  },
+  {
+    flag: 'pause-per-domain',
+    about:
+      'with run: never pause the whole queue; by default it pauses when the receiver throttles 16 different domains in a row, for example with status 429',
+  },
   { flag: 'metrics-address', value: 'HOST:PORT', about: 'with run: serve /metrics for Prometheus (default: off)' },
-  { flag: 'ttl-ms', value: 'MS', about: "with run: the TTL of the sender's lease (default: the cluster's)" },
+  {
+    flag: 'ttl-ms',
+    value: 'MS',
+    about: "with run: the TTL of the sender's lease (default: the cluster's default TTL)",
+  },
 ];
 
 interface Settings {
@@ -196,7 +207,7 @@ async function lead(sender: Sender, lease: Lease, stop: AbortSignal): Promise<vo
     },
     onRetry(error, outageMs) {
       report(sender, 'database', failure(error).message);
-      if (outageMs > RESIGN_MS) resign.abort(new Error('this copy cannot use the database, so another one may try'));
+      if (outageMs > RESIGN_MS) resign.abort(new Error('this copy cannot use the database, so another copy may try'));
     },
   });
   log.say('sending', `posting ${queue} to ${new URL(webhook.url).origin} with token ${lease.token}`);

@@ -14,16 +14,20 @@ const AUTHORIZATION = { flag: 'authorization-file', variable: 'FENCEPOST_WEBHOOK
 const KEY_BYTES = { min: 24, max: 64 };
 
 export const WEBHOOK_OPTIONS: readonly OptionSpec[] = [
-  { flag: 'post', value: 'URL', about: `with run: the receiver (default: ${URL_VARIABLE})` },
+  {
+    flag: 'post',
+    value: 'URL',
+    about: `with run: the URL of the receiver, to which the messages are posted (default: ${URL_VARIABLE})`,
+  },
   {
     flag: SECRET.flag,
     value: 'FILE',
-    about: `with run: sign with each whsec_ secret in this file (default: those in ${SECRET.variable})`,
+    about: `with run: sign the messages with each secret (whsec_…) in this file (default: the secrets in ${SECRET.variable})`,
   },
   {
     flag: AUTHORIZATION.flag,
     value: 'FILE',
-    about: `with run: send this file's line as the Authorization header (default: that in ${AUTHORIZATION.variable})`,
+    about: `with run: send the line in this file as the Authorization header (default: the value of ${AUTHORIZATION.variable})`,
   },
 ];
 

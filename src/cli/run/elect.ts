@@ -33,14 +33,18 @@ export const spec: CommandSpec = {
     ...CANDIDATE_OPTIONS,
     ...CLUSTER_OPTIONS,
   ],
-  notes: `Campaigns without a time limit, also while the cluster is unreachable. Once elected, prints the lease with its fencing
-token, leads until interrupted, and then resigns. The proposal, such as an address, becomes the metadata "${PROPOSAL_KEY}".
+  notes: `Elects one leader among your own processes: the leader is the process that holds the domain. This process campaigns,
+which means that it waits for the lease without a time limit, even while the cluster is unreachable. Once elected,
+it prints the lease with its token, leads until it is interrupted, and then resigns. The proposal is a text for
+others to read, such as the leader's address. It is stored in the lease's metadata as "${PROPOSAL_KEY}".
 
-A command runs while this process leads, as under fencepost run. After a loss the command is stopped, the campaign
-continues, and the command starts again with the next token. When the command exits, this process resigns and exits.
---json is not available with a command. With --listen, it prints one document per line.`,
+If you give a command, it runs while this process leads, as under fencepost run. If the lease is lost, the command
+is stopped, and starts again when this process is next elected. When the command exits, this process resigns and
+exits.
+
+--json is not available with a command. With --listen, --json prints one document per line.`,
   exitCodes: `Exit codes: ${EXIT.ok} resigned after a signal; ${EXIT.usage} usage error; ${RUN_EXIT.notGranted} the domain is a semaphore; ${RUN_EXIT.lost} leadership was lost;
-${RUN_EXIT.failed} the cluster rejected the campaign; ${RUN_EXIT.signalled}+N signal N ended the campaign. With a command: those of run.
+${RUN_EXIT.failed} the cluster rejected the campaign; ${RUN_EXIT.signalled}+N signal N ended the campaign. With a command, the codes of run apply.
 With --listen: ${EXIT.failed} the cluster was unreachable or returned an error.`,
   run: (input, io) => (input.has('listen') ? listen(input, io) : campaign(input, io)),
 };
@@ -77,7 +81,7 @@ function withProposal(input: Input, args: AcquireArgs): AcquireArgs {
 async function listen(input: Input, io: Io): Promise<number> {
   const domain = input.domain();
   for (const { flag } of CANDIDATE_OPTIONS)
-    if (input.has(flag)) input.addProblem(`--${flag} applies only to a candidate, not to --listen`);
+    if (input.has(flag)) input.addProblem(`${input.asTyped(flag)} applies only to a candidate, not to --listen`);
   return await runOnCluster(input, io, async (cluster) => {
     for await (const lease of leadersOf(cluster, domain)) {
       if (input.has('json')) io.out(printableJson(leaderJson(domain, lease)));

@@ -19,12 +19,13 @@ export const HOLD_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'ttl-ms',
     value: 'MS',
-    about: `how long the lease lasts without a renewal (default ${DEFAULT_TTL_MS}); it is renewed automatically`,
+    about: `how long the lease lasts without a renewal (default ${DEFAULT_TTL_MS / 1_000}s); the lease is renewed automatically`,
   },
   {
     flag: 'crash-grace-ms',
     value: 'MS',
-    about: 'let a successor take over this long after this process dies; 1 s to 10 min; needs a guard (default: off)',
+    about:
+      'if this process dies, let a successor take the lease after this long instead of after the TTL; 1s to 10m; use it only with a guard, because a broken connection looks like a death (default: off)',
   },
 ];
 
@@ -33,7 +34,9 @@ export function readHoldArgs(input: Input): AcquireArgs {
   const args = readAcquireArgs(input);
   const crashGraceMs = input.integer('crash-grace-ms', 0, MAX_CRASH_GRACE_MS) ?? 0;
   if (crashGraceMs > 0 && crashGraceMs < MIN_CRASH_GRACE_MS)
-    input.addProblem(`--crash-grace-ms must be at least ${MIN_CRASH_GRACE_MS}, or 0 for off, not ${crashGraceMs}`);
+    input.addProblem(
+      `${input.asTyped('crash-grace-ms')} must be at least ${MIN_CRASH_GRACE_MS} ms, or 0 ms for off, not ${crashGraceMs} ms`,
+    );
   return { ...args, crashGraceMs };
 }
 
@@ -42,19 +45,19 @@ export const JOB_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'fence',
     value: 'URL',
-    about: "raise the fence in this PostgreSQL database, and give the lease to the command's connections",
+    about: "raise the fence in this PostgreSQL database, and pass the token to the command's database connections",
   },
   { flag: 'signal', value: 'NAME', about: 'signal sent to the command when the lease is lost (default SIGTERM)' },
   {
     flag: 'kill-after-ms',
     value: 'MS',
-    about: 'delay between that signal and SIGKILL; at most a third of the TTL (default: a fifth of the TTL)',
+    about: 'delay between --signal and SIGKILL; at most a third of the TTL (default: a fifth of the TTL)',
   },
   {
     flag: 'time-limit-ms',
     value: 'MS',
     about:
-      'send that signal after this long, and SIGKILL --kill-after later; release, and exit with 124 (default: none)',
+      'stop the command after this long, with --signal and then SIGKILL, and exit with 124; the lease is released unless it has a cool-down (default: no limit)',
   },
 ];
 
@@ -80,7 +83,7 @@ export function readJob(input: Input, command: readonly string[], ttlMs = DEFAUL
   const most = Math.floor(ttlMs * MAX_KILL_AFTER_FRACTION);
   if (killAfterMs > most)
     input.addProblem(
-      `--kill-after-ms must be at most a third of the TTL (${most}), not ${killAfterMs}; lower it or raise --ttl-ms`,
+      `${input.asTyped('kill-after-ms')} must be at most a third of the TTL (${most} ms), not ${killAfterMs} ms; lower it or raise --ttl`,
     );
   const timeLimitMs = input.integer('time-limit-ms', 1, MAX_TIME_LIMIT_MS);
   return { command, stopSignal: name as NodeJS.Signals, killAfterMs, timeLimitMs, fence: readFence(input) };
@@ -101,12 +104,15 @@ function readFence(input: Input): string | undefined {
 /** Works like {@link readJob}, but returns undefined if `command` is empty. */
 export function readOptionalJob(input: Input, command: readonly string[], ttlMs?: number): Job | undefined {
   if (command.length > 0) {
-    if (input.has('json')) input.addProblem('--json cannot be combined with a command, which owns standard output');
+    if (input.has('json'))
+      input.addProblem('--json cannot be combined with a command, because the command writes to standard output');
     return readJob(input, command, ttlMs);
   }
   // An empty variable in `-- $command` must not turn a job into a lease that is held for ever.
   if (input.hasDashes) input.addProblem('the command after -- is missing');
-  else for (const { flag } of JOB_OPTIONS) if (input.has(flag)) input.addProblem(`--${flag} applies only to a command`);
+  else
+    for (const { flag } of JOB_OPTIONS)
+      if (input.has(flag)) input.addProblem(`${input.asTyped(flag)} applies only to a command`);
   return undefined;
 }
 

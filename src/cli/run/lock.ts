@@ -17,17 +17,19 @@ export const spec: CommandSpec = {
     {
       flag: 'wait-ms',
       value: 'MS',
-      about: `how long to wait for the domain (default ${FOREVER}; 0 with a minimum hold)`,
+      about: `how long to wait for the domain (default ${FOREVER}, or 0s with --min-hold)`,
     },
     ...ACQUIRE_OPTIONS.filter(({ flag }) => flag !== 'wait-ms'),
     ...JOB_OPTIONS,
     ...CLUSTER_OPTIONS,
   ],
-  notes: `Waits for the lease, prints it with its fencing token, renews it until interrupted, and then releases it.
-With a command, this is fencepost run --wait ${FOREVER}; see fencepost run --help. The command gets the token in
-FENCING_TOKEN. --json is then not available.`,
+  notes: `Waits for the lease, prints it with its token, renews it until you interrupt this process, and then releases it.
+
+With a command, lock does the same as "fencepost run --wait ${FOREVER}"; see fencepost run --help. The command gets
+the token in FENCING_TOKEN. --json is not available with a command.`,
   exitCodes: `Exit codes: ${EXIT.ok} released after a signal; ${EXIT.usage} usage error; ${RUN_EXIT.notGranted} not granted; ${RUN_EXIT.lost} the lease was lost;
-${RUN_EXIT.failed} the cluster was unreachable or returned an error; ${RUN_EXIT.signalled}+N signal N ended the wait. With a command: those of run.`,
+${RUN_EXIT.failed} the cluster was unreachable or returned an error; ${RUN_EXIT.signalled}+N signal N ended the wait.
+With a command, the codes of run apply.`,
   async run(input, io) {
     const command = input.afterDashes();
     const given = readHoldArgs(input);

@@ -16,22 +16,31 @@ export const spec: CommandSpec = {
     ...JOB_OPTIONS,
     ...CLUSTER_OPTIONS.filter((option) => option !== JSON_OPTION),
   ],
-  notes: `The command receives the lease in FENCING_DOMAIN (with --slots, the slot's name), FENCING_TOKEN, FENCING_CLUSTER,
-FENCING_ISSUER and FENCING_INCARNATION. It must pass the token to every resource that it changes. The lease is released
-when the command and its descendants have exited. These signals are forwarded to them:
+  notes: `The command receives the lease in the environment variables FENCING_DOMAIN (with --slots, the slot's name),
+FENCING_TOKEN, FENCING_CLUSTER, FENCING_ISSUER and FENCING_INCARNATION. The last three identify the cluster to a
+guard. The command must pass the token to every resource that it changes. The lease is released when the command and
+its descendants have exited. These signals are forwarded to them:
 ${FORWARDED.join(', ')}.
-On Linux the command keeps the terminal and the open descriptors. Under nohup it survives a hang-up.
+On Linux, the command keeps the terminal and the open file descriptors. Under nohup, it survives a hang-up.
 
-With --fence, the command needs no change: it gets the lease in PGOPTIONS, and the protected tables of that database
-check it with each write. The command connects with its own settings, and must not use a pooler such as PgBouncer.
+With --fence, a command that writes to PostgreSQL needs no change. It gets the lease in PGOPTIONS, and each table
+that you have protected with "fencepost fence migrate --protect" checks the token on every write. The command
+connects with its own settings, and must not use a connection pooler such as PgBouncer.
 
-If renewals fail, --signal is sent --kill-after-ms before the lease's safe deadline, so that SIGKILL arrives in time.
-If an operator ends the lease, the signal is sent as soon as the loss is detected.
-If this process dies, even by SIGKILL, a watchdog process stops the command in the same way. It then releases
-the lease, unless that has a cool-down. With --crash-grace, its SIGKILL comes after half the grace at the latest.
-Ctrl-Z also suspends the renewals: a command that is still suspended at the deadline gets SIGKILL.
-fencepost history shows the exit code or signal of a command that failed, and a time limit that passed.`,
-  exitCodes: `Exit codes: the command's own; ${RUN_EXIT.signalled}+N signal N ended the command or the wait for the lease; ${RUN_EXIT.notGranted} not granted;
+If renewals fail, the command gets SIGKILL at the safe deadline, which is shortly before the lease can expire. The
+command first gets --signal, and has the time of --kill-after to clean up. If an operator ends the lease, --signal
+is sent as soon as the loss is detected.
+
+If this process dies, even by SIGKILL, a watchdog process stops the command with the same two signals. The watchdog
+then releases the lease, unless the lease has a cool-down. With --crash-grace, the watchdog sends SIGKILL after half
+of that time at the latest, so that the command stops before a successor starts.
+
+Ctrl-Z suspends the renewals together with the command. A command that is still suspended at the safe deadline gets
+SIGKILL.
+
+If the command fails or exceeds --time-limit, fencepost history shows how it ended.`,
+  exitCodes: `Exit codes: the command's own exit code;
+${RUN_EXIT.signalled}+N signal N ended the command or the wait for the lease; ${RUN_EXIT.notGranted} not granted;
 ${RUN_EXIT.lost} the lease was lost or the time limit passed; ${RUN_EXIT.failed} the cluster or the database was unreachable or returned an error;
 ${RUN_EXIT.notExecutable} the command cannot be executed; ${RUN_EXIT.notFound} the command was not found; ${EXIT.usage} usage error, nothing was run.`,
   async run(input, io) {

@@ -23,7 +23,7 @@ describe('usage', () => {
       '--endpoints: "nowhere:0" must be host:port',
     ])
       expect(result.err).toContain(`  - ${text}`);
-    expect(result.err).toContain('cannot be run (fencepost acquire --help), 7 problems:');
+    expect(result.err).toContain('Invalid arguments (see fencepost acquire --help), 7 problems:');
     expect(result.err.split('\n')).toHaveLength(8);
   });
 
@@ -74,7 +74,7 @@ describe('usage', () => {
         'there is no flag --bogus',
         'domain "a//b" must be segments',
         '--signal must be a signal name such as SIGTERM, not "SIGFOO"',
-        '--kill-after-ms must be at most a third of the TTL (5000), not 6000',
+        '--kill-after-ms must be at most a third of the TTL (5000 ms), not 6000 ms',
       ],
     ],
     ['transfer-leadership n/1', ['node "n/1" must be']],
@@ -186,6 +186,21 @@ describe('usage', () => {
     expect(result.out).toContain('Exit codes:');
     expect(result.out).toContain(`Usage: fencepost ${name}`);
     expect(await run(`help ${name}`)).toEqual(result);
+  });
+
+  it.each(COMMANDS.map(({ name }) => name))('%s --help shows each duration once, with a unit', async (name) => {
+    const { out } = await run(`${name} --help`);
+    expect(out).not.toMatch(/--[a-z-]+-ms\b|^ {2}--hold /m);
+    expect(out).not.toMatch(/<DURATION>[^<]*\(default\s+\d+\)/);
+  });
+
+  it('blames the arguments, and not the command, for a missing flag', async () => {
+    const { err } = await run('fence migrate');
+    expect(err).toMatch(/^Invalid arguments \(see fencepost fence --help\), 1 problem:\n {2}- --at is missing/);
+  });
+
+  it.each(['--older-than 1d', '--older-than-ms 5'])('names a misplaced %s as it was typed', async (flag) => {
+    expect((await run(`fence show ${flag}`)).err).toContain(`${flag.replace(/ .*/, '')} applies only to prune`);
   });
 
   it('lists every command in --help, grouped by task', async () => {

@@ -107,7 +107,7 @@ describe.each(POSTGRES)('on $name', (kind) => {
       const { code, out } = await fence(`show --at ${at}`);
       expect(code).toBe(0);
       const [head, b, eu, empty, observed, row] = out.split('\n').map((line) => line.split(/ {2,}/));
-      expect(head).toEqual(['DOMAIN', 'TOKEN', 'GRANTED AT', 'ISSUER', 'INCARNATION', 'RAISED AT']);
+      expect(head).toEqual(['DOMAIN', 'TOKEN', 'TOKEN TIME', 'ISSUER', 'INCARNATION', 'RAISED AT']);
       const time = expect.stringMatching(/^20\d\d-\d\d-\d\dT[\d:]+\.\d{3}Z$/) as string;
       expect(b).toEqual(['b', '9223372036854775807', '-', '-', '-', time]);
       const date = new Date(Number(TOKEN.slice(0, -3))).toISOString();

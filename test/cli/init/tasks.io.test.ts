@@ -81,7 +81,7 @@ describe('credentials', () => {
     const hashes = [sha256(read('billing/token').trim())];
     const listed = (): boolean[] => hashes.map((hash) => read('n2/access.yaml').includes(hash));
     rmSync(path('billing'), { recursive: true });
-    expect((await init('--client billing=billing/')).err).toContain('its old one still works');
+    expect((await init('--client billing=billing/')).err).toContain('its old bearer token still works');
     await init('--rotate billing');
     hashes.push(sha256(read('billing/token').trim()));
     rmSync(path('billing'), { recursive: true });
@@ -160,7 +160,7 @@ describe('a repeated command', () => {
     ['--remove n3', 'remove n3'],
     ['--revoke billing', 'revoke billing'],
     ['--move --node n1=d.test --node n2=e.test', 'move it to new machines'],
-    ['--rotate billing;--drop-old billing', 'drop the old tokens of billing'],
+    ['--rotate billing;--drop-old billing', 'drop the old bearer tokens of billing'],
     ['--rotate-ca;--switch-ca;--drop-old ca', 'drop the old CAs'],
   ])('prints the same task and changes no folder: %s', async (commands, title) => {
     const { init, read, path } = await deployed();

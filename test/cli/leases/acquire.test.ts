@@ -136,7 +136,7 @@ describe.each(['--shared', '--min-hold 5s'])('a grant from a node that ignored %
 
 it.each<[NotGrantedReason, string]>([
   ['queue_full', 'the queue for this domain is full'],
-  ['slots_differ', 'a different number of slots; fencepost semaphore list shows it'],
+  ['slots_differ', 'a different number of slots; fencepost semaphore list shows the number'],
   ['recovering', 'the cluster is holding back grants after its bootstrap'],
 ])('an acquire that is rejected with %s says why', async (reason, why) => {
   const result = await run('acquire orders/eu --wait-ms 1000 --slots 2', answers(notGranted(reason)));

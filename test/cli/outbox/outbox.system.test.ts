@@ -51,7 +51,7 @@ it.each([
   ['run q --post http://127.0.0.1 --post-cert-file hidden', {}, /give both.*with https.*cannot be read/s],
   [`run q --post-cert-file ${import.meta.filename} --post-key-file ${import.meta.filename}`, {}, /key as PEM/],
   ['discard q', {}, /either ids of messages or --parked or --cancelled/],
-  ['retry q whsec_hidden --post x', {}, /--post applies only to run.*is no UUID/s],
+  ['retry q whsec_hidden --post x', {}, /--post applies only to run.*is not a UUID/s],
 ])('rejects outbox %s without quoting a secret', async (line, environment, message) => {
   const { code, err } = await run(`outbox ${line}`, undefined, { environment });
   expect([code, err]).toEqual([2, expect.stringMatching(message)]);
@@ -204,7 +204,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       await db.pool.query("update fencing.outbox set state = 'cancelled' where payload <> '1'");
       const id = String(await db.one("select id from fencing.outbox where payload = '1'"));
       expect(await outbox(`discard pay ${id} ${NO_ID}`)).toMatchObject({ code: 3, out: '' });
-      expect((await outbox('retry pya --all')).err).toBe('the queue pya has no messages, unlike pay');
+      expect((await outbox('retry pya --all')).err).toBe('the queue pya has no messages; these queues have some: pay');
       expect((await outbox('discard pay --parked')).out).toBe('discarded  0');
       expect((await outbox('retry pay --all')).out).toBe('due again  0');
       expect((await outbox('discard pay --cancelled')).out).toMatch(/a +1541815603606036481\ndiscarded {2}1$/);

@@ -51,7 +51,7 @@ it.each([
   ['elect a --signal SIGINT', '--signal applies only to a command'],
   ['elect a --json -- true', '--json cannot be combined with a command'],
   ['elect -l a me', 'unexpected argument "me"'],
-  ['elect -l a --ttl 5s', '--ttl-ms applies only to a candidate'],
+  ['elect -l a --ttl 5s', '--ttl applies only to a candidate'],
   ['lock a --', 'the command after -- is missing'],
 ])('rejects: %s', async (line, problem) => {
   const { code, err } = await run(`--endpoints 127.0.0.1:1 ${line}`);

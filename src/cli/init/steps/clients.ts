@@ -18,7 +18,7 @@ export function clientSteps(plan: Plan, path: Path): string[] {
   const steps: string[] = [];
   if (added.length > 0)
     steps.push(`Give each client its own folder, and set FENCEPOST_CLIENT_DIR to its path: ${namesOf(added)}.`);
-  if (rotated.length > 0) steps.push(`Give each client with a new token its folder again: ${namesOf(rotated)}.`);
+  if (rotated.length > 0) steps.push(`Give each client with a new bearer token its folder again: ${namesOf(rotated)}.`);
   if (endpoints)
     steps.push(
       'Give each client its folder again, and restart it. The files endpoints, api-endpoints and env changed.',
@@ -28,7 +28,7 @@ export function clientSteps(plan: Plan, path: Path): string[] {
   return [
     ...steps,
     ...step(
-      'Leases outlive a revoked token until their TTL ends. Look for them, and end any with "fencepost force-release":',
+      'Leases outlive a revoked bearer token until their TTL ends. Look for them, and end any with "fencepost force-release":',
       lockedOut.flatMap(({ prefixes }) =>
         prefixes.map((prefix) => `fencepost list ${prefix.startsWith('-') ? '-- ' : ''}${shellWord(prefix)}`),
       ),
@@ -60,7 +60,7 @@ function backupSteps({ before, after, clients, task, schedules }: Plan, path: Pa
 /** Nodes that run from their folders poll the access file. Once one has the token, `health` waits for the others. */
 function awaitToken(path: Path): string[] {
   const get = `${FOLDER_VARIABLE}=${path(BACKUP)} fencepost get ${BACKUP_DOMAIN} >/dev/null 2>&1`;
-  return step("Wait until the nodes have read the backup's token:", [
+  return step("Wait until the nodes have read the backup's bearer token:", [
     `for try in $(seq 60); do ${get} && break; sleep 1; done`,
     WAIT,
   ]);

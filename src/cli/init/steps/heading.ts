@@ -15,11 +15,12 @@ export function heading({ plan, repeats, remaining }: Run): string[] {
 
 function adviceFor({ task, clients }: Plan): string {
   if (isRebuild(task)) {
-    const advice = 'It begins a new attempt with a higher floor, which drops all leases again, so follow every step.';
+    const advice =
+      'It begins a new attempt with a higher token floor, which drops all leases again, so follow every step.';
     if (task.type !== 'recover') return advice;
     return `${advice} If the earlier attempt has written its backup but has not started the cluster, follow its steps in steps.log instead.`;
   }
-  if (clients.tokens.size > 0) return 'It has made another new token, so follow every step.';
+  if (clients.tokens.size > 0) return 'It has made another new bearer token, so follow every step.';
   return 'If that task is unfinished, follow the steps from the first. Each is safe to repeat.';
 }
 
@@ -33,8 +34,8 @@ function partsOf({ task, nodes, clients, renews, schedules }: Plan): string[] {
     add: [...nodes.added, ...clients.added.filter(({ role }) => role !== 'backup')],
     remove: nodes.removed,
     revoke: clients.revoked,
-    'rotate the token of': oldClients.filter(({ name }) => clients.tokens.has(name)),
-    'drop the old tokens of': oldClients.filter(({ name }) => clients.kept.has(name)),
+    'rotate the bearer token of': oldClients.filter(({ name }) => clients.tokens.has(name)),
+    'drop the old bearer tokens of': oldClients.filter(({ name }) => clients.kept.has(name)),
   };
   const parts = [
     ...(task === undefined ? [] : [nameOf(task)]),

@@ -67,7 +67,7 @@ function rebuild(task: Rebuild, { plan: { nodes }, stamp, repeats }: Run, hosts:
   // An earlier attempt may have started nodes on the new hosts.
   const started = new Set([...staying, ...nodes.removed, ...(repeats ? nodes.all : [])]);
   return [
-    `New tokens will be above ${task.floor}. If "fencepost fence doctor" prints a higher floor for a resource, repeat this command with that --floor.`,
+    `New tokens will be above ${task.floor}. If "fencepost fence doctor" prints a higher token floor for a resource, repeat this command with that --floor.`,
     ...hosts.check(staying),
     ...stopAll(hosts, [...started]),
     ...hosts.startFrom([...new Set([...first, ...nodes.all])].map((node) => [node, sourceOf(node)])),

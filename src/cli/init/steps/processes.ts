@@ -27,7 +27,7 @@ export function processHosts(path: Path, stamp: string): Hosts {
     update,
     start,
     startFrom: (sources) => [
-      ...step('Set any old data aside, and prepare the new:', sources.flatMap(fill)),
+      ...step('Set any old data directory aside, and prepare the new one:', sources.flatMap(fill)),
       ...start(sources.map(([node]) => node)),
     ],
     stop: (title, nodes, onlyAfter) => [

@@ -62,7 +62,7 @@ export function remainingSteps(changes: Changes, dir: string, run: Run): string 
       certified.filter((node) => !nodes.added.includes(node)),
     ),
     ...(after.started === true && before?.started !== true
-      ? [`Empty nodes now wait for the cluster. If it has never run, delete ${path('.')} and begin again.`]
+      ? [`Empty nodes now wait for the cluster. If the cluster has never run, delete ${path('.')} and begin again.`]
       : []),
     ...fateOfHistory(task),
     ...steps.map((text, at) => `${at + 1}. ${text}`),
@@ -76,7 +76,7 @@ Certificates are valid for ${VALID_DAYS} days. To renew them, run: fencepost ini
 function fateOfHistory(task: Task | undefined): string[] {
   if (task?.type === 'move' || task?.type === 'readdress') return ['Each node keeps its leases and its history.'];
   if (task?.type === 'recover')
-    return [`${task.survivor.name} keeps its history of leases, and the other nodes ask it.`];
+    return [`${task.survivor.name} keeps its history of leases, and the other nodes forward history queries to it.`];
   if (!isRebuild(task)) return [];
   return [
     'The new cluster has no history of leases, so the last run of each job is unknown until it runs again. Any old history stays in the data that is set aside. See docs/operations/history.md#disk.',
@@ -87,7 +87,7 @@ function fateOfHistory(task: Task | undefined): string[] {
 function afterRebuild({ freezeMs }: Rebuild, backup: string): string[] {
   return [
     'During the grant freeze, grow each semaphore that has lost slots. See docs/operations/backup.md.',
-    ...step('Wait for the end of the freeze, and save a new backup:', [
+    ...step('Wait for the end of the grant freeze, and save a new backup:', [
       `fencepost health --wait ${2 + Math.ceil(freezeMs / 60_000)}m`,
       `fencepost snapshot save ${pathWord(backup)}`,
     ]),
@@ -109,7 +109,7 @@ function laterRuns({ after, clients, task }: Plan, init: string): string[] {
     ...step(
       ownFlags.length > 0
         ? 'Once every node and client has its new files, go on with:'
-        : 'Record that the cluster runs. Until then, the loss of all disks starts a new one, which grants held leases again:',
+        : 'Record that the cluster runs. Until you do, nodes that all lose their disks bootstrap a new cluster, which can grant a domain that is still held:',
       next.length === 0 ? [] : [[init, ...next].join(' ')],
     ),
   ];

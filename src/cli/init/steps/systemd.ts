@@ -64,7 +64,7 @@ export function systemdHosts(path: Path, stamp: string): Hosts {
       ),
     stop: (title, nodes, onlyAfter) =>
       step(
-        `${title} ssh fails on a host that is down or empty:`,
+        `${title} Expect ssh to fail on a host that is down or has no node installed:`,
         nodes.map((node) => chain(onlyAfter, `${ssh(node)} systemctl disable --now fencepost`)),
       ),
     check: (nodes) =>

@@ -13,6 +13,11 @@ export function observeFlags(root: string): Promise<string[]> {
       for (const [, short, flag, value] of (await help(command)).matchAll(/^ {2}(?:(-\w), )?(--[\w-]+)( <)?/gm))
         for (const name of [short, flag].filter((each) => each !== undefined))
           facts.push(`${command} declares ${name} ${value === undefined ? 'without' : 'with'} a value`);
-    return facts;
+    // Help shows one spelling of a duration or a size. The completion script has them all.
+    const completion = workspace.start(['completion', 'fish']);
+    await completion.untilExit();
+    for (const [, command, flag, value] of completion.stdout.matchAll(/_in ([\w-]+)' -l ([\w-]+)( -r)?$/gm))
+      facts.push(`${command} declares --${flag} ${value === undefined ? 'without' : 'with'} a value`);
+    return [...new Set(facts)];
   });
 }
