@@ -54,7 +54,7 @@ export const ERRORS = {
     outcome: 'unknown',
     retryDelayMs: 0,
     remedy:
-      'The record of this request may have been evicted. If the id was sent before, withdraw it first. Then use a new id, with seen_revision set to the fencepost-revision trailer.',
+      'The request is so old that the cluster may have forgotten whether it was granted. If you sent this request id before, withdraw it first. Then acquire with a new id, and set seen_revision to the value of the fencepost-revision trailer.',
   },
   NO_LEADER: {
     code: UNAVAILABLE,
@@ -83,7 +83,8 @@ export const ERRORS = {
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 500,
-    remedy: 'The node has no leader, and too many calls are already waiting for one. Retry later on another node.',
+    remedy:
+      'The node knows no leader, and too many calls are already waiting there for an election. Retry later on another node.',
   },
   NODE_BEHIND: {
     code: UNAVAILABLE,
@@ -91,14 +92,15 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision belongs to another cluster or incarnation, or the cluster was rolled back. For a Watch, call List, then watch from its revision. For an Acquire, check the log of the leader, and send as seen_revision only a revision from a response of this cluster.',
+      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision comes from another cluster or incarnation, or the nodes were rolled back to older data. In that case, restart a Watch from the revision that a new List call returns. If an Acquire keeps failing, check the log of the leader, and take seen_revision only from a response of this cluster.',
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 100,
-    remedy: 'A node has too much work or too many unread responses. Retry later and reduce the load.',
+    remedy:
+      'A node has too much work, or too many responses that its clients have not read. Retry later and reduce the load.',
   },
   QUOTA_EXCEEDED: {
     code: RESOURCE_EXHAUSTED,
@@ -106,7 +108,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 1_000,
     remedy:
-      'The quota that the message names is exhausted. Release unneeded leases, or raise the limit. The limit on semaphores is fixed, but a semaphore that becomes idle makes room.',
+      'The quota that the message names is exhausted. Release what you no longer need, or raise the limit if it is configurable.',
   },
   DISK_FULL: {
     code: RESOURCE_EXHAUSTED,
@@ -114,7 +116,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 5_000,
     remedy:
-      'Free disk space is below the minimum on the leader or on at least half of the voters. New leases are rejected; renewals and releases continue. Free some space, and the error clears by itself.',
+      'Free disk space is below the diskFloorBytes setting on the leader or on at least half of the voters. New leases are rejected, while renewals and releases continue. Free some space, and the error clears by itself.',
   },
   TIMED_OUT: {
     code: DEADLINE_EXCEEDED,
@@ -143,7 +145,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 0,
     remedy:
-      'After this change the leader could not reach a majority of the voters, so the cluster would be unavailable. Start the missing members first, or force the change.',
+      'After this membership change the leader could not reach a majority of the voters, so the cluster would be unavailable. Start the missing members first, or force the change.',
   },
   MEMBER_REFUSED: {
     code: FAILED_PRECONDITION,
@@ -173,14 +175,16 @@ export const ERRORS = {
     retryable: true,
     outcome: 'not-done',
     retryDelayMs: 100,
-    remedy: "This node lacks the keys of the bearer token's issuer, or is busy verifying. Retry on another node.",
+    remedy:
+      'This node cannot verify the bearer token now: it lacks the signing keys of the identity provider, or too many calls are waiting for verification. Retry on another node.',
   },
   UNAUTHENTICATED: {
     code: UNAUTHENTICATED,
     retryable: false,
     outcome: 'not-done',
     retryDelayMs: 0,
-    remedy: 'Present a bearer token or a client certificate that the access file of every node lists.',
+    remedy:
+      'The node could not identify the caller. Present a bearer token or a client certificate that is listed in the access file of every node.',
   },
   PERMISSION_DENIED: {
     code: PERMISSION_DENIED,
@@ -188,7 +192,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 0,
     remedy:
-      'Stay within the roles of this principal, or have an operator add the role to the access file of every node.',
+      'The roles of the caller do not allow this call. If the call is intended, ask an operator to add the role to the access file of every node.',
   },
   INTERNAL: {
     code: INTERNAL,

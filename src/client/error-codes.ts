@@ -21,31 +21,36 @@ export const CLIENT_ERRORS = {
     name: 'NotGrantedError',
     retryable: true,
     outcome: 'not-done',
-    meaning: 'The domain was not available within `waitMs`, or waiting cannot help. See `reason` and `current`.',
+    meaning:
+      'The domain did not become available within the wait time (`waitMs`), or the request was denied for a reason that waiting cannot change. The field `reason` says why, and `current` describes the lease that holds the domain.',
   },
   LEASE_LOST: {
     name: 'LeaseLostError',
     retryable: false,
     outcome: 'not-done',
-    meaning: 'The safe deadline passed, or the cluster reported that the lease ended. Stop the work and acquire again.',
+    meaning:
+      'The lease was not renewed before its safe deadline, or the cluster reported that the lease has ended. Stop the work and acquire again.',
   },
   OLD_CLUSTER: {
     name: 'OldClusterError',
     retryable: false,
     outcome: 'unknown',
-    meaning: 'The nodes that responded belong to an older incarnation than this client has seen. Stop those nodes.',
+    meaning:
+      'The cluster was restored or rebuilt, and this client has seen the new incarnation, but nodes of an older incarnation responded. Stop those old nodes.',
   },
   COMPACTED: {
     name: 'CompactedError',
     retryable: false,
     outcome: 'not-done',
-    meaning: 'The requested changes are no longer retained. List the current state and observe from there.',
+    meaning:
+      'A watch (`observe`) asked for past changes that the cluster no longer keeps. List the current state, and observe from the revision of that list.',
   },
   ABORTED: {
     name: 'AbortedError',
     retryable: false,
     outcome: 'unknown',
-    meaning: "The caller's `signal` aborted the call. The client withdraws any grant that the call received.",
+    meaning:
+      'The caller cancelled the call through its `signal`. If the cluster had already granted the lease, the client gives the lease back.',
   },
   CLOSED: { name: 'ClosedError', retryable: false, outcome: 'unknown', meaning: 'The client was closed.' },
   UNREACHABLE: {

@@ -31,7 +31,7 @@ export interface Field<T> {
   readonly schema: z.ZodType<T>;
   /** The default value; undefined if the setting is required. */
   readonly fallback: T | undefined;
-  /** One line for `--help`. */
+  /** One line for `--help`, the JSON Schema and docs/operations/configuration.md. */
   readonly about: string;
   /** Whether an empty value is an error instead of "not set", because the default gives up a protection. */
   readonly protective?: true;
@@ -111,59 +111,73 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'text',
     schema: z.string({ error: `must be ${NAME}` }).regex(CLUSTER, { error: `must be ${NAME}` }),
     fallback: undefined,
-    about: 'name of the cluster, the same on every node; guards store it with their fences',
+    about: 'name of the cluster, which must be the same on every node; guards store this name with each fence',
   },
-  nodeId: { kind: 'text', schema: nodeId, fallback: undefined, about: 'name of this node; must be listed in members' },
-  dataDir: { kind: 'path', schema: path, fallback: undefined, about: 'directory for the Raft log and the state' },
+  nodeId: {
+    kind: 'text',
+    schema: nodeId,
+    fallback: undefined,
+    about: 'name of this node, which must appear in `members`',
+  },
+  dataDir: {
+    kind: 'path',
+    schema: path,
+    fallback: undefined,
+    about: 'directory in which the node stores its Raft log and its state',
+  },
   clientAddress: {
     kind: 'text',
     schema: address,
     fallback: '127.0.0.1:7101',
-    about: 'listen address for clients',
+    about: 'address on which the node listens for gRPC clients',
   },
   peerAddress: {
     kind: 'text',
     schema: address,
     fallback: '127.0.0.1:7201',
-    about: 'listen address for the other members',
+    about: 'address on which the node listens for the other nodes',
   },
   httpAddress: {
     alias: 'metricsAddress',
     kind: 'optionalAddress',
     schema: optionalAddress,
     fallback: '127.0.0.1:7301',
-    about: 'listen address for /livez, /readyz and /metrics (plain HTTP); none disables it',
+    about:
+      'address on which the node serves /livez, /readyz and /metrics over plain HTTP; the value `none` disables this port',
   },
   apiAddress: {
     kind: 'optionalAddress',
     schema: optionalAddress,
     fallback: NO_HTTP,
     about:
-      'listen address for the JSON API and the dashboard, with the TLS and access rules of clients; none disables it',
+      'address of the JSON API and the dashboard, which use the same TLS and access rules as gRPC clients; the value `none` disables this port',
   },
   apiHosts: {
     kind: 'hosts',
     schema: z.array(hostName, { error: 'must be a list of host names' }),
     fallback: [],
-    about: "host names that API requests may use besides IP addresses, localhost and the node's own names, as NAME,…",
+    about:
+      "extra host names that the JSON API accepts in the Host header; IP addresses, localhost and the names in the node's own addresses are always accepted",
   },
   monitoredDomains: {
     kind: 'texts',
     schema: monitoredDomains,
     fallback: [],
-    about: 'domains with their own metrics and alert limits, as DOMAIN [every=25h] [hold=2h] [vacancy=1m],…',
+    about: 'domains that get their own metrics and alert thresholds, as `DOMAIN [every=25h] [hold=2h] [vacancy=1m],…`',
   },
   drainMs: {
     kind: 'duration',
     schema: integer(0, 600_000),
     fallback: 0,
-    about: 'at shutdown, keep serving this long while /readyz returns 503, so that load balancers notice',
+    about:
+      'how long a stopping node keeps serving while /readyz returns 503, so that load balancers have time to remove it',
   },
   members: {
     kind: 'members',
     schema: members,
     fallback: undefined,
-    about: 'peer addresses as ID=HOST:PORT,…: all initial members to bootstrap, or only this node to join',
+    about:
+      'names and peer addresses of all nodes of a new cluster; a node that joins an existing cluster may list only itself',
   },
   form: {
     kind: 'boolean',
@@ -176,14 +190,15 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: integer(0, DAY_MS),
     // A member dials a lost peer again after at most 1 s, and gives up a dial after 2 s.
     fallback: 3_000,
-    about: 'before a bootstrap, listen this long for members of a running cluster; 0 suits only tests',
+    about:
+      'how long a node waits to be contacted by an existing cluster before it bootstraps a new cluster; use 0 only in tests',
   },
   floor: {
     kind: 'text',
     schema: revision,
     fallback: ZERO_REVISION,
     about:
-      'at bootstrap: all tokens will be higher than this revision; later: acknowledges a revision ahead of the clock; a string in JSON',
+      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; on an existing cluster, it acknowledges the alarm that tokens are ahead of the clock',
     protective: true,
   },
   holdMs: {
@@ -191,37 +206,44 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'duration',
     schema: integer(0, DAY_MS),
     fallback: 0,
-    about: 'at bootstrap: grant nothing for this long, because holders from an earlier cluster may still run',
+    about:
+      'at bootstrap: how long the new cluster grants no lease, so that the leases of the cluster that it replaces can expire',
     protective: true,
   },
   requireHold: {
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'bootstrap only with holdMs or from a restored backup; set it once the cluster exists',
+    about: 'allow a bootstrap only with a grant freeze or from a restored backup; turn this on once the cluster exists',
     protective: true,
   },
   maxClusterVersion: {
     kind: 'integer',
     schema: integer(FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),
     fallback: LATEST_CLUSTER_VERSION,
-    about: 'keep the cluster version from rising above this, so that the members can go back to the previous release',
+    about:
+      'highest cluster version that this node allows; set it to the current cluster version for an upgrade, so that the nodes can still return to the previous release',
     protective: true,
   },
   clientCertFile: optionalFile('PEM file with the server certificate; enables TLS on the client port'),
   clientKeyFile: optionalFile('PEM file with the private key of clientCertFile'),
-  clientCaFile: optionalFile('PEM file with the CAs of clients; requires client certificates and TLS between members'),
+  clientCaFile: optionalFile(
+    'PEM file with the CAs that sign client certificates; if it is set, clients must present a certificate, and the nodes must use TLS with each other',
+  ),
   spiffeIds: {
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'identify a client by the SPIFFE id in its certificate, if it has one, instead of its subject',
+    about:
+      'identify a client by the SPIFFE id in its certificate; a certificate without a SPIFFE id is still identified by its subject',
     protective: true,
   },
   peerCertFile: optionalFile('PEM file with the certificate that names this node; enables mutual TLS between members'),
   peerKeyFile: optionalFile('PEM file with the private key of peerCertFile'),
-  peerCaFile: optionalFile('PEM file with the CAs of the members'),
-  accessFile: optionalFile('YAML or JSON file with the roles of clients; everything that it does not allow is denied'),
+  peerCaFile: optionalFile('PEM file with the CAs that sign the certificates of the members'),
+  accessFile: optionalFile(
+    'YAML or JSON file that gives clients their roles; the node denies every call that the file does not allow',
+  ),
   insecure: {
     kind: 'boolean',
     schema: boolean,
@@ -232,25 +254,27 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'size',
     schema: integer(0, Number.MAX_SAFE_INTEGER),
     fallback: DISK_FLOOR_BYTES,
-    about: 'reject new leases when less disk space is free; renewals and releases continue',
+    about:
+      'the free-disk limit: with less free space than this, new leases are rejected, while renewals and releases continue',
   },
   historyBytes: {
     kind: 'size',
     schema: integer(0, 2 ** 30),
     fallback: 64 * 2 ** 20,
-    about: 'disk space for the history of ended leases; 0 records none on this node',
+    about: 'disk space for the history of ended leases; 0 turns the history off on this node',
   },
   memoryQuotaBytes: {
     kind: 'size',
     schema: integer(0, Number.MAX_SAFE_INTEGER),
     fallback: 0,
-    about: 'heap for leases and waiters, at least 8 MiB; 0 derives it from the heap limit',
+    about:
+      'heap memory that leases and waiters may use, at least 8 MiB; with 0, the node derives the quota from its heap limit',
   },
   tickMs: {
     kind: 'duration',
     schema: integer(1, 1_000),
     fallback: TICK_MS,
-    about: 'timer resolution; heartbeatMs and the election timeouts must be multiples of it',
+    about: "resolution of the node's timers; heartbeatMs and both election timeouts must be multiples of this value",
   },
   heartbeatMs: {
     kind: 'duration',
@@ -274,7 +298,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'duration',
     schema: integer(1, MAX_TTL_MS),
     fallback: DEFAULT_TTL_MS,
-    about: 'TTL of a lease that is requested without one; at least three times electionMaxMs',
+    about: 'TTL of a lease whose request gives no TTL; at least three times electionMaxMs',
   },
   queueLimit: {
     kind: 'integer',
@@ -286,19 +310,20 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'integer',
     schema: limit('leasesPerPrincipal'),
     fallback: MAX_LEASES_PER_PRINCIPAL,
-    about: 'at bootstrap: maximum number of leases plus waiters of one principal',
+    about: 'at bootstrap: maximum number of leases and waiters, counted together, that one principal may have',
   },
   waitersPerPrincipal: {
     kind: 'integer',
     schema: limit('waitersPerPrincipal'),
     fallback: MAX_WAITERS_PER_PRINCIPAL,
-    about: 'at bootstrap: maximum number of waiters of one principal',
+    about: 'at bootstrap: maximum number of waiters that one principal may have',
   },
   prefixQuotas: {
     kind: 'quotas',
     schema: prefixQuotas,
     fallback: [],
-    about: 'at bootstrap: quotas for all domains with a prefix, as PREFIX=LEASES/WAITERS,…',
+    about:
+      'at bootstrap: maximum numbers of leases and of waiters, counted over all domains that start with a given prefix',
   },
   logLevel: {
     kind: 'choice',
@@ -310,13 +335,13 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'also write an audit line for each grant; losses, forced releases and limit changes always get one',
+    about: 'write an audit line for each grant; expiries, forced releases and changes of limits are always audited',
   },
   auditReleases: {
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'also write an audit line for each release and withdrawal',
+    about: 'write an audit line when a holder releases its lease, or withdraws a request that was already granted',
   },
 };
 

@@ -108,10 +108,14 @@ export class LocalHistory {
     gauge('fencepost_history_bytes', "The size of this node's lease history on disk.", () => this.#store.bytes);
     counter(
       'fencepost_history_dropped_total',
-      'Tenures that this node could not write to its history in time.',
+      "Ended leases that are missing from this node's lease history, because the node could not write them in time.",
       () => this.#recorder?.dropped ?? 0,
     );
-    counter('fencepost_history_errors_total', 'Failed writes and discarded files of the history.', () => this.#errors);
+    counter(
+      'fencepost_history_errors_total',
+      'Failed writes to the lease history, plus history files that the node discarded as unreadable.',
+      () => this.#errors,
+    );
   }
 
   #flushSoon(): void {

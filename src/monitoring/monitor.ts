@@ -86,7 +86,7 @@ export class Monitor {
   readonly loopDelay = addHistogram(
     this.registry,
     'fencepost_event_loop_delay_seconds',
-    'How late the tick timer fires; a delay near the election timeout causes a leader change.',
+    "How late the node's periodic timer fires. A delay near the election timeout causes a leader change.",
   );
   readonly #view: () => NodeView;
   readonly #server: HttpServer | undefined;
@@ -123,7 +123,7 @@ export class Monitor {
     addProcessMetrics(this.registry, version);
     scraped(this.registry).gauge(
       'fencepost_warnings',
-      'Warnings of this node, which fencepost status lists.',
+      'Number of warnings that this node has now. `fencepost status` lists them.',
       () => this.warnings.current.length,
     );
     if (address === NO_HTTP) return;
@@ -266,15 +266,17 @@ function addComparisonMetrics(registry: Registry, comparison: StateComparison): 
   counterBy(
     'result',
     'fencepost_state_comparisons_total',
-    'Members whose state hash this node compared with its own: equal, different or skipped.',
+    "Comparisons of this node's state with another member's state. The result is equal, different or skipped.",
     () => Object.entries(comparison.results),
   );
-  gauge('fencepost_state_mismatch', '1 while this node knows a member whose state differs from its own.', () =>
-    Number(comparison.mismatch),
+  gauge(
+    'fencepost_state_mismatch',
+    "1 while this node knows of a member whose state differs from this node's state.",
+    () => Number(comparison.mismatch),
   );
   gauge(
     'fencepost_state_unchecked_members',
-    'Members that the last five state comparisons of this node skipped.',
+    'Number of members that this node had to skip in each of its last five state comparisons.',
     () => comparison.unchecked.count,
   );
 }

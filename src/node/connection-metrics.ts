@@ -12,12 +12,12 @@ export function addConnectionMetrics(registry: Registry, { pools, dropped }: Con
   gaugeBy(
     'port',
     'fencepost_max_connections',
-    'Connections that a port accepts; derived from the open-file limit and the heap limit.',
+    'Maximum number of connections to this port. The node derives it from the open-file limit and the heap limit.',
     () => PORT_NAMES.map((port) => [port, pools[port].limits.connections]),
   );
   new Counter({
     name: 'fencepost_connections_rejected_total',
-    help: 'Connections closed at a limit: full (new), evicted (idle or in a long poll) or backlog (held too much).',
+    help: 'Connections that the node closed because a limit was reached. The reason is full, evicted or backlog.',
     labelNames: ['port', 'reason'],
     registers: [registry],
     collect() {
@@ -34,7 +34,7 @@ export function addConnectionMetrics(registry: Registry, { pools, dropped }: Con
   );
   gauge(
     'fencepost_pending_request_bytes',
-    'Bytes of client requests that are half received, queued, or large and in progress.',
+    'Bytes of client requests that the node buffers: partly received requests, queued requests, and large requests in progress.',
     () => backlog.requests,
   );
 }

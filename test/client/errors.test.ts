@@ -1,11 +1,10 @@
-/** The classes of errors, their codes, and the table of them in docs/errors.md. */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+/** The classes of errors and their codes. */
 import { describe, expect, it } from 'vitest';
-import { ERRORS, type Reason } from '../../src/base/errors.js';
+import { ERRORS, failure, type Reason } from '../../src/base/errors.js';
 import { CLIENT_ERRORS } from '../../src/client/error-codes.js';
 import {
   CompactedError,
+  errorFromFailure,
   errorWith,
   type FencepostError,
   LeaseLostError,
@@ -13,10 +12,6 @@ import {
   rewrapError,
 } from '../../src/client/errors.js';
 import * as main from '../../src/client/index.js';
-import { markdownTable } from '../support/markdown.js';
-
-const PAGE = fileURLToPath(new URL('../../docs/errors.md', import.meta.url));
-const BETWEEN = /(<!-- client errors:.*?-->\n)(.*?)(<!-- \/client errors -->)/s;
 
 type OwnCode = keyof typeof CLIENT_ERRORS;
 
@@ -63,44 +58,17 @@ describe('an error', () => {
     expect(again).toMatchObject({ code: 'UNREACHABLE', message: 'two', outcome: 'unknown', cause: first });
   });
 
+  it('about a full prefix quota gives no advice about semaphores', () => {
+    const full = failure('QUOTA_EXCEEDED', 'prefix p/ has reached its limit of leases: 1');
+    const { message } = errorFromFailure(full, 'n1:7101');
+    expect(message).toContain('raise the limit');
+    expect(message).not.toContain('semaphore');
+  });
+
   it('belongs to exactly one class', () => {
     const classes = Object.values(CLIENT_ERRORS).map(({ name }) => main[name]);
     for (const code of Object.keys(CLIENT_ERRORS) as OwnCode[]) {
       expect(classes.filter((one) => example(code) instanceof one)).toHaveLength(1);
     }
-  });
-});
-
-/** The name of each error in Python, Go and Java. */
-const OTHER_NAMES: Readonly<Record<OwnCode, readonly [string, string, string]>> = {
-  NOT_GRANTED: ['NotGrantedError', 'ErrNotGranted', 'NotGrantedException'],
-  LEASE_LOST: ['LeaseLostError', 'ErrLost', 'LeaseLostException'],
-  OLD_CLUSTER: ['UnexpectedResponseError', '*Error', 'FencepostException'],
-  COMPACTED: ['CompactedError', '*Error', 'FencepostException'],
-  ABORTED: ['AbortedError', 'ctx.Err()', 'InterruptedException'],
-  CLOSED: ['ClosedError', 'ErrClosed', 'FencepostException'],
-  UNREACHABLE: ['UnreachableError', '*Error', 'FencepostException'],
-  UNEXPECTED_ANSWER: ['UnexpectedResponseError', '*Error', 'FencepostException'],
-  INVALID_OPTIONS: ['InvalidOptionsError', '*Error', 'IllegalArgumentException'],
-};
-const asCode = (name: string): string => `\`${name}\``;
-
-describe('docs/errors.md', () => {
-  it("lists the client's errors as the code defines them (UPDATE_DOCS=1 writes the table)", () => {
-    const text = readFileSync(PAGE, 'utf8');
-    const rows = Object.entries(CLIENT_ERRORS).map(([code, { name, retryable, outcome, meaning }]) => [
-      ...[code, name, ...OTHER_NAMES[code as OwnCode]].map(asCode),
-      retryable ? 'yes' : 'no',
-      outcome,
-      meaning,
-    ]);
-    const fromCluster = ['ClusterError', 'ClusterError', '*Error', 'FencepostException'].map(asCode);
-    const table = markdownTable([
-      ['code', 'TypeScript', 'Python', 'Go', 'Java', 'retry', 'outcome', 'what happened'],
-      ...rows,
-      ['a reason above', ...fromCluster, 'varies', 'varies', 'A node reported an error.'],
-    ]);
-    if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(BETWEEN, `$1${table}$3`));
-    else expect(BETWEEN.exec(text)?.[2]).toBe(table);
   });
 });

@@ -65,6 +65,7 @@ it('lets clients retry a full quota of semaphores only if waiting can free it', 
   await granted(cluster, leader, acquireOf('gpu', { slots: 2 }));
   const passing = await rejection();
   expect(passing).toMatchObject({ reason: 'QUOTA_EXCEEDED', outcome: 'not-done' });
+  expect(passing.message).toContain('this limit is fixed, but a semaphore that becomes idle makes room');
   expect(passing.permanent).toBeUndefined();
   await cluster.answered(cluster.call(follower, GROW));
   const final = await rejection();

@@ -69,22 +69,22 @@ function addMetrics(registry: Registry, file: AccessFile | undefined): void {
   counterBy(
     'reason',
     'fencepost_access_denials_total',
-    'Calls, pipelined operations and streams that this node denied or ended because of its access file.',
+    'Calls, pipeline operations and streams that this node denied or ended because its access file does not allow them.',
     () => Object.entries(file?.denials.totals ?? {}),
   );
   gauge(
     'fencepost_bearer_token_expiry_timestamp_seconds',
-    'Unix time of the earliest expiry among the tokens in the access file; +Inf if none expires.',
+    'Unix time of the earliest expiry among the bearer tokens in the access file; +Inf if no bearer token expires.',
     () => (file?.firstExpiry ?? Infinity) / 1_000,
   );
   gauge(
     'fencepost_issuers_failing',
-    'Issuers in the access file whose keys cannot be read. Their last good keys remain in use.',
+    'Number of identity providers whose signing keys this node cannot read. The node keeps using the keys that it read last.',
     () => file?.issuers.failing ?? 0,
   );
   gauge(
     'fencepost_access_reload_failing',
-    '1 while the access file is invalid and its older contents remain in use.',
+    '1 while the access file is invalid. The node keeps using the last valid contents.',
     () => Number(file?.reloadFailing ?? false),
   );
 }

@@ -58,7 +58,7 @@ export function createCallMeter(registry: Registry, log: Log): CallMeter {
   const methods: MethodCounts[] = [];
   new Counter({
     name: 'fencepost_rpc_calls_total',
-    help: "Calls of this node's clients that have ended; the result is OK, CANCELLED or the reason of an error.",
+    help: 'Client calls to this node that have finished. The result is OK, CANCELLED or the reason of an error.',
     labelNames: ['method', 'kind', 'result'],
     registers: [registry],
     collect() {
@@ -69,7 +69,7 @@ export function createCallMeter(registry: Registry, log: Log): CallMeter {
       }
     },
   });
-  scraped(registry).gaugeBy('method', 'fencepost_rpc_streams', "Open streams of this node's clients.", () =>
+  scraped(registry).gaugeBy('method', 'fencepost_rpc_streams', 'Streams that clients have open to this node.', () =>
     methods.filter(({ labels }) => labels.kind === 'stream').map(({ labels, streams }) => [labels.method, streams]),
   );
   const addSeries = addLabelledHistogram(

@@ -9,7 +9,7 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
   if (ports.length === 0) return;
   new Gauge({
     name: 'fencepost_certificate_expiry_timestamp_seconds',
-    help: 'Unix time of the earliest expiry among the certificates in use from a file.',
+    help: 'Unix time of the earliest expiry among the certificates that the node has loaded from this file.',
     labelNames: ['port', 'file'],
     registers: [registry],
     collect() {
@@ -21,7 +21,7 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
   });
   new Gauge({
     name: 'fencepost_certificate_warning_timestamp_seconds',
-    help: 'Unix time from which the node warns about the expiry of a certificate from a file.',
+    help: 'Unix time at which the node starts to warn that a certificate from this file will expire.',
     labelNames: ['port', 'file'],
     registers: [registry],
     collect() {
@@ -35,7 +35,7 @@ export function addCertificateGauges(registry: Registry, ports: readonly Certifi
   scraped(registry).gaugeBy(
     'port',
     'fencepost_certificate_reload_failing',
-    '1 while the certificate files of a port are invalid and older certificates remain in use.',
+    '1 while the certificate files of this port are invalid. The node keeps using the last valid certificates.',
     () => ports.map(({ port, reloadFailing }) => [port, Number(reloadFailing)]),
   );
 }

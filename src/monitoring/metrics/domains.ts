@@ -6,7 +6,7 @@ import { scraped } from './scraped.js';
 export function addDomainGauges(registry: Registry, domains: MonitoredDomains): void {
   const limitGauge = new Gauge({
     name: 'fencepost_domain_limit_seconds',
-    help: 'Configured threshold of an alert: every, hold or vacancy.',
+    help: 'Alert threshold that monitoredDomains sets for the domain. The label limit is `every`, `hold` or `vacancy`.',
     labelNames: ['domain', 'limit'],
     registers: [registry],
   });
@@ -17,12 +17,27 @@ export function addDomainGauges(registry: Registry, domains: MonitoredDomains): 
   const age = (name: string, help: string, measure: Measure): void => {
     gaugeBy('domain', name, help, () => domains.ages(measure).map(([domain, ms]) => [domain, ms / 1_000] as const));
   };
-  age('fencepost_domain_since_grant_seconds', 'Time since the last grant.', 'every');
-  age('fencepost_domain_hold_age_seconds', 'Age of the oldest live lease; 0 without one.', 'hold');
-  age('fencepost_domain_vacancy_seconds', 'Time since the last lease ended; 0 while one is live.', 'vacancy');
-  age('fencepost_domain_oldest_wait_seconds', 'Time that the first waiter has queued; 0 without one.', 'wait');
-  gaugeBy('domain', 'fencepost_domain_last_run_unknown', '1 while a gap in the history hides if a limit is met.', () =>
-    unknownByDomain(domains.checks()),
+  age('fencepost_domain_since_grant_seconds', 'Time since the domain was last granted.', 'every');
+  age(
+    'fencepost_domain_hold_age_seconds',
+    "Age of the domain's oldest current lease; 0 if the domain has no holder.",
+    'hold',
+  );
+  age(
+    'fencepost_domain_vacancy_seconds',
+    "Time since the domain's last lease ended; 0 while the domain has a holder.",
+    'vacancy',
+  );
+  age(
+    'fencepost_domain_oldest_wait_seconds',
+    "Time that the first waiter has spent in the domain's queue; 0 if the queue is empty.",
+    'wait',
+  );
+  gaugeBy(
+    'domain',
+    'fencepost_domain_last_run_unknown',
+    '1 while this node cannot tell whether the domain is overdue, because the lease history has a gap.',
+    () => unknownByDomain(domains.checks()),
   );
 }
 

@@ -19,8 +19,11 @@ export function addGauges(
 ): void {
   const { raft } = context;
   const { gauge, gaugeBy } = scraped(registry);
-  gaugeBy('role', 'fencepost_role', '1 for the role of this node, 0 for the others.', () =>
-    ROLES.map((role) => [role, Number(role === roleName(raft))] as const),
+  gaugeBy(
+    'role',
+    'fencepost_role',
+    '1 for the current role of this node (leader, candidate or follower), and 0 for the other roles.',
+    () => ROLES.map((role) => [role, Number(role === roleName(raft))] as const),
   );
   gauge('fencepost_has_leader', '1 while this node is the leader or knows the leader.', () =>
     Number(leaderOf(raft) !== undefined),
@@ -32,18 +35,24 @@ export function addGauges(
   gauge('fencepost_applied_index', 'Highest log index that this node has applied.', () => context.applied);
   gauge(
     'fencepost_apply_lag_entries',
-    'Entries that a leader reported as committed and this node has not applied.',
+    'Log entries that a leader has reported as committed, but that this node has not applied yet.',
     () => applyLag(context, leaderCommit()),
   );
-  gaugeBy('member', 'fencepost_member_lag_entries', 'On the leader: entries that a member has not acknowledged.', () =>
-    memberLags(context),
+  gaugeBy(
+    'member',
+    'fencepost_member_lag_entries',
+    'Log entries that this member has not acknowledged. Only the leader reports this metric.',
+    () => memberLags(context),
   );
-  gaugeBy('member', 'fencepost_member_reachable', 'On the leader: 1 while it hears from a member.', () =>
-    reachability(context),
+  gaugeBy(
+    'member',
+    'fencepost_member_reachable',
+    '1 while the leader receives messages from this member. Only the leader reports this metric.',
+    () => reachability(context),
   );
   gauge(
     'fencepost_voters',
-    'Voters in the current configuration, as this node knows it.',
+    'Number of voting members in the cluster, as far as this node knows.',
     () => currentConfiguration(context).voters.length,
   );
   gauge(
@@ -56,7 +65,7 @@ export function addGauges(
     'The highest cluster version that this node allows.',
     () => context.options.maxClusterVersion,
   );
-  gauge('fencepost_alarms', 'Current alarms of this node; fencepost status shows their texts.', alarms);
+  gauge('fencepost_alarms', 'Number of alarms that this node has now. `fencepost status` lists them.', alarms);
   gauge(
     'fencepost_disk_free_bytes',
     'Free space on the file system of the data directory.',
@@ -64,18 +73,26 @@ export function addGauges(
   );
   gauge(
     'fencepost_disk_floor_bytes',
-    'The free space below which new leases may be rejected.',
+    'The free-disk limit (diskFloorBytes). With less free space, new leases may be rejected.',
     () => context.options.diskFloorBytes,
   );
   gauge('fencepost_leases', 'Leases currently held.', () => context.lease.leases.size);
   gauge('fencepost_waiters', 'Requests waiting in a queue.', () => context.lease.counts.waiters);
-  gauge('fencepost_memory_used_bytes', 'Estimated heap of the leases and waiters.', () => context.lease.footprint);
+  gauge(
+    'fencepost_memory_used_bytes',
+    'Estimated heap memory that the leases and waiters use.',
+    () => context.lease.footprint,
+  );
   gauge(
     'fencepost_memory_quota_bytes',
-    'The smallest memory quota among the members.',
+    'Heap memory that the leases and waiters may use, which is the smallest memory quota among the members.',
     () => context.memory.quota.bytes,
   );
-  gauge('fencepost_heap_used_bytes', 'Heap in use, garbage included.', () => getHeapStatistics().used_heap_size);
+  gauge(
+    'fencepost_heap_used_bytes',
+    'Heap memory in use, including garbage that has not been collected yet.',
+    () => getHeapStatistics().used_heap_size,
+  );
   gauge(
     'fencepost_heap_limit_bytes',
     'The heap size at which the process runs out of memory.',
@@ -83,7 +100,7 @@ export function addGauges(
   );
   gauge(
     'fencepost_revision_headroom_seconds',
-    'How far the wall clock is ahead of the last revision; far below 0, a new bootstrap needs a floor.',
+    'The wall clock minus the latest revision, read as a time. If the value is far below 0, a rebuilt cluster needs a token floor.',
     () => revisionHeadroomUs(context) / 1_000_000,
   );
 }

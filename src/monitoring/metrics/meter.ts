@@ -17,31 +17,40 @@ export function createMeter(registry: Registry, applied: Meter['applied']): Mete
   };
   const histogram = (name: string, help: string) => addHistogram(registry, name, help);
 
-  const fsync = histogram('fencepost_fsync_seconds', 'Time from submitting a log write until it is synced.');
-  const proposals = counter('fencepost_proposals_total', 'Commands that this node appended as leader.');
+  const fsync = histogram(
+    'fencepost_fsync_seconds',
+    'Time from submitting a write to the Raft log until the write is synced to disk.',
+  );
+  const proposals = counter('fencepost_proposals_total', 'Commands that this node appended to the Raft log as leader.');
   const refused = counter(
     'fencepost_proposals_refused_total',
-    'Calls that this node rejected as an overloaded leader.',
+    'Calls that this node rejected as leader because it was overloaded.',
   );
-  const commit = histogram('fencepost_commit_seconds', 'Time from appending a command as leader until it is applied.');
+  const commit = histogram(
+    'fencepost_commit_seconds',
+    'Time from the moment at which the leader appends a command to the Raft log until the leader has applied it.',
+  );
   const rounds = counter(
     'fencepost_confirmation_rounds_total',
-    'ReadIndex rounds that this node completed as leader, for renewals and reads.',
+    "Times that this node confirmed its leadership with a majority (Raft's ReadIndex), in order to serve renewals and reads.",
   );
   const grants = counter('fencepost_grants_total', 'Leases that this node granted as leader.');
   const ends: Record<string, number> = Object.fromEntries(END_REASONS.map((reason) => [reason, 0]));
   metrics.counterBy(
     'reason',
     'fencepost_leases_ended_total',
-    'Leases that this node ended as leader; expired and force_released are losses.',
+    'Leases that this node ended as leader. The reasons expired and force_released mean that a holder lost its lease.',
     () => Object.entries(ends),
   );
-  const expiry = histogram('fencepost_expiry_delay_seconds', "Time from a lease's deadline at the leader to its end.");
+  const expiry = histogram(
+    'fencepost_expiry_delay_seconds',
+    "Time from the moment at which a lease is due to expire, by the leader's clock, until the lease has ended.",
+  );
   const lifelines = { suspected: 0, pardoned: 0, expired: 0 };
   metrics.counterBy(
     'event',
     'fencepost_lifeline_events_total',
-    'As leader: holders that were suspected or pardoned, and leases that expired after a crash grace.',
+    'Events that this node saw as leader after a holder with a crash grace disconnected: suspected, pardoned or expired.',
     () => Object.entries(lifelines),
   );
 

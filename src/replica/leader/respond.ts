@@ -190,6 +190,7 @@ function rejectOverQuota(
 /** Explains a quota that releasing leases does not free. */
 function quotaHint({ lease }: Context, what: QuotaKind): string {
   if (what === 'semaphores' && lease.grantsFrozen) return '; idle ones make room only after the grant freeze';
+  if (what === 'semaphores') return '; this limit is fixed, but a semaphore that becomes idle makes room';
   if (what === 'cool-downs')
     return '; wait until some end, shorten minimum holds and cool-downs, or raise its quota of leases above this limit';
   const counted = what.startsWith('leases') && lease.coolDowns.size > 0 && coolDownsCountAsLeases(lease);

@@ -25,7 +25,7 @@ tests:
           - exp_labels: { severity: critical, job: fencepost }
             exp_annotations:
               summary: 'No node of fencepost knows a leader, so no lease is granted or renewed.'
-              description: 'Run fencepost status, and start or reconnect a majority of the members.'
+              description: 'Run `fencepost status`, and start or reconnect a majority of the members.'
   - name: FencepostStateMismatch
     interval: 1m
     input_series:
@@ -42,7 +42,7 @@ tests:
           - exp_labels: { severity: critical, job: fencepost, instance: a }
             exp_annotations:
               summary: 'a found members whose states differ.'
-              description: 'Run fencepost status, which names the member to stop and replace.'
+              description: 'Run `fencepost status`, which names the member to stop and replace.'
   - name: FencepostCallsFailing
     interval: 1m
     input_series:
@@ -65,7 +65,22 @@ tests:
           - exp_labels: { severity: critical, job: fencepost }
             exp_annotations:
               summary: 'More than 5% of the calls to fencepost fail.'
-              description: 'Find the reason in the result label of fencepost_rpc_calls_total.'
+              description: 'Find the reason in the `result` label of fencepost_rpc_calls_total.'
+  - name: FencepostCallsFailing counts the errors of a node that cannot serve
+    interval: 1m
+    input_series:
+      - series: 'fencepost_rpc_calls_total{job="fencepost-1", result="KEYS_UNAVAILABLE"}'
+        values: 0+100x20
+      - series: 'fencepost_rpc_calls_total{job="fencepost-2", result="NOT_FORMED"}'
+        values: 0+100x20
+      - series: 'fencepost_rpc_calls_total{job="fencepost-3", result="NODE_BEHIND"}'
+        values: 0+100x20
+      - series: 'fencepost_rpc_calls_total{job="fencepost-4", result="SHUTTING_DOWN"}'
+        values: 0+100x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="FencepostCallsFailing", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{}', value: 4 }]
   - name: FencepostMemoryQuotaFull
     interval: 1m
     input_series:
@@ -84,7 +99,7 @@ tests:
           - exp_labels: { severity: critical, job: fencepost }
             exp_annotations:
               summary: 'fencepost is at its memory quota, where it rejects the new leases of all clients.'
-              description: 'Release leases, or give a larger heap to the node that fencepost status names.'
+              description: 'Release leases, or give a larger heap to the node that `fencepost status` names.'
   - name: FencepostQuotaExceeded
     interval: 1m
     input_series:
@@ -101,7 +116,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost }
             exp_annotations:
               summary: 'A client of fencepost keeps exceeding a quota.'
-              description: 'The error of the client names the quota. Release leases, or run fencepost limits set.'
+              description: 'Read the error that the client receives, which names the quota. Release leases, or raise the quota with `fencepost limits set`.'
   - name: FencepostNotScraped
     interval: 1m
     input_series:
@@ -120,7 +135,7 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: 'Prometheus has no Fencepost target.'
-              description: 'Check the scrape configuration; the name of the job must contain fencepost.'
+              description: 'Check the scrape configuration. The name of the job must contain `fencepost`.'
   - name: FencepostMemberDown
     interval: 1m
     input_series:
@@ -158,7 +173,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, member: n3 }
             exp_annotations:
               summary: 'The leader does not hear from n3.'
-              description: 'Check that the member runs and that its peer address is reachable.'
+              description: 'Check that the member is running, and that the other nodes can reach its peerAddress.'
   - name: FencepostAlarm
     interval: 1m
     input_series:
@@ -175,7 +190,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
               summary: 'a has an alarm.'
-              description: 'Run fencepost status, which shows the alarm and the next step.'
+              description: 'Run `fencepost status`, which shows the alarm and the next step.'
   - name: FencepostRestarting
     interval: 1m
     input_series:
@@ -194,7 +209,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
               summary: 'a restarted more than twice in 30 minutes.'
-              description: 'Read the end of its log, and look up its exit code.'
+              description: "Read the end of the node's log, and look up the exit code in `fencepost start --help`."
   - name: FencepostFrequentElections
     interval: 1m
     input_series:
@@ -228,7 +243,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
               summary: 'a is more than 1000 entries behind the leader.'
-              description: 'Check its disk, its CPU and its network.'
+              description: 'Check the disk, the CPU and the network of that member.'
   - name: FencepostSlowCalls
     interval: 1m
     input_series:
@@ -255,7 +270,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost }
             exp_annotations:
               summary: 'More than 1% of the lease calls to fencepost take over 250 ms.'
-              description: 'Compare the fsync time and the event loop of the leader.'
+              description: 'On the leader, check fencepost_fsync_seconds_bucket for a slow disk, and fencepost_event_loop_busy_seconds_total for a busy CPU.'
   - name: FencepostSlowDisk
     interval: 1m
     input_series:
@@ -276,7 +291,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
               summary: 'More than 1% of the log writes of a take over 250 ms.'
-              description: 'Give the node a faster disk, or one of its own.'
+              description: 'Give the node a faster disk, or a disk that no other program uses.'
   - name: FencepostSaturated
     interval: 1m
     input_series:
@@ -311,8 +326,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
-              summary: 'The data disk of a is near its floor, or will reach it in four hours.'
-              description: 'Free disk space; below the floor new leases may be rejected.'
+              summary: 'The data disk of a is near the free-disk limit, or will reach it in four hours.'
+              description: 'Free some disk space. Below the free-disk limit, new leases may be rejected.'
   - name: FencepostHeapNearLimit
     interval: 1m
     input_series:
@@ -376,11 +391,11 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a, port: peer }
             exp_annotations:
               summary: 'A certificate of the peer port of a expires soon.'
-              description: 'Replace the file; the node reloads it.'
+              description: 'Replace the certificate file. The node reloads the file without a restart.'
           - exp_labels: { severity: warning, job: fencepost, instance: b, port: peer }
             exp_annotations:
               summary: 'A certificate of the peer port of b expires soon.'
-              description: 'Replace the file; the node reloads it.'
+              description: 'Replace the certificate file. The node reloads the file without a restart.'
   - name: FencepostWarning
     interval: 1m
     input_series:
@@ -397,7 +412,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost }
             exp_annotations:
               summary: 'A node of fencepost has a warning, for example about the certificate of a client.'
-              description: 'Run fencepost health as an operator, which gives the next step.'
+              description: 'Run `fencepost health` with the credentials of an operator. The output gives the next step.'
   - name: FencepostCertificateReloadFailing
     interval: 1m
     input_series:
@@ -414,7 +429,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a, port: peer }
             exp_annotations:
               summary: 'The certificate files of the peer port of a are invalid.'
-              description: 'Fix the problems that the log lists; a restart would fail.'
+              description: "Fix the problems that the node's log lists. Until then, the node would fail to restart."
   - name: FencepostAccessReloadFailing
     interval: 1m
     input_series:
@@ -431,7 +446,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
               summary: 'The access file of a is invalid, so the older roles remain in use.'
-              description: 'Fix the problems that the log lists; a restart would fail.'
+              description: "Fix the problems that the node's log lists. Until then, the node would fail to restart."
   - name: FencepostIssuerFailing
     interval: 1m
     input_series:
@@ -447,8 +462,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
-              summary: 'a cannot read the keys of a token issuer.'
-              description: 'The log says why. The node misses new and withdrawn keys until then.'
+              summary: 'a cannot read the keys of an identity provider.'
+              description: "Fix the cause that the node's log gives. Until then, the node does not learn of new or revoked keys."
   - name: FencepostBearerTokenExpiring
     interval: 1m
     input_series:
@@ -465,7 +480,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost }
             exp_annotations:
               summary: 'A bearer token of fencepost expires within 14 days, or has expired.'
-              description: 'Run fencepost health as an operator, and rotate the token that it names.'
+              description: 'Run `fencepost health` with the credentials of an operator, and rotate the bearer token that it names.'
   - name: FencepostStateNotCompared
     interval: 1m
     input_series:
@@ -490,7 +505,7 @@ tests:
           - exp_labels: { severity: warning, job: fencepost }
             exp_annotations:
               summary: 'The states of the members of fencepost have not been compared for hours.'
-              description: "Finish the upgrade, or read the reason in the leader's debug log."
+              description: "If the members run different releases, finish the upgrade. Otherwise, read the reason in the leader's debug log."
   - name: FencepostBackupFailing
     interval: 1m
     input_series:
@@ -537,15 +552,15 @@ tests:
           - exp_labels: { severity: warning, namespace: shop, cronjob: failed-backup }
             exp_annotations:
               summary: 'The CronJob failed-backup is suspended, or its backup is an hour overdue.'
-              description: 'Read the events of its last job, and the log of the container save.'
+              description: "Read the events of the CronJob's last job, and the log of the container `save`."
           - exp_labels: { severity: warning, namespace: shop, cronjob: never-backup }
             exp_annotations:
               summary: 'The CronJob never-backup is suspended, or its backup is an hour overdue.'
-              description: 'Read the events of its last job, and the log of the container save.'
+              description: "Read the events of the CronJob's last job, and the log of the container `save`."
           - exp_labels: { severity: warning, namespace: shop, cronjob: paused-backup }
             exp_annotations:
               summary: 'The CronJob paused-backup is suspended, or its backup is an hour overdue.'
-              description: 'Read the events of its last job, and the log of the container save.'
+              description: "Read the events of the CronJob's last job, and the log of the container `save`."
 
   - name: one outbox is healthy, and one is stuck and then loses its sender
     interval: 1m
@@ -583,28 +598,28 @@ tests:
           - exp_labels: { severity: warning, queue: pay, cause: read_only }
             exp_annotations:
               summary: 'The outbox pay is held up: read_only.'
-              description: 'Run fencepost outbox status, and read the log of each copy.'
+              description: 'Run `fencepost outbox status`, and read the log of each `fencepost outbox run` process.'
       - alertname: FencepostOutboxStuck
         eval_time: 20m
         exp_alerts:
           - exp_labels: { severity: warning, queue: pay }
             exp_annotations:
               summary: 'A message of the outbox pay has waited for over 15 minutes.'
-              description: 'Run fencepost outbox status, and read the log of the sender.'
+              description: 'Run `fencepost outbox status`, and read the log of the process that sends the messages.'
       - alertname: FencepostOutboxParked
         eval_time: 20m
         exp_alerts:
           - exp_labels: { severity: warning, queue: pay }
             exp_annotations:
               summary: 'The outbox pay has parked messages.'
-              description: 'Run fencepost outbox status, then retry or discard them.'
+              description: 'Run `fencepost outbox status`, then retry or discard the parked messages.'
       - alertname: FencepostOutboxUnserved
         eval_time: 20m
         exp_alerts:
           - exp_labels: { severity: warning, queue: pay }
             exp_annotations:
               summary: 'The outbox pay has no sender that reaches its database.'
-              description: 'Start fencepost outbox run, or read its log.'
+              description: 'Start `fencepost outbox run`. If it is already running, read its log.'
   # Node a restarts without its history, and only b knows the whole time.
   - interval: 1m
     input_series:
@@ -629,7 +644,7 @@ tests:
           - exp_labels: { severity: warning, domain: late }
             exp_annotations:
               summary: 'Nobody has acquired late within its limit.'
-              description: 'Run fencepost history late, and check the scheduler of the job.'
+              description: 'Run `fencepost history late`, and check the scheduler of the job.'
   # Node a restarts without its history, and only b knows the whole time.
   - interval: 1m
     input_series:
@@ -654,7 +669,7 @@ tests:
           - exp_labels: { severity: warning, domain: late }
             exp_annotations:
               summary: 'late has had no holder for longer than its limit.'
-              description: 'Run fencepost history late, and start a candidate.'
+              description: 'Run `fencepost history late`, and start a worker that competes for the domain.'
   # Node a restarts without its history, and only b knows the whole time.
   - interval: 1m
     input_series:
@@ -679,7 +694,7 @@ tests:
           - exp_labels: { severity: warning, domain: late }
             exp_annotations:
               summary: 'late has been held for longer than its limit.'
-              description: 'Run fencepost get late, and stop the holder if it hangs.'
+              description: 'Run `fencepost get late`, and stop the holder if it hangs.'
   # After a restore, no node knows the last run of lost. Node b has the history of kept.
   - interval: 1m
     input_series:
@@ -696,4 +711,4 @@ tests:
           - exp_labels: { severity: warning, domain: lost }
             exp_annotations:
               summary: 'No run of lost within its limit is on record, and the history has a gap.'
-              description: 'Run fencepost history lost, and check in the log of the job whether it has run.'
+              description: "Run `fencepost history lost`, and check in the job's own log whether the job has run."

@@ -13,7 +13,6 @@ import { tool } from './tool.js';
 const FILE = 'cluster/prometheus.yml';
 const ALERT_TESTS = 'test/suites/deploy/alerts.test.yml';
 const ALERTS = readFileSync('cluster/monitoring/alerts.yml', 'utf8');
-const ALERT_DOCS = readFileSync('docs/operations/monitoring.md', 'utf8');
 const METRIC_DOCS = readFileSync('docs/metrics.md', 'utf8');
 const DASHBOARD = JSON.parse(readFileSync('cluster/monitoring/dashboard.json', 'utf8')) as {
   readonly templating: { readonly list: readonly { readonly query: string }[] };
@@ -45,16 +44,15 @@ describe('the alert rules', () => {
     expect(status, said).toBe(0);
   });
 
-  it('each have a test and a row in the docs', () => {
+  it('each have a test', () => {
     expect(names(readFileSync(ALERT_TESTS, 'utf8'), /- alertname: (\w+)/g)).toEqual(alerts);
-    expect(names(ALERT_DOCS, /^\| `(Fencepost\w+)`/gm)).toEqual(alerts);
   });
 
   it('name only errors that exist', () => {
-    const reasons = names(ALERTS, /result=~"(.+?)"/g)
+    const reasons = names(ALERTS, /result[=!]~"(.+?)"/g)
       .join('|')
       .split('|');
-    expect(Object.keys(ERRORS)).toEqual(expect.arrayContaining(reasons));
+    expect(['OK', 'CANCELLED', ...Object.keys(ERRORS)]).toEqual(expect.arrayContaining(reasons));
   });
 });
 
@@ -128,7 +126,7 @@ describe('/metrics of a leader that has granted a lease', () => {
       for (const [, label = ''] of legendFormat.matchAll(/{{(\w+)}}/g)) expect(first, expr).toHaveProperty(label);
     }
     // A healthy cluster fires no alert, so only the selectors can be checked. The reasons are checked above.
-    const rules = ALERTS.replace(/result=~".+?"/g, 'result!="OK"');
+    const rules = ALERTS.replace(/result[=!]~".+?"/g, 'result!="OK"');
     const variables = DASHBOARD.templating.list.map((variable) => variable.query).join();
     for (const [selector] of (rules + variables).matchAll(
       /\b(?:fencepost_(?!outbox)\w+|process_\w+|up(?={))(?:{.+?})?/g,

@@ -5,36 +5,45 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { environmentName, FIELD_NAMES, FIELDS, flagName } from '../../../src/config/fields.js';
 import { loadConfig } from '../../../src/config/load.js';
-import { markdownTable } from '../../support/markdown.js';
+import type { NodeConfig } from '../../../src/config/types.js';
+import { expectGenerated, UPDATE_DOCS } from '../../support/generated-docs.js';
+import { asCode, asSentence, markdownTable } from '../../support/markdown.js';
 import { settingsSchema } from './settings-schema.js';
 
 const PAGE = 'docs/operations/configuration.md';
 const SCHEMA = 'cluster/config.schema.json';
-const TABLE = /(?<=<!-- settings:[^\n]*-->\n).*?(?=<!-- \/settings -->)/s;
 const FILES = ['cluster/local', 'cluster/config'].flatMap((dir) => readdirSync(dir).map((name) => `${dir}/${name}`));
 
+/** The manual says "grant freeze", because "hold" has other meanings. Output keeps `holdMs`, which programs read. */
+const mainName = (name: keyof NodeConfig): string => (name === 'holdMs' ? 'grantFreezeMs' : name);
+
+function defaultOf(name: keyof NodeConfig): string {
+  const { fallback, kind } = FIELDS[name];
+  if (name === 'floor' || fallback === '' || typeof fallback === 'object') return 'none';
+  if (kind === 'size' && fallback !== 0) return `${Number(fallback) / 2 ** 20}MiB`;
+  return String(fallback ?? 'required');
+}
+
 function settingsTable(): string {
-  const rows = FIELD_NAMES.map((name) => {
-    const { fallback, about } = FIELDS[name];
-    const none = name === 'floor' || fallback === '' || typeof fallback === 'object';
-    const shown = none ? 'none' : String(fallback ?? 'required');
-    return [`\`${name}\``, `\`${environmentName(name)}\``, `\`${flagName(name)}\``, shown, about];
-  });
-  return markdownTable([['setting', 'environment', 'flag', 'default', 'meaning'], ...rows]);
+  const rows = FIELD_NAMES.map((name) => [asCode(mainName(name)), defaultOf(name), asSentence(FIELDS[name].about)]);
+  return markdownTable([['Setting', 'Default', 'Meaning'], ...rows]);
+}
+
+function spellingsTable(): string {
+  const rows = FIELD_NAMES.map(mainName).map((name) => [name, environmentName(name), flagName(name)].map(asCode));
+  return markdownTable([['Setting', 'Variable', 'Flag'], ...rows]);
 }
 
 it.each(FILES)('a node accepts %s', (file) => {
   expect(() => loadConfig({ file, environment: {}, flags: {} })).not.toThrow();
 });
 
-it('the table of settings in the docs matches the schema (UPDATE_DOCS=1 writes it)', () => {
-  const text = readFileSync(PAGE, 'utf8');
-  if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, text.replace(TABLE, settingsTable));
-  else expect(TABLE.exec(text)?.[0]).toBe(settingsTable());
+it('the reference lists the settings as the code defines them', async () => {
+  await expectGenerated(PAGE, { settings: settingsTable(), spellings: spellingsTable() });
 });
 
 it('the JSON Schema matches the settings (UPDATE_DOCS=1 writes it)', async () => {
-  if (process.env['UPDATE_DOCS'] === '1') {
+  if (UPDATE_DOCS) {
     const { format, resolveConfig } = await import('prettier');
     const options = { ...(await resolveConfig(SCHEMA)), filepath: SCHEMA };
     writeFileSync(SCHEMA, await format(JSON.stringify(settingsSchema()), options));

@@ -1,0 +1,103 @@
+/** Generates docs/commands.md. The flags come from the printed help, so the page shows the same spellings. */
+import { expect, it } from 'vitest';
+import type { SubcommandSpec } from '../../../../src/cli/arguments/command.js';
+import { CLUSTER_OPTIONS } from '../../../../src/cli/connection/options.js';
+import { COMMANDS } from '../../../../src/cli/program.js';
+import { run } from '../../../cli/kit.js';
+import { expectGenerated } from '../../../support/generated-docs.js';
+import { asCode, asProse, asSentence, markdownTable } from '../../../support/markdown.js';
+
+interface Flag {
+  /** For example `--ttl`. */
+  readonly name: string;
+  /** For example `--ttl <DURATION>`. */
+  readonly term: string;
+  readonly about: string;
+}
+
+interface Help {
+  readonly usage: string;
+  readonly flags: readonly Flag[];
+  readonly exitCodes: string;
+}
+
+/** A flag's line in the help, and the further indented lines that continue it. */
+const FLAG = /^ {2}((?:-\w, )?(--[\w-]+)(?: <.+?>)?) {2,}(.+(?:\n {3,}.+)*)/gm;
+
+async function helpOf(command: string): Promise<Help> {
+  const { out } = await run(`${command} --help`);
+  const flags = [...out.matchAll(FLAG)].map(([, term = '', name = '', about = '']) => ({
+    name,
+    term,
+    about: asSentence(about),
+  }));
+  expect(flags, `the flags of ${command}`).toHaveLength(out.match(/^ {2}--?\w/gm)?.length ?? 0);
+  return {
+    usage: `\`\`\`text\n${/^Usage: (.+)/.exec(out)?.[1] ?? ''}\n\`\`\``,
+    flags: flags.filter(({ name }) => name !== '--help'),
+    exitCodes: /^Exit codes:(.+)/ms.exec(out)?.[1] ?? '',
+  };
+}
+
+const namesOf = (flags: readonly Flag[]): string => flags.map(({ name }) => asCode(name)).join(', ');
+
+const isAmong = (flags: readonly Flag[], { term, about }: Flag): boolean =>
+  flags.some((flag) => flag.term === term && flag.about === about);
+
+function flagTable(flags: readonly Flag[]): string {
+  if (flags.length === 0) return '';
+  return markdownTable([['Flag', 'Meaning'], ...flags.map(({ term, about }) => [asCode(term), about])]);
+}
+
+/** Joins the lines of each paragraph. An indented block is an example or a table, and keeps its layout. */
+function notesOf(notes: string): string[] {
+  const blocks = notes.match(/(?:^ .*\n?)+|(?:^\S.*\n?)+/gm) ?? [];
+  return blocks.map((block) => (block.startsWith(' ') ? `\`\`\`text\n${block.trimEnd()}\n\`\`\`` : asProse(block)));
+}
+
+/** The first sentence of `text` lists the codes. Any further sentences concern all of them. */
+function exitCodeList(text: string): string {
+  const [codes = '', ...remarks] = asProse(text).split(/(?<=\.) (?=[A-Z])/);
+  const items = codes.replace(/\.$/, '').split(/; (?=\d)/);
+  const list = items.map((item) => `- ${item.replace(/^(\d+(?:\+N)?) /, '`$1`: ')}`);
+  return `${list.join('\n')}\n\n${remarks.join(' ')}`;
+}
+
+async function subcommandSection(command: string, { name, about, takes }: SubcommandSpec): Promise<string> {
+  const { usage, flags } = await helpOf(`${command} ${name}`);
+  const ownFlags = takes === undefined || flags.length === 0 ? '' : `Flags: ${namesOf(flags)}.`;
+  return [`#### ${command} ${name}`, asSentence(about), usage, ownFlags].join('\n\n');
+}
+
+async function commandSection(command: (typeof COMMANDS)[number], common: readonly Flag[]): Promise<string> {
+  const { notes = '', subcommands = [] } = (await command.load()).spec;
+  const { usage, flags, exitCodes } = await helpOf(command.name);
+  const shared = flags.filter((flag) => isAmong(common, flag));
+  // `config` repeats the flag of every setting.
+  const ofStart = command.name === 'config' ? (await helpOf('start')).flags : [];
+  const inherited = ofStart.every((flag) => isAmong(flags, flag)) ? ofStart : [];
+  return [
+    `### ${command.name}`,
+    asSentence(command.about),
+    usage,
+    ...notesOf(notes),
+    flagTable(flags.filter((flag) => !isAmong([...shared, ...inherited], flag))),
+    inherited.length === 0 ? '' : 'The command accepts every flag of [`start`](#start).',
+    shared.length === 0 ? '' : `[Common flags](#common-flags): ${namesOf(shared)}.`,
+    'Exit codes:',
+    exitCodeList(exitCodes),
+    ...(await Promise.all(subcommands.map((subcommand) => subcommandSection(command.name, subcommand)))),
+  ].join('\n\n');
+}
+
+it('the reference has every command, subcommand and flag of the help', async () => {
+  const commonNames = CLUSTER_OPTIONS.flatMap(({ flag }) => [`--${flag}`, `--${flag.replace(/-ms$/, '')}`]);
+  const common = (await helpOf('get')).flags.filter(({ name }) => commonNames.includes(name));
+  const sections: string[] = [];
+  for (const [at, command] of COMMANDS.entries()) {
+    if (command.task !== COMMANDS[at - 1]?.task) sections.push(`## ${command.task}`);
+    sections.push(await commandSection(command, common));
+  }
+  const commands = sections.join('\n\n').replace(/`docs\/([\w/-]+\.md)`/g, '[$&]($1)');
+  await expectGenerated('docs/commands.md', { 'common flags': flagTable(common), commands });
+});

@@ -1,0 +1,83 @@
+/** Generates the tables of docs/metrics.md. prometheus.system.test.ts checks that a real node has no further metric. */
+import type { Registry } from 'prom-client';
+import { it, onTestFinished } from 'vitest';
+import type { NodeId } from '../../../../src/base/ids.js';
+import { loadAccess } from '../../../../src/credentials/access/node-access.js';
+import type { Certificates } from '../../../../src/credentials/tls/certificates.js';
+import { createLog } from '../../../../src/log/log.js';
+import { addCertificateGauges } from '../../../../src/monitoring/metrics/certificates.js';
+import { Monitor } from '../../../../src/monitoring/monitor.js';
+import { addConnectionMetrics } from '../../../../src/node/connection-metrics.js';
+import { Connections } from '../../../../src/node/connections.js';
+import { configOf } from '../../../config/kit.js';
+import { scene } from '../../../replica/waiters/kit.js';
+import { expectGenerated } from '../../../support/generated-docs.js';
+import { asCode, asProse, markdownTable } from '../../../support/markdown.js';
+
+/** The members of a registered metric that the tables need. The types of prom-client omit some. */
+interface Registered {
+  readonly name: string;
+  readonly help: string;
+  readonly type: string;
+  readonly labelNames?: readonly string[];
+  get(): Promise<{ readonly values: readonly { readonly labels: object }[] }>;
+}
+
+/** The tables of the page. A metric goes into the first table whose pattern matches its name. */
+const TABLES: Readonly<Record<string, RegExp>> = {
+  domains: /^fencepost_domain_/,
+  process: /^process_|^fencepost_(build|event_loop|heap|fsync|disk|history)_/,
+  health: /^fencepost_(warnings|alarms|state|revision|access|issuers|bearer|certificate)/,
+  calls: /_(rpc|connections|response|request)/,
+  leases: /^fencepost_(leases|waiters|grants|lifeline|expiry|memory)/,
+  consensus: /_(role|leader|term|cluster_version|voters|member|apply|index|proposals|commit|confirmation)/,
+};
+
+function tableOf({ name }: Registered): string {
+  const table = Object.entries(TABLES).find(([, pattern]) => pattern.test(name));
+  if (table === undefined) throw new Error(`Add ${name} to a pattern in TABLES.`);
+  return table[0];
+}
+
+/** Registers the metrics as a node does, but without a port or a file. */
+async function nodeRegistry(): Promise<Registry> {
+  const { cluster, leader } = await scene();
+  const log = createLog('error', {});
+  const config = { ...configOf(leader as NodeId, '', '127.0.0.1:1', '127.0.0.1:2'), historyBytes: 0 };
+  const connections = new Connections(log);
+  const monitor = new Monitor('none', connections.pools.http, 'test', log, () => ({ waitingFor: [], stopping: false }));
+  onTestFinished(() => monitor.close());
+  const unreachable = (): Promise<never> => Promise.reject(new Error('unreachable'));
+  const peers = { status: unreachable, hash: unreachable, history: unreachable, reportDivergence: unreachable };
+  monitor.attach(cluster.replica(leader).context, peers, () => undefined, config);
+  // These gauges are never collected, so they read no certificate.
+  addCertificateGauges(monitor.registry, [{} as Certificates]);
+  addConnectionMetrics(monitor.registry, connections, { requests: 0, responses: 0 });
+  loadAccess(config, log).start(monitor.registry);
+  // The histogram of calls has no series before its first observation.
+  monitor.calls.operation('acquire').took(1, false);
+  return monitor.registry;
+}
+
+/** The histograms declare no labels, so theirs come from a sample. */
+async function labelsOf(metric: Registered): Promise<readonly string[]> {
+  if (metric.labelNames !== undefined) return metric.labelNames;
+  const { values } = await metric.get();
+  return Object.keys(values.at(-1)?.labels ?? {});
+}
+
+async function rowOf(metric: Registered): Promise<string[]> {
+  const labels = await labelsOf(metric);
+  const series = labels.length === 0 ? metric.name : `${metric.name}{${labels.join()}}`;
+  return [asCode(series), metric.type, asProse(metric.help)];
+}
+
+// Other systems lack the metrics of file descriptors.
+it.runIf(process.platform === 'linux')('the reference lists the metrics as a node registers them', async () => {
+  const metrics = (await nodeRegistry()).getMetricsAsArray() as unknown as Registered[];
+  metrics.sort((one, other) => (one.name < other.name ? -1 : 1));
+  for (const table of Object.keys(TABLES)) {
+    const rows = await Promise.all(metrics.filter((metric) => tableOf(metric) === table).map(rowOf));
+    await expectGenerated('docs/metrics.md', { [table]: markdownTable([['Metric', 'Type', 'Meaning'], ...rows]) });
+  }
+});
