@@ -156,8 +156,8 @@ groups:
         annotations:
           summary: 'The data disk of {{ $labels.instance }} is near the free-disk limit, or will reach it in four hours.'
           description: 'Free some disk space. Below the free-disk limit, new leases may be rejected.'
-      # A node's heap has been more than 85% full for all of the last 10 minutes. With the alert's own delay, that makes
-      # 15 minutes.
+      # A node's heap has been more than 85% full for all of the last 10 minutes. Because of its delay, the alert fires
+      # after 15 minutes in total.
       - alert: FencepostHeapNearLimit
         # The minimum leaves out the garbage.
         expr: min_over_time(fencepost_heap_used_bytes[10m]) / fencepost_heap_limit_bytes > 0.85
@@ -236,8 +236,8 @@ groups:
         annotations:
           summary: 'A bearer token of {{ $labels.job }} expires within 14 days, or has expired.'
           description: 'Run `fencepost health` with the credentials of an operator, and rotate the bearer token that it names.'
-      # The leader has not been able to compare its state with that of any other member in the last hour. With the
-      # alert's own delay, that makes 7 hours.
+      # The leader has not been able to compare its state with that of any other member in the last hour. Because of
+      # its delay, the alert fires after 7 hours in total.
       - alert: FencepostStateNotCompared
         expr: |
           sum by (namespace, job) (increase(fencepost_state_comparisons_total{result!="skipped"}[1h])) == 0
@@ -269,8 +269,8 @@ groups:
   # These rules need the metrics of fencepost outbox run.
   - name: fencepost-outbox
     rules:
-      # The same cause, such as a read-only database, keeps delaying the messages of a queue. Single messages that fail
-      # or are parked do not count, because the next two alerts cover them.
+      # The same cause, such as a read-only database, keeps delaying the messages of a queue. Failures of single messages
+      # do not count, because FencepostOutboxStuck and FencepostOutboxParked cover them.
       - alert: FencepostOutboxStalled
         expr: max by (namespace, job, queue, cause) (fencepost_outbox_stalled{cause!~"failing|parked"}) == 1
         for: 10m

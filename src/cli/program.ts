@@ -135,8 +135,8 @@ const ENCODE_OPTION: OptionSpec = {
 
 const DURATION_NOTE = 'A DURATION has a unit, as in 500ms, 30s, 1h30m or 7d.';
 
-const EXIT_CODES = `Exit codes: 0 success; 1 the lease was not granted, or is not live; 2 usage or configuration error (one message lists
-all problems); 3 the cluster was unreachable or returned an error.`;
+const EXIT_CODES = `Exit codes: 0 success; 1 a negative result, such as a denied lease or an unhealthy cluster; 2 usage or configuration
+error (one message lists all problems); 3 the cluster was unreachable or returned an error.`;
 
 /** Runs a command line and returns its exit code. `args` excludes `node` and the script. Prints expected errors. */
 export async function runProgram(typed: readonly string[], given: Io): Promise<number> {

@@ -198,7 +198,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: revision,
     fallback: ZERO_REVISION,
     about:
-      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; on an existing cluster, it acknowledges the alarm that tokens are ahead of the clock',
+      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; on an existing cluster, this setting acknowledges the alarm that tokens are ahead of the clock',
     protective: true,
   },
   holdMs: {
@@ -222,7 +222,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: integer(FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),
     fallback: LATEST_CLUSTER_VERSION,
     about:
-      'highest cluster version that this node allows; set it to the current cluster version for an upgrade, so that the nodes can still return to the previous release',
+      'highest cluster version that this node allows; to keep a downgrade possible, set it to the current cluster version before you upgrade',
     protective: true,
   },
   clientCertFile: optionalFile('PEM file with the server certificate; enables TLS on the client port'),

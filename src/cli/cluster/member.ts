@@ -58,7 +58,8 @@ export const spec: CommandSpec = {
     {
       name: 'promote',
       operands: '<node>',
-      about: 'make a learner a voter once it has caught up. Four voters tolerate no more failures than three.',
+      about: `make a learner a voter once it has caught up. Prefer an odd number of voters.
+  Four voters tolerate no more failures than three.`,
     },
     { name: 'remove', operands: '<node>', about: 'remove a member. Then stop the node and delete its data directory.' },
     {

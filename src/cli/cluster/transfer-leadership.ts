@@ -8,6 +8,7 @@ export const spec: CommandSpec = {
   operands: '[node]',
   options: CLUSTER_OPTIONS,
   notes: 'If you name no node, the most up-to-date voting member becomes the leader. The transfer shortens no lease.',
+  exitCodes: 'Exit codes: 0 success; 2 usage error; 3 the cluster was unreachable or returned an error.',
   async run(input, io) {
     const to = input.optionalNode();
     return await runOnCluster(input, io, async (cluster) => {

@@ -28,9 +28,9 @@ export const spec: CommandSpec = {
 free ports, and prints the environment variables that point clients to them.
 
 Ctrl-C stops the nodes. With --control, closing standard input also stops them. See docs/test-your-application.md.`,
-  exitCodes: `Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use; 3 a node of --control
-cannot start. If all nodes exit by themselves, dev exits with the highest of their codes (see fencepost start
---help).`,
+  exitCodes: `Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use; 3 with --control, a
+node cannot start. If all nodes exit by themselves, the command exits with the highest of their codes (see
+fencepost start --help).`,
   async run(input, io) {
     const nodes = input.text('nodes') ?? '3';
     if (!['1', '3', '5'].includes(nodes)) input.addProblem(`--nodes must be 1, 3 or 5, not ${JSON.stringify(nodes)}`);

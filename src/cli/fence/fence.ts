@@ -113,15 +113,16 @@ export const spec: CommandSpec = {
     {
       name: 'reset',
       operands: '<domain> <token>',
-      about: `raise or lower an existing fence. Use reset only if the resource accepted a token that no cluster granted.
+      about: `raise or lower an existing fence. Lower a fence only if it has a token that no cluster granted.
   Give the token of the most recently granted lease, because an older token lets stale holders write.`,
       takes: takenBy('reset'),
     },
     {
       name: 'doctor',
       operands: '',
-      about: `find problems that let a stale write through or block the next holder. The report also has the token
-  floor, which the tokens of a rebuilt cluster must exceed. Pass that value as --floor when you rebuild the cluster.`,
+      about: `find problems that let a stale write through or block the next holder. The report also gives this
+  resource's highest fence as "floor". When you rebuild the cluster, that value is only one lower bound for --floor,
+  because a paused holder may have a higher token. See docs/operations/restore.md for the other bounds.`,
       takes: takenBy('doctor'),
     },
     {

@@ -77,7 +77,7 @@ export const spec: CommandSpec = {
       flag: 'floor',
       value: 'TOKEN',
       about:
-        'with --restore, --recover or --bootstrap: make all new tokens higher than TOKEN. Tokens count microseconds, and a rebuilt cluster starts at least a day ahead of the clock even without this flag',
+        'with --restore, --recover or --bootstrap: make all new tokens higher than TOKEN. Even without this flag, the new tokens exceed the Unix time of this moment tomorrow, in microseconds',
     },
     { flag: 'move', about: 'move the whole cluster with its data to the machines in --node' },
     {

@@ -57,6 +57,8 @@ export const spec: CommandSpec = {
   ],
   notes:
     'The lease is not renewed automatically. Run `fencepost renew` within its TTL, counted from when you started this\ncommand. Pass the token to every resource that you change.',
+  exitCodes: `Exit codes: 0 the lease was granted; 1 the lease was not granted; 2 usage error;
+3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const args = read(input);
     const format = input.has('json') ? 'json' : input.has('token-only') ? 'token' : 'text';

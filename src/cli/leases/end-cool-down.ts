@@ -16,6 +16,8 @@ counted from the grant. This command ends either of them, provided that the leas
 
 The domain can then be granted at once, so make sure that the last holder has stopped. For a semaphore, name one of
 its slots, such as gpu#2.`,
+  exitCodes: `Exit codes: 0 the delay was ended; 1 no delay was ended, for example because the domain is held; 2 usage error;
+3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const domain = input.leasedDomain();
     const note = input.note();

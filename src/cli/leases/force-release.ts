@@ -20,6 +20,8 @@ export const spec: CommandSpec = {
 a guard stops its writes, once a successor has raised the fence.
 
 Take the token from "fencepost get". The token is required so that you cannot end a newer lease by accident.`,
+  exitCodes: `Exit codes: 0 the lease was ended; 1 no current lease of the domain has this token; 2 usage error;
+3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const domain = input.leasedDomain();
     const token = input.token();

@@ -18,6 +18,8 @@ export const spec: CommandSpec = {
     },
     ...CLUSTER_OPTIONS,
   ],
+  exitCodes: `Exit codes: 0 the lease was released; 1 no current lease of the domain has this token; 2 usage error;
+3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
     const workEnd = readOutcome(input);

@@ -7,6 +7,8 @@ import { showLeaseState } from './views.js';
 export const spec: CommandSpec = {
   operands: '<domain> <token>',
   options: CLUSTER_OPTIONS,
+  exitCodes: `Exit codes: 0 the lease was renewed; 1 no current lease of the domain has this token; 2 usage error;
+3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
     return await runOnCluster(input, io, async (cluster) => {

@@ -57,8 +57,8 @@ export const spec: CommandSpec = {
   notes: `A semaphore is a name that allows a limited number of holders at once. Each holder gets one slot, such as gpu#2,
 which has its own tokens and its own fence. The first acquire with --slots creates the semaphore. A semaphore is
 idle if it has no lease, cool-down or waiter.`,
-  exitCodes: `Exit codes: 0 success; 1 the name is not a semaphore, the semaphore is not idle, or grow was given a lower number or
-shrink a higher one; 2 usage error, or --yes is missing; 3 the cluster was unreachable or returned an error.`,
+  exitCodes: `Exit codes: 0 success; 1 the name is not a semaphore, the semaphore is not idle, or "grow" would remove slots or
+"shrink" would add slots; 2 usage error, or --yes is missing; 3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const word = input.optionalOperand() ?? 'list';
     const action = ACTIONS.find((each) => each === word);

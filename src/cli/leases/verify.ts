@@ -9,6 +9,8 @@ export const spec: CommandSpec = {
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
   notes: `This command does not replace a guard, because the lease may end before you act on the result. Only a token check at
 the resource protects the resource.`,
+  exitCodes: `Exit codes: 0 the token is current; 1 no current lease of the domain has this token; 2 usage error;
+3 the cluster was unreachable or returned an error.`,
   async run(input, io) {
     const lease = { domain: input.leasedDomain(), token: input.token() };
     const freshness = readFreshness(input);

@@ -44,8 +44,9 @@ exits.
 
 --json is not available with a command. With --listen, --json prints one document per line.`,
   exitCodes: `Exit codes: ${EXIT.ok} resigned after a signal; ${EXIT.usage} usage error; ${RUN_EXIT.notGranted} the domain is a semaphore; ${RUN_EXIT.lost} leadership was lost;
-${RUN_EXIT.failed} the cluster rejected the campaign; ${RUN_EXIT.signalled}+N signal N ended the campaign. With a command, the codes of run apply.
-With --listen: ${EXIT.failed} the cluster was unreachable or returned an error.`,
+${RUN_EXIT.failed} the cluster rejected the campaign; ${RUN_EXIT.signalled}+N signal N ended the campaign.
+With a command, the exit codes of "fencepost run" apply.
+With --listen, the exit code is ${EXIT.failed} if the cluster was unreachable or returned an error.`,
   run: (input, io) => (input.has('listen') ? listen(input, io) : campaign(input, io)),
 };
 

@@ -25,7 +25,7 @@ export const HOLD_OPTIONS: readonly OptionSpec[] = [
     flag: 'crash-grace-ms',
     value: 'MS',
     about:
-      'if this process dies, let a successor take the lease after this long instead of after the TTL; 1s to 10m; use it only with a guard, because a broken connection looks like a death (default: off)',
+      'if this process dies, let a successor take the lease after this long (1s to 10m) instead of after the TTL; use it only with a guard, because a broken connection can look like a crash (default: off)',
   },
 ];
 

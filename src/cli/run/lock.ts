@@ -29,7 +29,7 @@ With a command, lock does the same as "fencepost run --wait ${FOREVER}"; see fen
 the token in FENCING_TOKEN. --json is not available with a command.`,
   exitCodes: `Exit codes: ${EXIT.ok} released after a signal; ${EXIT.usage} usage error; ${RUN_EXIT.notGranted} not granted; ${RUN_EXIT.lost} the lease was lost;
 ${RUN_EXIT.failed} the cluster was unreachable or returned an error; ${RUN_EXIT.signalled}+N signal N ended the wait.
-With a command, the codes of run apply.`,
+With a command, the exit codes of "fencepost run" apply.`,
   async run(input, io) {
     const command = input.afterDashes();
     const given = readHoldArgs(input);

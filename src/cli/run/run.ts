@@ -28,8 +28,8 @@ that you have protected with "fencepost fence migrate --protect" checks the toke
 connects with its own settings, and must not use a connection pooler such as PgBouncer.
 
 If renewals fail, the command gets SIGKILL at the safe deadline, which is shortly before the lease can expire. The
-command first gets --signal, and has the time of --kill-after to clean up. If an operator ends the lease, --signal
-is sent as soon as the loss is detected.
+command first gets the signal that --signal names, so that it can clean up; --kill-after sets the time between the
+two signals. If an operator ends the lease, the first signal is sent as soon as the loss is detected.
 
 If this process dies, even by SIGKILL, a watchdog process stops the command with the same two signals. The watchdog
 then releases the lease, unless the lease has a cool-down. With --crash-grace, the watchdog sends SIGKILL after half
