@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/operations/monitoring.md explains them.
+# Generated from cluster/monitoring by `npm run fix:manifests`.
 # Alert rules for Prometheus. docs/operations/alerts.md is generated from each rule and the comment above it.
 # The rules treat the targets of one job in one namespace as one cluster. The job's name must contain "fencepost".
 groups:
