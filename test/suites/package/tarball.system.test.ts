@@ -133,7 +133,15 @@ describe('npm run release', () => {
     const { stderr } = await execute('npm', ['run', 'release', '--', join(folder, 'release')], { env });
     expect(stderr).toMatch(/server archive and its wheel are LEFT OUT.*Maven repository is LEFT OUT/s);
     const files = readdirSync(join(folder, 'release')).map((name) => `release/${name}`);
-    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CHART, CLIENT_TARBALL, 'release/go', 'release/site']);
+    expect(files.sort()).toEqual([
+      'release/SHA256SUMS',
+      WHEEL,
+      TARBALL,
+      CHART,
+      CLIENT_TARBALL,
+      'release/go',
+      'release/site',
+    ]);
   });
 
   it('fails if Maven cannot build', { tags: ['full'], timeout: 300_000 }, async () => {
