@@ -32,6 +32,7 @@ export default defineConfig({
     // Braces at the end of a line are text.
     attrs: { disable: true },
     config(markdown) {
+      // @ts-expect-error VitePress bundles older types of markdown-it than the plugin's.
       markdown.use(tabsMarkdownPlugin);
       const { rules } = markdown.renderer;
       const { escapeHtml } = markdown.utils;

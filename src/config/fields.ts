@@ -157,7 +157,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: z.array(hostName, { error: 'must be a list of host names' }),
     fallback: [],
     about:
-      "extra host names that the JSON API accepts in the Host header; IP addresses, localhost and the names in the node's own addresses are always accepted",
+      "extra host names that the JSON API accepts in the Host header; IP addresses, localhost and the names in the node's own addresses and certificate are always accepted",
   },
   monitoredDomains: {
     kind: 'texts',

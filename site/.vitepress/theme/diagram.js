@@ -1,4 +1,5 @@
 /** Draws a Mermaid block. The site carries Mermaid as one prebuilt script, which only pages with a diagram load. */
+/// <reference types="vitepress/client" />
 import mermaidUrl from '@mermaid-js/tiny/dist/mermaid.tiny.js?url';
 import { useData } from 'vitepress';
 import { defineComponent, h, onMounted, ref, watch } from 'vue';

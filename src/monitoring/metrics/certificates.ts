@@ -4,8 +4,10 @@ import { Gauge, type Registry } from 'prom-client';
 import type { Certificates } from '../../credentials/tls/certificates.js';
 import { scraped } from './scraped.js';
 
+export type PortCertificates = Pick<Certificates, 'port' | 'material' | 'expiries' | 'reloadFailing'>;
+
 /** Registers the gauges for the ports that use TLS. A node without TLS has none. */
-export function addCertificateGauges(registry: Registry, ports: readonly Certificates[]): void {
+export function addCertificateGauges(registry: Registry, ports: readonly PortCertificates[]): void {
   if (ports.length === 0) return;
   new Gauge({
     name: 'fencepost_certificate_expiry_timestamp_seconds',

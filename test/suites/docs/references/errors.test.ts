@@ -27,7 +27,7 @@ function clusterErrors(): string {
   const errors = Object.entries(ERRORS);
   const rows = errors.map(([reason, { code, retryable, outcome }]) => [
     asCode(reason),
-    status[code],
+    String(status[code]),
     retryable ? 'yes' : 'no',
     outcome,
   ]);

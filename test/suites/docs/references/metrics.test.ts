@@ -3,9 +3,8 @@ import type { Registry } from 'prom-client';
 import { it, onTestFinished } from 'vitest';
 import type { NodeId } from '../../../../src/base/ids.js';
 import { loadAccess } from '../../../../src/credentials/access/node-access.js';
-import type { Certificates } from '../../../../src/credentials/tls/certificates.js';
 import { createLog } from '../../../../src/log/log.js';
-import { addCertificateGauges } from '../../../../src/monitoring/metrics/certificates.js';
+import { addCertificateGauges, type PortCertificates } from '../../../../src/monitoring/metrics/certificates.js';
 import { Monitor } from '../../../../src/monitoring/monitor.js';
 import { addConnectionMetrics } from '../../../../src/node/connection-metrics.js';
 import { Connections } from '../../../../src/node/connections.js';
@@ -51,7 +50,7 @@ async function nodeRegistry(): Promise<Registry> {
   const peers = { status: unreachable, hash: unreachable, history: unreachable, reportDivergence: unreachable };
   monitor.attach(cluster.replica(leader).context, peers, () => undefined, config);
   // These gauges are never collected, so they read no certificate.
-  addCertificateGauges(monitor.registry, [{} as Certificates]);
+  addCertificateGauges(monitor.registry, [{} as PortCertificates]);
   addConnectionMetrics(monitor.registry, connections, { requests: 0, responses: 0 });
   loadAccess(config, log).start(monitor.registry);
   // The histogram of calls has no series before its first observation.
