@@ -145,7 +145,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 0,
     remedy:
-      'After this membership change the leader could not reach a majority of the voters, so the cluster would be unavailable. Start the missing members first, or force the change.',
+      'After this membership change the leader could not reach a majority of the voters, so the cluster would be unavailable. Start the missing members first, or force the change with --force.',
   },
   MEMBER_REFUSED: {
     code: FAILED_PRECONDITION,

@@ -198,7 +198,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: revision,
     fallback: ZERO_REVISION,
     about:
-      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; on an existing cluster, this setting acknowledges the alarm that tokens are ahead of the clock',
+      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; if an existing cluster raises an alarm because its tokens are ahead of the clock, set the value that the alarm names, to acknowledge it',
     protective: true,
   },
   holdMs: {

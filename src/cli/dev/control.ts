@@ -1,4 +1,4 @@
-/** `fencepost dev --control`: a throw-away cluster that takes commands as JSON lines (docs/test-your-application.md). */
+/** `fencepost dev --control`: a throw-away cluster that takes commands as JSON lines (docs/guides/test-clusters.md). */
 import { createInterface } from 'node:readline';
 import { errorMessage } from '../../base/error-message.js';
 import type { Client, Lease } from '../../client/index.js';

@@ -56,7 +56,7 @@ export const spec: CommandSpec = {
     repeatable(
       'drop-old',
       'NAME',
-      'after --rotate, revoke the old bearer tokens of NAME; after --switch-ca, "--drop-old ca" stops trusting the old CAs',
+      'after --rotate, revoke the old bearer tokens of NAME; after --switch-ca, give "ca" as NAME to stop trusting the old CAs',
     ),
     { flag: 'backup', value: 'HOST', about: 'schedule backups on this host' },
     {
@@ -77,7 +77,7 @@ export const spec: CommandSpec = {
       flag: 'floor',
       value: 'TOKEN',
       about:
-        'with --restore, --recover or --bootstrap: make all new tokens higher than TOKEN. Even without this flag, the new tokens exceed the Unix time of this moment tomorrow, in microseconds',
+        'with --restore, --recover or --bootstrap: make all new tokens higher than TOKEN. Even without this flag, the new tokens exceed the current Unix time in microseconds plus one day',
     },
     { flag: 'move', about: 'move the whole cluster with its data to the machines in --node' },
     {
@@ -85,7 +85,7 @@ export const spec: CommandSpec = {
       about: 'give the nodes the new addresses in --node, when the machines and their data stay the same',
     },
   ],
-  notes: `Writes a folder for each node, for each client and for the operator ${ADMIN}. The cluster has TLS, access control
+  notes: `Writes a folder for each node, for each client and for an operator named ${ADMIN}. The cluster has TLS, access control
 and the dashboard turned on. The command changes only the files under --dir, and connects to no host. It prints the
 steps that you then run to apply the change.
 
