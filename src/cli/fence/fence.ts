@@ -60,7 +60,8 @@ export const spec: CommandSpec = {
       flag: 'only-columns',
       value: 'TABLE=COLUMNS',
       repeatable: true,
-      about: 'with migrate: protect only the updates that change one of these columns, such as total,status',
+      about:
+        'with migrate: an update needs a lease only if it changes one of these columns, such as total,status; inserts and deletes are protected as without this flag',
     },
     {
       flag: 'only-operations',

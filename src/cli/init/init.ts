@@ -90,7 +90,8 @@ and the dashboard turned on. The command changes only the files under --dir, and
 steps that you then run to apply the change.
 
 Run init again with the same --dir to add nodes and clients, or for a task such as --upgrade. A run that adds
-nothing and has no task renews the certificates. If you repeat the latest command, it prints its steps again.
+nothing and has no task renews the certificates. If you repeat the latest command, it prints its steps again. A repeated
+renewal, --rotate or rebuild also takes effect again, with new certificates, a new bearer token or a higher token floor.
 
 See docs/operations/deploy.md.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the directory cannot be used.',

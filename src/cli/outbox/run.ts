@@ -51,7 +51,7 @@ export const RUN_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'pause-per-domain',
     about:
-      'with run: never pause the whole queue; by default it pauses when the receiver throttles 16 different domains in a row, for example with status 429',
+      'with run: let a response such as 429 delay only the domain of its message; by default the whole queue also pauses when the receiver throttles 16 different domains in a row',
   },
   { flag: 'metrics-address', value: 'HOST:PORT', about: 'with run: serve /metrics for Prometheus (default: off)' },
   {

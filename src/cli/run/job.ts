@@ -57,7 +57,7 @@ export const JOB_OPTIONS: readonly OptionSpec[] = [
     flag: 'time-limit-ms',
     value: 'MS',
     about:
-      'stop the command after this long, with --signal and then SIGKILL, and exit with 124; the lease is released unless it has a cool-down (default: no limit)',
+      'stop the command after this long, with --signal and then SIGKILL, and exit with 124; the lease is then released, but a lease with a cool-down is left to expire (default: no limit)',
   },
 ];
 

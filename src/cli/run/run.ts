@@ -32,8 +32,8 @@ command first gets the signal that --signal names, so that it can clean up; --ki
 two signals. If an operator ends the lease, the first signal is sent as soon as the loss is detected.
 
 If this process dies, even by SIGKILL, a watchdog process stops the command with the same two signals. The watchdog
-then releases the lease, unless the lease has a cool-down. With --crash-grace, the watchdog sends SIGKILL after half
-of that time at the latest, so that the command stops before a successor starts.
+then releases the lease, or leaves it to expire if it has a cool-down. With --crash-grace, the watchdog sends SIGKILL
+after half of that time at the latest, so that the command stops before a successor starts.
 
 Ctrl-Z suspends the renewals together with the command. A command that is still suspended at the safe deadline gets
 SIGKILL.
