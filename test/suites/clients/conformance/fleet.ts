@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { POLL_TIMEOUT_MS } from '../../../../src/base/protocol-times.js';
-import { connect } from '../../../../src/client/index.js';
+import { type Client, connect } from '../../../../src/client/index.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { granted } from './adapter.js';
@@ -16,14 +16,14 @@ import { Stage, type Subject } from './stage.js';
 /** These give a pace of 2.4 s at each node, and polls of 6 s. */
 const WATCHES = 300;
 const WAITERS = 900;
+/** A client joins one queue once per commit. On a busy machine, a single queue would take minutes to fill. */
+const QUEUES = 30;
 
 /** The scenarios share one crowded cluster. Each client runs them with three endpoints, and with a single one. */
 export async function largeFleet(subjects: readonly Subject[]): Promise<void> {
   await using cluster = await ProcessCluster.started();
   await using crowd = connect({ endpoints: cluster.endpoints });
-  await crowd.acquire('crowd', HOUR);
-  for (let n = 0; n < WAITERS; n++) crowd.acquire('crowd', HOUR).catch(() => undefined);
-  await until('the waiters', async () => (await crowd.get('crowd')).queueLength === WAITERS);
+  await Promise.all(Array.from({ length: QUEUES }, (_, at) => fillQueue(crowd, `crowd/${at}`)));
   for (const { apiAddress } of cluster.nodes)
     await Promise.all(Array.from({ length: WATCHES }, () => watchAt(apiAddress)));
 
@@ -46,6 +46,13 @@ export async function largeFleet(subjects: readonly Subject[]): Promise<void> {
   } finally {
     await Promise.all(runs.map(({ stage }) => stage[Symbol.asyncDispose]()));
   }
+}
+
+async function fillQueue(crowd: Client, domain: string): Promise<void> {
+  const length = WAITERS / QUEUES;
+  await crowd.acquire(domain, HOUR);
+  for (let n = 0; n < length; n++) crowd.acquire(domain, HOUR).catch(() => undefined);
+  await until('the waiters', async () => (await crowd.get(domain)).queueLength === length, { everyMs: 250 });
 }
 
 async function inCrowd(stage: Stage, balanced: boolean): Promise<void> {
