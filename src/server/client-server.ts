@@ -79,7 +79,7 @@ export function createClientServer(
     dismissClients: (done) => {
       listener.stopAccepting();
       apiListener?.stopAccepting();
-      admission.dismissAll(done);
+      admission.dismissAll({ usesTls: tls !== undefined }, done);
     },
     close: async (graceMs) => {
       pipelines.close();

@@ -63,10 +63,10 @@ export class Admission {
   }
 
   /** Dismisses all connections within a few seconds, and then calls `done`. The ports must accept no further ones. */
-  dismissAll(done: () => void): void {
+  dismissAll({ usesTls }: { readonly usesTls: boolean }, done: () => void): void {
     const holders = [...this.#connections].filter((connection) => this.fleetPace.hasRenewed(connection));
     const others = [...this.#connections].filter((connection) => !this.fleetPace.hasRenewed(connection));
-    dismissGradually(holders, others, this.clock, done);
+    dismissGradually({ holders, others, usesTls }, this.clock, done);
   }
 
   /**

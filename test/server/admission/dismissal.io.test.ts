@@ -9,14 +9,15 @@ import { renewOf, StockStream } from '../pipeline/kit.js';
 
 afterEach(endAll);
 
-function dismissalOf(counts: { holders: number; others: number }) {
+function dismissalOf(counts: { holders: number; others: number }, usesTls = false) {
   const time = new FakeTime();
   const nowMs = (): number => time.reading.monotonicMs;
   const seen = { holders: 0, others: 0, done: 0 };
   const all = (kind: keyof typeof counts) =>
     Array.from({ length: counts[kind] }, () => ({ dismiss: () => seen[kind]++ }));
   const after = (ms: number, fire: () => void) => time.runtime.timers.set(ms, fire);
-  dismissGradually(all('holders'), all('others'), { nowMs, unixMs: nowMs, after }, () => seen.done++);
+  const clients = { holders: all('holders'), others: all('others'), usesTls };
+  dismissGradually(clients, { nowMs, unixMs: nowMs, after }, () => seen.done++);
   return { time, seen };
 }
 
@@ -26,6 +27,18 @@ it('the holders leave first, and the others follow faster', async () => {
   expect(seen).toEqual({ holders: 401, others: 0, done: 0 });
   await time.run(5_000);
   expect(seen).toEqual({ holders: 1_000, others: 2_000, done: 1 });
+});
+
+it.each([
+  { pace: 'at a quarter of the rate', holders: 200, others: 400, afterTwoSeconds: 101 },
+  { pace: 'as slowly as the time limit allows', holders: 1_000, others: 2_000, afterTwoSeconds: 201 },
+  { pace: 'no faster than without TLS', holders: 2_900, others: 0, afterTwoSeconds: 401 },
+])('with TLS, $holders holders leave $pace', async ({ holders, others, afterTwoSeconds }) => {
+  const { time, seen } = dismissalOf({ holders, others }, true);
+  await time.run(2_000);
+  expect(seen).toEqual({ holders: afterTwoSeconds, others: 0, done: 0 });
+  await time.run(13_000);
+  expect(seen).toEqual({ holders, others, done: 1 });
 });
 
 it('a stalled node neither catches up in one burst nor exceeds the time limit', async () => {

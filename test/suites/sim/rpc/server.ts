@@ -93,7 +93,7 @@ export class SimServer {
   /** Works like `ClientServer.dismissClients`. */
   dismissClients(done: () => void): void {
     this.#isAccepting = false;
-    this.#admission.dismissAll(done);
+    this.#admission.dismissAll({ usesTls: false }, done);
   }
 
   /** Ends each stream after its last result, because the node is stopping. */
