@@ -59,6 +59,16 @@ export function npm(args) {
   return process.platform === 'win32' ? ['cmd.exe', ['/d', '/c', 'npm', ...args]] : ['npm', [...args]];
 }
 
+/**
+ * Returns the program and the arguments that run `npm ci`, and that end it at once on Ctrl-C.
+ * @param {readonly string[]} flags
+ * @returns {[string, string[]]}
+ */
+function cleanInstall(flags) {
+  const command = npm(['ci', '--no-audit', '--no-fund', ...flags]).flat();
+  return [process.execPath, [join(root, 'scripts/interruptible.js'), ...command]];
+}
+
 /** Exits with a message if Node is too old to run Fencepost. */
 export function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
@@ -95,13 +105,10 @@ export function installSiteTools() {
 function installLocked(...flags) {
   step(
     'npm ci',
-    ...npm([
-      'ci',
+    ...cleanInstall([
       ...flags,
       // No package needs its install script, so no C++ compiler is needed. It also keeps `postprepare` from building.
       '--ignore-scripts',
-      '--no-audit',
-      '--no-fund',
       // The calling npm command exports its settings as environment variables. These two must not apply here.
       '--include=dev',
       '--dry-run=false',
@@ -122,7 +129,7 @@ export function installServers() {
   const nodedir = existsSync(join(prefix, 'include/node/node.h')) ? { npm_config_nodedir: prefix } : {};
   // An optimised SQLite build takes minutes, and its tests are disk-bound anyway.
   const quickly = { CFLAGS: '-O0', CXXFLAGS: '-O0' };
-  const { status } = spawnSync(...npm(['ci', '--no-audit', '--no-fund']), {
+  const { status } = spawnSync(...cleanInstall([]), {
     cwd: join(root, SERVERS),
     stdio: 'inherit',
     env: { ...nodedir, ...quickly, ...process.env },
