@@ -108,6 +108,8 @@ def test_endpoint_spellings(endpoints, addresses, secure):
         ({"call_timeout": 0}, "call_timeout"),
         ({"tls": True}, "must be a fencepost.Tls"),
         ({"tls": fencepost.Tls(ca_file=__file__)}, "must hold PEM certificates"),
+        ({"tls": fencepost.Tls(ca_file="missing.pem")}, "Cannot read the CA file 'missing.pem'"),
+        ({"tls": fencepost.Tls(cert_file="missing.pem", key_file=__file__)}, "Cannot read the certificate file"),
         ({"tls": fencepost.Tls(cert_file=__file__)}, "both a certificate file and a key file"),
         ({"tls": fencepost.Tls(cert_file=__file__, key_file=__file__)}, "certificate and its key"),
         ({"bearer_token": "secret"}, "starts with fpbt_"),

@@ -234,8 +234,9 @@ class OpenTransactionError(FencepostError):
         super().__init__(
             "This call needs its own transaction, but the connection is in a transaction block or may have uncommitted "
             "writes or locks. Commit or roll back first, or remove the outer block, and take locks inside fenced. "
-            "One fenced takes several leases as a list. In a transaction that a framework owns, as with Django's "
-            "ATOMIC_REQUESTS, call fence. In a test that rolls back, use fencepost.testing.savepoints."
+            "To write under several leases, pass them to one call of fenced as a list. "
+            "In a transaction that a framework owns, as with Django's ATOMIC_REQUESTS, call fence. "
+            "In a test that rolls back, use fencepost.testing.savepoints."
         )
 
 

@@ -181,11 +181,17 @@ def _validate_tls(tls: object) -> None:
     try:
         if tls.ca_file is not None:
             context.load_verify_locations(tls.ca_file)
+    except (FileNotFoundError, PermissionError) as error:
+        raise InvalidOptionsError(f"Cannot read the CA file '{tls.ca_file}': {error.strerror}.") from None
     except (OSError, TypeError) as error:
         raise InvalidOptionsError(f"The CA file '{tls.ca_file}' must hold PEM certificates: {error}") from None
     try:
         if tls.cert_file is not None:
             context.load_cert_chain(tls.cert_file, tls.key_file, password="")
+    except (FileNotFoundError, PermissionError) as error:
+        raise InvalidOptionsError(
+            f"Cannot read the certificate file '{tls.cert_file}' or the key file '{tls.key_file}': {error.strerror}."
+        ) from None
     except (OSError, TypeError) as error:
         raise InvalidOptionsError(
             f"The files '{tls.cert_file}' and '{tls.key_file}' must hold a PEM certificate and its key, "
