@@ -17,8 +17,8 @@ export interface Subject extends Omit<GuardSubject, 'create'> {
   create(call: Call): Promise<GuardedStore>;
 }
 
-/** Only a hung case reaches this limit. */
-const LIMIT_MS = 180_000;
+/** Only a hung case reaches this limit. On a busy machine, the full race on DynamoDB Local takes about three minutes. */
+const LIMIT_MS = IN_GATE ? 180_000 : 600_000;
 /** The gate shortens the race of two holders, which takes most of a suite's time. */
 const GATE_ROUNDS = 50;
 
