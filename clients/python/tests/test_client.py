@@ -144,6 +144,32 @@ def test_elect_ends_with_an_error_under_a_held_lease(client, domain):
         client.elect(domain, lead)
 
 
+class RecordingEvent(threading.Event):
+    def __init__(self):
+        super().__init__()
+        self.readers = []
+
+    def is_set(self):
+        self.readers.append(threading.current_thread().name)
+        return super().is_set()
+
+
+@pytest.mark.parametrize("call", ["acquire", "group"])
+def test_a_waiting_thread_sleeps_until_its_abort(other, domain, pool, call):
+    other.acquire(domain)
+    abort = RecordingEvent()
+    # With this timeout, the caller's own check for a stalled client comes too late to notice the abort.
+    with fencepost.Client(ENDPOINTS, call_timeout=5 * LIMIT) as client:
+        if call == "acquire":
+            waiting = pool.submit(client.acquire, domain, wait=600, abort=abort)
+        else:
+            waiting = pool.submit(client.group, f"{domain}/group", lambda *each: each[2].wait(), shards=1, abort=abort)
+        until(lambda: abort.readers[-5:] == ["fencepost"] * 5)
+        abort.set()
+        error = waiting.exception(LIMIT)
+    assert isinstance(error, fencepost.AbortedError) if call == "acquire" else error is None
+
+
 def test_abort_ends_a_campaign(client, other, domain, pool):
     other.acquire(domain)
     abort = threading.Event()

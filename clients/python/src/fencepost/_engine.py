@@ -13,9 +13,10 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from typing import Any, Generic, TypeVar
 
 from . import _clock, _times
+from ._aborts import POLL_INTERVAL, Abort, AbortWatcher, caller_must_poll
 from ._acquire import Acquisition
 from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
-from ._gevent import native, under_gevent
+from ._gevent import native
 from ._grpc.tls import public_roots
 from ._holding import Holding
 from ._lifeline import Lifeline
@@ -32,10 +33,7 @@ from .v1 import lease_pb2 as pb
 
 T = TypeVar("T")
 
-# The main thread and a caller with an abort event wake this often, in seconds. A signal may reach another thread, and
-# an event has no callbacks.
-_POLL_INTERVAL = 0.1
-# Any other caller wakes only to notice a stall, this many times within its limit. Thousands may wait.
+# A caller that need not poll wakes only to notice a stall, this many times within its limit. Thousands may wait.
 _STALL_CHECKS = 4
 
 
@@ -47,6 +45,7 @@ class Job(Generic[T]):
         self.undo = undo
         self.task: asyncio.Future[T] | None = None
         self.done = Latch()
+        self.abort: Abort | None = None
 
     def result(self) -> T:
         if self.task is None or self.task.cancelled():
@@ -76,6 +75,7 @@ class Engine:
         """Counts the releases and withdrawals that the cluster has confirmed."""
         self._renewer = Renewer(self.transport, self.spawn)
         self._lifeline = Lifeline(self.transport, self._renewer)
+        self._aborts = AbortWatcher()
         self._loop = Loop(Poller())
         self._lock = native("_thread", "RLock")()
         self._pid = os.getpid()
@@ -98,13 +98,17 @@ class Engine:
         """Blocks until the job ends. `abort`, or an interrupt such as Ctrl-C, abandons it."""
         if abort is not None and abort.is_set():
             raise AbortedError
+        woken = Latch()
+        job.done.listen(woken.set)
+        step = self.prepare_wait(job, abort, woken.set)
         try:
             self.post(self.start, job)
-            for duration in self.while_running(self.thread_step(abort)):
-                done = job.done.wait(duration)
-                if abort is not None and abort.is_set():
+            for duration in self.while_running(step):
+                # The program may have cleared the event again since the watcher saw it.
+                was_aborted = woken.wait(duration) and not job.done.is_set
+                if was_aborted or (abort is not None and abort.is_set()):
                     raise AbortedError
-                if done:
+                if job.done.is_set:
                     break
         except BaseException:
             self._abandon(job)
@@ -212,10 +216,13 @@ class Engine:
         """Returns how many seconds a waiting task may sleep."""
         return self._stall_limit() / _STALL_CHECKS
 
-    def thread_step(self, abort: threading.Event | None) -> float:
-        """Returns how many seconds the calling thread may sleep."""
-        handles_signals = under_gevent() or threading.get_ident() == threading.main_thread().ident
-        return _POLL_INTERVAL if handles_signals or abort is not None else self.task_step()
+    def prepare_wait(self, job: Job[T], abort: threading.Event | None, wake: Callable[[], object]) -> float:
+        """Returns how many seconds the calling thread may sleep. If that is long, `wake` reports an abort sooner."""
+        if caller_must_poll(abort):
+            return POLL_INTERVAL
+        if abort is not None:
+            job.abort = Abort(abort, wake)
+        return self.task_step()
 
     def while_running(self, interval: float) -> Iterator[float]:
         """Yields the steps of a wait. It counts steps instead of time, so a pause of the whole process is no stall."""
@@ -359,6 +366,8 @@ class Engine:
         job.task = asyncio.ensure_future(job.work(), loop=self._loop)
         self._tasks.add(job.task)
         job.task.add_done_callback(report)
+        if job.abort is not None:
+            self._aborts.watch(job.task, job.abort)
 
     def _abandon(self, job: Job[T]) -> None:
         def abandon() -> None:

@@ -74,7 +74,7 @@ class ThreadRunner(_Runner[threading.Event]):
     def run(self, abort: threading.Event | None) -> None:
         self.abort = abort
         self.leaving = abort is not None and abort.is_set()
-        step = self.engine.thread_step(abort)
+        step = self.engine.prepare_wait(self._job, abort, lambda: self._woken.set())
         try:
             for duration in self._waits(step):
                 self._woken.wait(duration)
