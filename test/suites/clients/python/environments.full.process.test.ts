@@ -11,7 +11,7 @@ import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './en
 import { MAIN_SUITE, PASSED, pytest, TIMEOUT_MS } from './pytest.js';
 import { serversMissing } from './servers.js';
 
-const GUARD_TESTS = ['sql', 'fenced', 'entities', 'open_transactions', 'redis'];
+const GUARD_TESTS = ['sql', 'fenced', 'entities', 'open_transactions', 'switchover', 'redis'];
 const TRACED = ['-p', 'tests.tracing'];
 
 function pythonOf(version: 'OLDEST' | 'NEWEST', context: TestContext): string {
