@@ -48,7 +48,7 @@ export function systemdHosts(path: Path, stamp: string): Hosts {
   return {
     update: (nodes, starts) =>
       step(
-        'Give the running nodes their new files. No restart is needed:',
+        'Give the running nodes their new files. Restart a node only if its installer says so:',
         nodes.map((node) => install(path, node, { words: starts ? [] : ['--no-start'] })),
       ),
     start: (nodes) =>
