@@ -13,6 +13,7 @@ import type { Source } from './page.js';
 import { Recorder } from './recorder.js';
 import { HistoryStore } from './store.js';
 import { readStretch } from './stretch.js';
+import { WitnessedAdvances } from './witnessed-advances.js';
 
 const FLUSH_MS = 1_000;
 /** A slow disk, or the pruning after a lowered bound, must not hold up a shutdown. */
@@ -30,6 +31,9 @@ export class LocalHistory {
   readonly #store: HistoryStore;
   /** Undefined if history is turned off. */
   readonly #recorder: Recorder | undefined;
+  /** Defined only if history is turned off. */
+  readonly #advances: WitnessedAdvances | undefined;
+
   #lastUse: Promise<unknown> = Promise.resolve();
   #flushing: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -47,7 +51,11 @@ export class LocalHistory {
         error,
       });
     });
-    if (historyBytes === 0) return;
+    if (historyBytes === 0) {
+      this.#advances = new WitnessedAdvances(context);
+      return;
+    }
+
     this.#recorder = new Recorder(context);
     this.#flushSoon();
     this.#timer = setInterval(this.#flushSoon.bind(this), FLUSH_MS).unref();
@@ -76,6 +84,7 @@ export class LocalHistory {
 
   /** Records the entry that was just applied. */
   applied(index: number, applied: Applied, command: Command | undefined): void {
+    this.#advances?.add(index, command);
     if (this.#recorder === undefined) return;
     this.#recorder.add(index, applied, command);
     if (this.#recorder.waiting.length > 0 && this.#problem === undefined) this.#flushSoon();
@@ -84,9 +93,11 @@ export class LocalHistory {
   /** Notes a message from the leader of `term`. */
   heardLeader(term: number): void {
     this.#recorder?.witness.heardLeader(term);
+    this.#advances?.witness.heardLeader(term);
   }
 
-  readonly read: Source = (call, from, stopRevision) =>
+  readonly read: Source = async (call, from, stopRevision) =>
+    this.#advances?.stretchAt(from, stopRevision) ??
     this.#inTurn(() => readStretch(this.#store, this.#recorder?.unstored() ?? [], call, from, stopRevision));
 
   /** Stores what is left, and stops. It never rejects. */

@@ -134,7 +134,7 @@ export function bootstrapRevision({ numbering, stateDigest }: Genesis): number {
 }
 
 /** Returns the wall clock time in an entry, or 0. */
-function loggedTime(command: Command | undefined): number {
+export function loggedTime(command: Command | undefined): number {
   if (command?.type === 'advance') return Math.floor(command.to / 1_000);
   return command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
 }

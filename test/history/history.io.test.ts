@@ -321,6 +321,26 @@ it('reports no outage if a peer was running before the election, even one that h
   expect(await member.ask({}, [peer.elect().local.read])).toMatchObject({ names: 'a', gaps: [] });
 });
 
+it.each([
+  ['no outage', 'ran through', true, []],
+  ['an outage', 'heard no leader before', false, [{ reason: 'outage' }]],
+])('reports %s if a member without history %s the election', async (_, __, wasRunning, gaps) => {
+  const off = untilTheCopy(new Member(0));
+  if (wasRunning) off.local.heardLeader(off.context.appliedTerm);
+  off.elect().cycle('b');
+  const keeper = untilTheCopy(new Member()).elect().cycle('b');
+  expect(await off.ask({}, [keeper.local.read])).toMatchObject({ names: 'b a', gaps });
+  expect(await keeper.ask({}, [off.local.read])).toMatchObject({ names: 'b a', gaps });
+});
+
+it('hides no tenure that a member without history skipped through a snapshot before an election', async () => {
+  const off = untilTheCopy(new Member(0));
+  off.local.heardLeader(off.context.appliedTerm);
+  off.miss('b').elect();
+  const keeper = untilTheCopy(new Member()).cycle('b').elect();
+  expect(await off.ask({}, [keeper.local.read])).toMatchObject({ names: 'b a' });
+});
+
 it('leaves an emptied data directory empty', async () => {
   const member = new Member().cycle('a');
   rmSync(join(member.dataDir, 'IDENTITY'));

@@ -21,8 +21,7 @@ it('serves a tenure on both ports from a restarted peer, and admits when it is a
   await cluster.kill(keeper, lost);
   await until('both gaps', async () => (await reasons({ domain })) === 'behind,unreachable');
   cluster.start(keeper);
-  // The only member that kept running records nothing, so nobody can rule out a rollback.
-  await until('the history of the peer', async () => /^(outage)?$/.test(await reasons({ domain })));
+  await until('a complete history', async () => (await reasons({ domain })) === '');
 
   const command = fencepost(['history', '--token', String(token), '--endpoints', asked.clientAddress]);
   await command.success();
