@@ -38,14 +38,11 @@ final class Tls {
   private static final int OCTET_STRING = 0x04;
   private static final int SEQUENCE = 0x30;
 
-  private interface Reader<T> {
-    T read() throws IOException, GeneralSecurityException;
-  }
-
   private Tls() {}
 
   static Supplier<KeyManager[]> pemKeys(Path certFile, Path keyFile) {
-    return explained("The TLS files " + List.of(certFile, keyFile) + " must be PEM: a certificate and its key.", () -> {
+    String rule = "The TLS files " + List.of(certFile, keyFile) + " must be PEM: a certificate and its key.";
+    return new TlsFiles<>(List.of(certFile, keyFile), rule, () -> {
       var chain = certificates(certFile);
       var store = emptyStore();
       store.setKeyEntry("client", privateKey(keyFile, chain[0].getPublicKey()), new char[0], chain);
@@ -54,7 +51,8 @@ final class Tls {
   }
 
   static Supplier<TrustManager[]> pemTrust(Path caFile) {
-    return explained("The TLS files must be PEM, with the CAs in \"" + caFile + "\".", () -> {
+    String rule = "The TLS files must be PEM, with the CAs in \"" + caFile + "\".";
+    return new TlsFiles<>(List.of(caFile), rule, () -> {
       var store = emptyStore();
       for (var certificate : certificates(caFile)) store.setCertificateEntry("ca-" + store.size(), certificate);
       return trustManagers(store);
@@ -62,7 +60,8 @@ final class Tls {
   }
 
   static Supplier<KeyManager[]> storedKeys(Path file, char[] password) {
-    return explained("The key store " + file + " must be PKCS #12 or JKS, and the password must open its key.", () -> {
+    String rule = "The key store " + file + " must be PKCS #12 or JKS, and the password must open its key.";
+    return new TlsFiles<>(List.of(file), rule, () -> {
       var store = KeyStore.getInstance(file.toFile(), password);
       for (String alias : Collections.list(store.aliases())) {
         if (store.getCertificateChain(alias) != null) return keyManagers(store, password);
@@ -72,24 +71,14 @@ final class Tls {
   }
 
   static Supplier<TrustManager[]> storedTrust(Path file, char[] password) {
-    return explained("The trust store " + file + " must be PKCS #12 or JKS, and the password must open it.", () -> {
+    String rule = "The trust store " + file + " must be PKCS #12 or JKS, and the password must open it.";
+    return new TlsFiles<>(List.of(file), rule, () -> {
       var store = KeyStore.getInstance(file.toFile(), password);
       for (String alias : Collections.list(store.aliases())) {
         if (store.getCertificate(alias) != null) return trustManagers(store);
       }
       throw new IllegalArgumentException("It has no trusted certificate. Add the CA with `keytool -importcert`.");
     });
-  }
-
-  private static <T> Supplier<T> explained(String rule, Reader<T> reader) {
-    return () -> {
-      try {
-        return reader.read();
-      } catch (IOException | GeneralSecurityException | RuntimeException error) {
-        String problem = error instanceof IllegalArgumentException ? error.getMessage() : error.toString();
-        throw new IllegalArgumentException(rule + " " + problem, error);
-      }
-    };
   }
 
   private static KeyStore emptyStore() throws IOException, GeneralSecurityException {

@@ -3,6 +3,9 @@ package dev.fencepost;
 import static dev.fencepost.Support.assertFails;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
+import static org.junit.jupiter.api.Assertions.assertSame;
+
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.fencepost.shaded.io.grpc.TlsServerCredentials;
@@ -152,6 +155,18 @@ final class TlsTest {
       Files.writeString(cas, Files.readString(file("ca.crt")));
       assertTrue(client.acquire("a").isHeld());
     }
+  }
+
+    @Test
+  void onlyChangedFilesAreParsedAgain() throws Exception {
+    var key = Files.copy(file("pkcs8.key"), file("replaced.key"));
+    var keys = Tls.pemKeys(file("sec1.crt"), key);
+    var first = keys.get();
+    assertSame(first, keys.get());
+    Files.writeString(key, "half written");
+    assertInvalid("no PRIVATE KEY block", keys::get);
+    Files.writeString(key, Files.readString(file("sec1.key")));
+    assertNotSame(first, keys.get());
   }
 
   @Test
