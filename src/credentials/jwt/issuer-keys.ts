@@ -81,6 +81,16 @@ export class IssuerKeys {
       });
   }
 
+  /** Whether a read is in progress that is likely to succeed. */
+  get isReading(): boolean {
+    return this.#reading !== undefined && this.problem === undefined;
+  }
+
+  /** Waits for the read in progress. Returns whether it has ended. */
+  async awaitRead(): Promise<boolean> {
+    return this.#reading === undefined || endsWithin(PATIENCE_MS, this.#reading);
+  }
+
   /**
    * Waits for a read that starts after this call, because a token has an unknown key. Anyone can send such a token, so
    * these reads are spaced and shared. While the source fails, a caller does not wait for a turn. Returns whether

@@ -88,12 +88,27 @@ export class Issuers implements JwtVerifier {
     if (!(first instanceof IssuerKeys)) return first;
     if (this.#awaitingKeys >= MAX_AWAITING_KEYS) return BUSY;
     this.#awaitingKeys++;
-    const wasRead = await first.demand();
-    this.#awaitingKeys--;
-    const second = await this.#inTurn(token, hash, from);
-    if (!(second instanceof IssuerKeys)) return second;
-    const isCurrent = wasRead && second === first && second.problem === undefined && second.keys.length > 0;
-    return isCurrent ? unsigned(second.issuer) : withoutKeys(second.issuer);
+    try {
+      return await this.#verifyAfterRead(first, () => this.#inTurn(token, hash, from));
+    } finally {
+      this.#awaitingKeys--;
+    }
+  }
+
+  async #verifyAfterRead(trusted: IssuerKeys, attempt: () => Promise<Verdict | IssuerKeys>): Promise<Verdict> {
+    // The read in progress usually brings the key. The next one may be seconds away, which a renewal cannot spare.
+    if (trusted.isReading) {
+      const hasEnded = await trusted.awaitRead();
+      const early = await attempt();
+      if (!(early instanceof IssuerKeys)) return early;
+      if (!hasEnded) return withoutKeys(early.issuer);
+    }
+    // Only a read that began after the call can prove that the issuer lacks the key.
+    const wasRead = await trusted.demand();
+    const last = await attempt();
+    if (!(last instanceof IssuerKeys)) return last;
+    const isCurrent = wasRead && last === trusted && last.problem === undefined && last.keys.length > 0;
+    return isCurrent ? unsigned(last.issuer) : withoutKeys(last.issuer);
   }
 
   /** Signatures are checked one at a time, because they share a few threads with the writes to the disk. */

@@ -271,6 +271,13 @@ describe('keys from an address', () => {
     expect(await ask(fresh)).toBe('allowed');
   });
 
+  it('serve a call that arrived while they were being fetched, without another fetch', async () => {
+    const source = await serve();
+    const { ask } = open([source.entry]);
+    expect(await ask(TOKEN)).toBe('allowed');
+    expect(source.paths).toHaveLength(1);
+  });
+
   it('are not fetched for each unknown id during an outage, and clients may retry', async () => {
     const source = await serve();
     const { ask } = open([source.entry]);
