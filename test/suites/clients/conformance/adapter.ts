@@ -103,7 +103,9 @@ export class Adapter extends Child {
     await until('a renewal', async () => {
       const askedAt = performance.now();
       const { remainingMs = 0 } = await this.check(lease);
-      expect(remainingMs, 'the client must keep its lease').toBeGreaterThan(0);
+      // Some scenarios run all clients at once, so the message must identify this one.
+      const evidence = `${this.process.spawnfile} printed: ${this.stderr.slice(-2_000)}`;
+      expect(remainingMs, `the client must keep its lease (${evidence})`).toBeGreaterThan(0);
       checked?.(remainingMs);
       return askedAt + remainingMs > beyond;
     });

@@ -12,7 +12,8 @@ import { Adapter } from './adapter.js';
 import { longCalls } from './long-calls.js';
 import type { Subject } from './stage.js';
 
-const TTL_MS = 9_000;
+/** A node may hold a renewal for six seconds while it reads the issuer's keys. The lease must outlast that. */
+const TTL_MS = 18_000;
 /** The shortest lifetime that the API server grants. */
 const LIFETIME_SECONDS = 600;
 const PRINCIPAL = 'jwt:k8s:system:serviceaccount:default:default';
