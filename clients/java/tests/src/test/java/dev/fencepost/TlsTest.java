@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertSame;
-
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.fencepost.shaded.io.grpc.TlsServerCredentials;
@@ -157,7 +156,7 @@ final class TlsTest {
     }
   }
 
-    @Test
+  @Test
   void onlyChangedFilesAreParsedAgain() throws Exception {
     var key = Files.copy(file("pkcs8.key"), file("replaced.key"));
     var keys = Tls.pemKeys(file("sec1.crt"), key);
