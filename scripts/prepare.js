@@ -13,7 +13,8 @@ export const root = fileURLToPath(new URL('..', import.meta.url));
 /** npm writes this file last, so it marks a complete installation. */
 const INSTALLED = 'node_modules/.package-lock.json';
 
-const COMPILER = 'node_modules/typescript/bin/tsc';
+/** TypeScript 7. The package `typescript` is version 6, which stays for the tools and tests that use its API. */
+const COMPILER = 'node_modules/@typescript/native/bin/tsc';
 const COMMAND = 'dist/cli/main.js';
 
 /** The build info files of the projects in `src`. The compiler writes each one after the project's output. */

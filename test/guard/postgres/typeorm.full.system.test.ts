@@ -53,7 +53,7 @@ async function build({ home }: UserProject): Promise<void> {
     await writeFile(join(home, code.slice('// '.length, code.indexOf('\n'))), code);
   const env = { ...ENVIRONMENT, PATH: `${dirname(await executableIn(home))}:${process.env['PATH']}` };
   await execute('sh', ['-ec', blocksIn(RECIPE, 'sh').join('')], { cwd: home, env });
-  await execute(join(ROOT, 'node_modules/.bin/tsc'), [], { cwd: home });
+  await execute(join(ROOT, 'node_modules/typescript/bin/tsc'), [], { cwd: home });
 }
 
 it(

@@ -52,7 +52,7 @@ it('has complete types in both forms', { timeout: 300_000 }, async () => {
   for (const file of files) writeFileSync(join(project.home, file), code);
   // --skipLibCheck would hide a missing declaration file.
   const flags = '--noEmit --strict --module node16 --lib es2023 --types node --skipDefaultLibCheck'.split(' ');
-  expect(await output(join(ROOT, 'node_modules/.bin/tsc'), ...flags, ...files)).toBe('');
+  expect(await output(join(ROOT, 'node_modules/typescript/bin/tsc'), ...flags, ...files)).toBe('');
 });
 
 describe('beside the package fencepost', () => {
