@@ -74,7 +74,7 @@ module.exports = {
     only('grpc-internals', '^src/grpc-internals/', '^src/(grpc-internals|base)/', 'Both clients and nodes load it.'),
     {
       name: 'private-files-of-grpc-js',
-      comment: 'Any patch of grpc-js may change them. eslint.config.js covers the private parts of its main export.',
+      comment: 'Any patch of grpc-js may change them. A lint rule covers the private parts of its main export.',
       severity: 'error',
       from: { path: '^src/(?!grpc-internals/)' },
       to: { path: 'node_modules/@grpc/grpc-js/(?!build/src/index[.])' },

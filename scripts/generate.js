@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { format, resolveConfig } from 'prettier';
+import { format } from 'oxfmt';
 import { publicDescriptors, reflectionIndex, releasedSymbols } from './generate/descriptors.js';
 import { goMessages } from './generate/go.js';
 import { guardFiles, mysqlProtectFile } from './generate/guards.js';
@@ -20,6 +20,8 @@ import { timeFiles } from './generate/times.js';
 import { root } from './prepare.js';
 
 const { check } = parseArgs({ options: { check: { type: 'boolean', default: false } } }).values;
+/** @type {import('oxfmt').FormatConfig} */
+const style = JSON.parse(readFileSync(join(root, '.oxfmtrc.json'), 'utf8'));
 const api = load('fencepost/v1', 'fencepost');
 const internal = load('fencepost/internal', 'fencepost');
 const descriptors = publicDescriptors();
@@ -68,5 +70,8 @@ async function update(name, content) {
  */
 async function sourceFile(filepath, code) {
   const text = `// Generated from the .proto files by \`npm run generate\`. Do not edit.\n${code}`;
-  return Buffer.from(await format(text, { ...(await resolveConfig(filepath)), filepath }));
+  const formatted = await format(filepath, text, style);
+  const [error] = formatted.errors;
+  if (error !== undefined) throw new Error(`The code generated for ${filepath} is invalid: ${error.message}`);
+  return Buffer.from(formatted.code);
 }

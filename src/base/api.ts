@@ -259,7 +259,8 @@ export interface NotGranted {
 }
 /** The result for one lease of a Renew or a Verify. */
 export type LeaseState =
-  { readonly type: 'live'; readonly ttlMs: number } | { readonly type: 'ended'; readonly ended: EndedView };
+  | { readonly type: 'live'; readonly ttlMs: number }
+  | { readonly type: 'ended'; readonly ended: EndedView };
 /** The response to a Renew: one result for each lease, in the order of the request. */
 export interface RenewAnswer {
   readonly type: 'renew';

@@ -7,7 +7,7 @@
  *
  * Released clients and nodes keep their values, so a new value must also satisfy the assertions with the old ones.
  */
-/* eslint-disable @typescript-eslint/no-unnecessary-condition -- The assertions exist for the day that a value changes. */
+/* oxlint-disable typescript/no-unnecessary-condition -- The assertions exist for the day that a value changes. */
 import { assert } from './assert.js';
 import { MIN_CRASH_GRACE_MS } from './lifeline.js';
 import { POLL_SHARE } from './limits.js';

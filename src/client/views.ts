@@ -40,7 +40,8 @@ export interface EndInfo {
 
 /** Whether a token is current, with the lease's TTL in milliseconds if it is, and how the lease ended if it is not. */
 export type TokenState =
-  { readonly current: true; readonly ttlMs: number } | { readonly current: false; readonly ended: EndInfo };
+  | { readonly current: true; readonly ttlMs: number }
+  | { readonly current: false; readonly ended: EndInfo };
 
 /** The state of a domain, a semaphore or one of its slots. */
 export interface DomainSummary {

@@ -111,5 +111,6 @@ export async function run(
 async function* nothingObserved(): AsyncGenerator<Observation> {
   await Promise.resolve();
   throw errorWith('UNREACHABLE', 'nobody there');
+  // oxlint-disable-next-line no-unreachable -- Another rule requires a yield in every generator.
   yield { revision: 0n, changes: [] };
 }

@@ -23,7 +23,7 @@ function cpuMs(): number {
 if (existsSync(STAT)) {
   const before = cpuMs();
   // The cleanup of the first hook runs last, after the file has ended its processes.
-  // eslint-disable-next-line no-empty-pattern -- Vitest requires a pattern as the first parameter.
+  // oxlint-disable-next-line no-empty-pattern -- Vitest requires a pattern as the first parameter.
   beforeAll(({}, file) => () => {
     file.meta.cpuMs = cpuMs() - before;
   });

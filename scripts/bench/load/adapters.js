@@ -12,7 +12,8 @@ import { orSkip } from '../systems/index.js';
  * @returns {Promise<Program[]>}
  */
 export async function buildPrograms(systems, built) {
-  const keep = (/** @type {any} */ result) => (built.push(result), result);
+  const keep = (/** @type {any} */ result) =>
+    (built.push(result), result);
   const builders = {
     fencepost: async () => [
       process.execPath,

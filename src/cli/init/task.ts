@@ -26,7 +26,8 @@ export type Rebuild = { readonly floor: number; readonly freezeMs: number } & (
 );
 
 export type Task =
-  Rebuild | { readonly type: (typeof MOVES)[number] | 'upgrade' | 'rotate-ca' | 'switch-ca' | 'drop-old ca' };
+  | Rebuild
+  | { readonly type: (typeof MOVES)[number] | 'upgrade' | 'rotate-ca' | 'switch-ca' | 'drop-old ca' };
 
 /** The directory of an earlier run. */
 export interface Directory {

@@ -83,6 +83,7 @@ async function runUntilReturn(
     if (endMs - startMs >= MAX_SHARD_BACKOFF_MS) backoffMs = SHARD_BACKOFF_MS;
     if (!stop.aborted) failures.set(shard, { startMs, untilMs: endMs + backoffMs + SHARD_RECOVERY_MS });
     await pause(runtime.timers, backoffMs * (0.5 + runtime.random() / 2), stop);
+    // oxlint-disable-next-line no-useless-assignment -- The next round of the loop reads it.
     backoffMs = Math.min(2 * backoffMs, MAX_SHARD_BACKOFF_MS);
   } while (lease.state !== 'released' && !stop.aborted);
 }

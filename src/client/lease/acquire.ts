@@ -61,7 +61,9 @@ export interface Acquisition {
 
 /** The result of one request id. `again` means that this id can no longer be granted, so a new id is needed. */
 type Attempt =
-  Granted | NotGranted | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
+  | Granted
+  | NotGranted
+  | { readonly type: 'again'; readonly error: FencepostError; readonly seen: Revision };
 
 /** Requests a lease, and waits in the queue for up to `settings.waitMs`. Throws {@link FencepostError}. */
 export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Promise<Granted | NotGranted> {

@@ -26,7 +26,8 @@ const RULES: FileRules = { contents: 'the form {"principals": []}', repeatedKeys
 
 /** A policy with the likely mistakes in its file, or the problems of an invalid file. */
 export type ParsedPolicy =
-  { readonly policy: Policy; readonly warnings: readonly string[] } | { readonly problems: readonly string[] };
+  | { readonly policy: Policy; readonly warnings: readonly string[] }
+  | { readonly problems: readonly string[] };
 
 /** Records a finding about the value at `path`. */
 type Report = (path: readonly PropertyKey[], message: string) => void;

@@ -15,7 +15,8 @@ export const AFTER_OPEN: Rules = { reached: ({ token }) => token };
 
 /** The outcome of `open`: a handle whose `run` is `R`, or any outcome of `O` other than `applied`. */
 type Opened<R, O> =
-  Applied<{ readonly domain: string; readonly token: bigint; readonly run: R }> | Exclude<O, Applied<unknown>>;
+  | Applied<{ readonly domain: string; readonly token: bigint; readonly run: R }>
+  | Exclude<O, Applied<unknown>>;
 
 /**
  * Raises the fence by running empty work, and returns the handle. `bind` returns the guard's `run` for one lease. It

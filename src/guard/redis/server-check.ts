@@ -5,7 +5,8 @@
  * (node-redis).
  */
 export type RedisServer =
-  { call(command: string, args: string[]): Promise<unknown> } | { sendCommand(args: string[]): Promise<unknown> };
+  | { call(command: string, args: string[]): Promise<unknown> }
+  | { sendCommand(args: string[]): Promise<unknown> };
 
 /** A problem with the configuration of a server. */
 export interface ServerProblem {

@@ -8,7 +8,8 @@ import type { CallId, Principal } from '../types.js';
 
 /** The node that accepted a call from its client, and the call's id there. */
 type Origin =
-  { readonly type: 'own'; readonly id: CallId } | { readonly type: 'peer'; readonly node: NodeId; readonly id: CallId };
+  | { readonly type: 'own'; readonly id: CallId }
+  | { readonly type: 'peer'; readonly node: NodeId; readonly id: CallId };
 
 /** A call that this node handles as leader. It exists until the call is completed or the node steps down. */
 export interface LeaderRequest {

@@ -164,6 +164,7 @@ describe('a repeated command', () => {
     ['--rotate-ca;--switch-ca;--drop-old ca', 'drop the old CAs'],
   ])('prints the same task and changes no folder: %s', async (commands, title) => {
     const { init, read, path } = await deployed();
+    // oxlint-disable-next-line no-useless-assignment -- The compiler cannot know that the loop runs.
     let [flags, first] = ['', ''];
     for (flags of commands.split(';')) first = (await init(flags)).out;
     expect(first.split('\n')[0]).toContain(title);

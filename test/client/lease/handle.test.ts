@@ -22,7 +22,7 @@ describe('a lease handle', () => {
 
   test('can be destructured', async () => {
     const { net, lease } = await setUp();
-    // eslint-disable-next-line @typescript-eslint/unbound-method -- The test is about unbound methods.
+    // oxlint-disable-next-line typescript/unbound-method -- The test is about unbound methods.
     const { release, isHeld, leftMs, signal } = lease;
     expect([isHeld(), leftMs() > 0, signal.aborted]).toEqual([true, true, false]);
     await release();

@@ -13,7 +13,9 @@ export function step(): Promise<void> {
 }
 
 export type Verdict =
-  { readonly status: 'admitted'; readonly earlierIncarnation: string | undefined } | Stale | Rejected;
+  | { readonly status: 'admitted'; readonly earlierIncarnation: string | undefined }
+  | Stale
+  | Rejected;
 
 export type Result = Exclude<Outcome<undefined>, { status: 'missing' | 'retry' }>;
 

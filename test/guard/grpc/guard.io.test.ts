@@ -190,7 +190,7 @@ describe('a service', () => {
     fences = () => undefined;
     handle = () => Promise.reject(Object.assign(new Error('full'), { code: status.RESOURCE_EXHAUSTED }));
     await expect(caller.call(LEASE, '/?domain=a')).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- JavaScript can throw any value
+    // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- JavaScript can throw any value
     handle = () => Promise.reject('no error');
     await expect(caller.call(LEASE, '/?domain=a')).rejects.toMatchObject(unknown('no error'));
   });

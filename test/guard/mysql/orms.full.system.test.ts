@@ -102,7 +102,9 @@ export const raw = (tx: Tx, text: string) => ${raw};\n`;
 );
 
 type Report =
-  { type: 'ready' } | { type: 'inside' } | { type: 'done'; status: string; stale?: boolean; message?: string };
+  | { type: 'ready' }
+  | { type: 'inside' }
+  | { type: 'done'; status: string; stale?: boolean; message?: string };
 
 describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))('the recipes for MySQL', () => {
   let project: UserProject;

@@ -107,7 +107,9 @@ const WITH_ADVANCE = `${DRIZZLE}const lease = { domain: 'orders/eu', token: 1n, 
 ${blockAfter('If your code or framework')}`;
 
 type Report =
-  { type: 'ready' } | { type: 'inside' } | { type: 'done'; status: string; stale?: boolean; message?: string };
+  | { type: 'ready' }
+  | { type: 'inside' }
+  | { type: 'done'; status: string; stale?: boolean; message?: string };
 
 const [, newer] = POSTGRES;
 

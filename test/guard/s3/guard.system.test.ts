@@ -219,7 +219,7 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
       ['no issuer, no incarnation', { issuer: '', incarnation: 1 }, /it has no issuer; it has no incarnation/],
       ['no writes', { writes: [] }, /it has no list of writes/],
       ['objects without keys', { objects: [['a']] }, /it has no list of objects/],
-      ['an object twice', { objects: [['a', 'b'], ['a', 'c']] }, /it names an object twice/], // prettier-ignore
+      ['an object twice', { objects: [['a', 'b'], ['a', 'c']] }, /it names an object twice/], // oxfmt-ignore
     ])('a corrupt manifest, and leaves it unchanged: %s', async (_, damage, message) => {
       await put(5, 'a', 'b');
       await editManifest(damage);
@@ -252,7 +252,7 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
         ['c', undefined],
         ['c', { x: 1 }],
       ])
-        // prettier-ignore
+        // oxfmt-ignore
         await expect(fence.run(leaseOf(5), (data) => data.put(name as string, body as string))).rejects.toThrow(
           /name must be a string|body must be/,
         );

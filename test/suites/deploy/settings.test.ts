@@ -1,5 +1,6 @@
 /** Checks the configuration files in `cluster/`, their JSON Schema, and the table of settings in the docs. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import type { FormatConfig } from 'oxfmt';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
@@ -44,9 +45,9 @@ it('the reference lists the settings as the code defines them', async () => {
 
 it('the JSON Schema matches the settings (UPDATE_DOCS=1 writes it)', async () => {
   if (UPDATE_DOCS) {
-    const { format, resolveConfig } = await import('prettier');
-    const options = { ...(await resolveConfig(SCHEMA)), filepath: SCHEMA };
-    writeFileSync(SCHEMA, await format(JSON.stringify(settingsSchema()), options));
+    const { format } = await import('oxfmt');
+    const style = JSON.parse(readFileSync('.oxfmtrc.json', 'utf8')) as FormatConfig;
+    writeFileSync(SCHEMA, (await format(SCHEMA, JSON.stringify(settingsSchema()), style)).code);
   }
   expect(JSON.parse(readFileSync(SCHEMA, 'utf8'))).toEqual(settingsSchema());
 });

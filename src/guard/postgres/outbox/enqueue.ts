@@ -51,7 +51,7 @@ export function enqueue(tx: FencedTransaction, entry: OutboxEntry | OutboxJsonEn
 /** The same call. This signature lets a program read `payload` from the entry of `Parameters<typeof enqueue>`. */
 export function enqueue(
   tx: FencedTransaction,
-  // eslint-disable-next-line @typescript-eslint/unified-signatures -- `Parameters` sees only the last signature
+  // oxlint-disable-next-line typescript/unified-signatures -- `Parameters` sees only the last signature
   entry: OutboxEntry | (OutboxJsonEntry & { readonly payload?: undefined }),
 ): Promise<string>;
 export async function enqueue(tx: FencedTransaction, entry: OutboxEntry | OutboxJsonEntry): Promise<string> {

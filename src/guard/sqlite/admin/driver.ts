@@ -31,7 +31,8 @@ export function loadSqlite(folder: string): Connect {
     return loadPackage(folder);
   } catch (cause) {
     const builtin = process.getBuiltinModule('node:sqlite') as
-      { readonly DatabaseSync: new (file: string) => Database } | undefined;
+      | { readonly DatabaseSync: new (file: string) => Database }
+      | undefined;
     // An absolute path cannot be mistaken for a `file:` URI.
     if (builtin !== undefined) return (file) => new builtin.DatabaseSync(resolve(file));
     const other = `Node 22.13 or later needs no package, but this is Node ${process.versions.node}`;

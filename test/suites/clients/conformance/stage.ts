@@ -20,7 +20,8 @@ interface Setting {
   readonly balanced?: boolean | undefined;
   /** The credentials for a cluster with TLS and an access file. */
   readonly secure?:
-    { readonly caFile: string; readonly bearerToken: string; readonly observerToken: string } | undefined;
+    | { readonly caFile: string; readonly bearerToken: string; readonly observerToken: string }
+    | undefined;
 }
 
 export class Stage implements AsyncDisposable {

@@ -57,7 +57,7 @@ export class SimCall extends EventEmitter {
   }
 
   fail(error: Rejection): void {
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- The error table holds gRPC's codes.
+    // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- The error table holds gRPC's codes.
     this.finish({ error: grpcError(error) }, 'reason' in error ? error : undefined);
   }
 

@@ -17,7 +17,8 @@ export interface RunRequest {
 
 /** The child's response: the result of the run, or the error that `runSeed` rejected with. */
 export type Reply =
-  { readonly type: 'result'; readonly result: RunResult } | { readonly type: 'broken'; readonly error: string };
+  | { readonly type: 'result'; readonly result: RunResult }
+  | { readonly type: 'broken'; readonly error: string };
 
 /** Serves the parent until it disconnects. */
 export function serve(runSeed: (seed: number, options: RunOptions) => Promise<RunResult>): void {
