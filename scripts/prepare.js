@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { restorePackages, storePackages } from './package-cache.js';
 
 /** The root of the repository. */
 export const root = fileURLToPath(new URL('..', import.meta.url));
@@ -23,7 +24,7 @@ const BUILD_RECORDS = ['pure', 'dashboard', 'node'].map((project) => `dist/.tsbu
 /** The files of the dashboard that the compiler does not produce. */
 const DASHBOARD_FILES = 'src/dashboard/static';
 
-/** `scripts/commonjs.js` writes this file last, so it marks a complete CommonJS build. */
+/** `scripts/commonjs.js` writes this file last, so it marks a complete build. */
 export const COMMONJS_RECORD = 'dist/cjs/package.json';
 
 /** The package of servers and drivers that only tests need, with a lock file of its own. */
@@ -124,6 +125,7 @@ function installLocked(...flags) {
  */
 export function installServers() {
   if (writtenAt(join(SERVERS, INSTALLED)) >= writtenAt(join(SERVERS, 'package-lock.json'))) return true;
+  if (restorePackages(join(root, SERVERS))) return true;
   console.log(`Installing servers for tests (npm ci --prefix ${SERVERS}) …`);
   // A driver is compiled if its binary cannot be downloaded. Using the local Node headers avoids another download.
   const prefix = join(process.execPath, '../..');
@@ -135,11 +137,12 @@ export function installServers() {
     stdio: 'inherit',
     env: { ...nodedir, ...quickly, ...process.env },
   });
+  if (status === 0) storePackages(join(root, SERVERS));
   return status === 0;
 }
 
 /**
- * Compiles `src` into `dist` incrementally, and updates the CommonJS build. The type check is optional because it is
+ * Compiles `src` into `dist` incrementally, and updates the command's bundle and the CommonJS build. The type check is optional because it is
  * slow and does not change the output. The compiler records a skipped check as pending, so a later `tsc -b` still
  * checks every file.
  * @param {{ readonly typeCheck?: boolean }} [options]
@@ -147,16 +150,17 @@ export function installServers() {
 export function build({ typeCheck = false } = {}) {
   if (typeCheck || sourcesChanged()) console.log('Building Fencepost (tsc) …');
   step('tsc -b src', process.execPath, [join(root, COMPILER), '-b', 'src', ...(typeCheck ? [] : ['--noCheck'])]);
-  // npx runs this file as a program, and the compiler does not make it executable.
-  chmodSync(join(root, COMMAND), 0o755);
   for (const name of readdirSync(join(root, DASHBOARD_FILES))) {
     const [from, to] = [join(DASHBOARD_FILES, name), join('dist/dashboard', name)];
     if (writtenAt(to) < writtenAt(from)) copyFileSync(join(root, from), join(root, to));
   }
   recordCommit(root);
-  const inputs = [...BUILD_RECORDS, 'package.json', 'scripts/commonjs.js'];
-  if (writtenAt(COMMONJS_RECORD) < Math.max(...inputs.map(writtenAt)))
-    step('The CommonJS build', process.execPath, ['scripts/commonjs.js']);
+  const inputs = [...BUILD_RECORDS, 'package.json', 'scripts/bundle-command.js', 'scripts/commonjs.js'];
+  if (writtenAt(COMMONJS_RECORD) >= Math.max(...inputs.map(writtenAt))) return;
+  step("The command's bundle", process.execPath, ['scripts/bundle-command.js']);
+  // npx runs this file as a program, and the bundler does not make it executable.
+  chmodSync(join(root, COMMAND), 0o755);
+  step('The CommonJS build', process.execPath, ['scripts/commonjs.js']);
 }
 
 /**

@@ -107,7 +107,7 @@ describe('a git URL', { timeout: TIMEOUT_MS }, () => {
 
 // These tests share one clone, so that it is installed and fully built only once.
 describe('a fresh clone', { timeout: TIMEOUT_MS }, () => {
-  const EDIT = '// Edited after the first build.';
+  const EDIT = 'EDITED_AFTER_THE_FIRST_BUILD';
   let firstStart: { stdout: string; stderr: string };
   let builtByNpxOrIgnoreScripts: boolean;
   let tarball: string;
@@ -118,7 +118,7 @@ describe('a fresh clone', { timeout: TIMEOUT_MS }, () => {
     await cluster.endpoints();
     firstStart = await cluster.end('SIGINT');
 
-    appendFileSync(join(clone, 'src/cli/main.ts'), `${EDIT}\n`);
+    appendFileSync(join(clone, 'src/cli/entry.ts'), `process.env['${EDIT}'] = '1';\n`);
     await run(clone, 'npx', 'fencepost', '--help');
     await run(clone, 'npm', 'pack', '--ignore-scripts', '--dry-run');
     builtByNpxOrIgnoreScripts = hasEdit(clone);

@@ -1,4 +1,4 @@
-#!/usr/bin/env node
+/** The entry point of the command. The build bundles it with its imports into `dist/cli/main.js`. */
 import { EXIT } from './io.js';
 import { normalised, runProgram } from './program.js';
 
