@@ -1,14 +1,12 @@
 /** Reads and builds earlier commits from git history. */
-import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
+import { cachedFolder, USER_CACHE } from '../../support/cache.js';
 import { execute } from '../../support/processes/child.js';
 import { ROOT } from '../../support/processes/package.js';
 import { Build } from './build.js';
 import type { Release } from './releases.js';
-
-const CACHE = join(ROOT, '.cache/builds');
 
 /** The full id of a commit. Undefined when this checkout lacks it, as a shallow clone or a source archive does. */
 export async function findCommit(name: string): Promise<string | undefined> {
@@ -56,30 +54,14 @@ export async function extractCommit(commit: string, folder: string): Promise<voi
   await rm(archive);
 }
 
-/**
- * Builds a commit with its own lock file, or returns the cached build. `commit` is a result of {@link findCommit}.
- *
- * The build enters the cache by one rename. An interrupted or concurrent run therefore never exposes a partial build.
- */
+/** Builds a commit with its own lock file, or returns the cached build. `commit` is a result of {@link findCommit}. */
 export async function buildCommit(commit: string): Promise<Build> {
-  const target = join(CACHE, commit);
-  if (existsSync(target)) return new Build(target);
-  await mkdir(CACHE, { recursive: true });
-  const scratch = await mkdtemp(join(CACHE, 'partial-'));
-  try {
-    const cwd = join(scratch, 'package');
-    await mkdir(cwd);
+  const root = await cachedFolder(join(USER_CACHE, 'builds', commit), async (cwd) => {
     await extractCommit(commit, cwd);
     await execute('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], { cwd });
     // `npm run build` would spend most of its time on a type check that does not change the output.
-    await execute(process.execPath, ['node_modules/typescript/bin/tsc', '-b', 'src', '--noCheck'], { cwd });
+    await execute(process.execPath, ['node_modules/.bin/tsc', '-b', 'src', '--noCheck'], { cwd });
     await execute('npm', ['run', '--if-present', 'postprepare'], { cwd });
-    await rename(cwd, target).catch((error: unknown) => {
-      // A concurrent run may have finished first. Its build is equivalent.
-      if (!existsSync(target)) throw error;
-    });
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-  }
-  return new Build(target);
+  });
+  return new Build(root);
 }

@@ -1,16 +1,16 @@
-/** Virtual environments for the Python client. pip fills them, and `.cache/python` keeps them between runs. */
+/** Virtual environments for the Python client. pip fills them, and the user's cache keeps them between runs. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { cachedFolder, USER_CACHE } from '../../../support/cache.js';
 import { execute } from '../../../support/processes/child.js';
 import { hashOfFiles, LIST_SOURCES } from '../../../support/file-hash.js';
 
 /** The folder of the Python package. */
 export const PACKAGE = resolve(import.meta.dirname, '../../../../clients/python');
-const CACHE = resolve(PACKAGE, '../../.cache/python');
+const WHEELS = resolve(PACKAGE, '../../.cache/wheels');
 
 /** The path of a list of pinned packages, relative to `clients/python/tests`. */
 type Requirements = string;
@@ -38,11 +38,11 @@ export async function pythonWith(requirements: Requirements = 'requirements.txt'
   const pins = await readFile(file);
   const identity = base === 'python3' ? interpreter.stdout : await output([base, '-c', IDENTIFY], PACKAGE);
   const key = createHash('sha256').update(identity).update(pins).digest('hex').slice(0, 16);
-  const venv = await cachedFolder(key, async (folder) => {
-    await output([base, '-m', 'venv', folder], CACHE);
+  const venv = await cachedFolder(join(USER_CACHE, 'python', key), async (folder) => {
+    await output([base, '-m', 'venv', folder], folder);
     await output(
       [join(folder, 'bin/python'), '-m', 'pip', 'install', '--only-binary=:all:', '--requirement', file],
-      CACHE,
+      folder,
     );
   });
   return join(venv, 'bin/python');
@@ -52,25 +52,9 @@ export async function pythonWith(requirements: Requirements = 'requirements.txt'
 export async function wheelFolder(): Promise<string> {
   const key = await hashOfFiles([...LIST_SOURCES, 'clients/python']);
   // `build` makes the wheel from a source archive, which shows that the archive is complete.
-  return cachedFolder(`wheel-${key}`, async (folder) =>
-    output([await pythonWith(), '-m', 'build', '--no-isolation', '--outdir', folder, PACKAGE], CACHE),
+  return cachedFolder(join(WHEELS, key), async (folder) =>
+    output([await pythonWith(), '-m', 'build', '--no-isolation', '--outdir', folder, PACKAGE], WHEELS),
   );
-}
-
-/** The folder gets its name only when it is complete. If two test files race, both use that of the winner. */
-async function cachedFolder(name: string, fill: (folder: string) => Promise<unknown>): Promise<string> {
-  const folder = join(CACHE, name);
-  if (existsSync(folder)) return folder;
-  await mkdir(CACHE, { recursive: true });
-  const partial = await mkdtemp(`${folder}-`);
-  try {
-    await fill(partial);
-    await rename(partial, folder);
-  } catch (error) {
-    await rm(partial, { recursive: true, force: true });
-    if (!existsSync(folder)) throw error;
-  }
-  return folder;
 }
 
 /**
