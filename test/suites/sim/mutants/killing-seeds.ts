@@ -1,5 +1,6 @@
 /**
- * Stores the seed that last killed each mutant. A stored seed is only a hint: it is run and checked like any other.
+ * Stores the seed that last killed each mutant. A change that removes a mutant's rule fails that seed, so the gate runs
+ * these seeds on the unchanged code.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,8 +11,13 @@ import { MUTANTS } from './mutants.js';
 const FILE = join(root, 'test/suites/sim/mutants/killing-seeds.json');
 
 /** Returns the killing seeds by mutant name. */
-function readKillingSeeds(): ReadonlyMap<string, number> {
+export function readKillingSeeds(): ReadonlyMap<string, number> {
   return new Map(Object.entries(JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, number>));
+}
+
+/** Returns each killing seed once. */
+export function recordedSeeds(): number[] {
+  return [...new Set(readKillingSeeds().values())];
 }
 
 /**

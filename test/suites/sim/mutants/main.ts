@@ -4,7 +4,7 @@ import { mutationOptions, type MutationOptions, UsageError } from '../runner/opt
 import { inParallel, numbers, Worker } from '../runner/pool.js';
 import { ENTRY } from '../runner/sim.js';
 import { killedBy, patchedFunctions } from './kill.js';
-import { likelySeeds, recordKillingSeed } from './killing-seeds.js';
+import { likelySeeds, readKillingSeeds, recordKillingSeed } from './killing-seeds.js';
 import { needsOwnChecker, patchesOf, type Mutant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
@@ -47,6 +47,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
       );
       return 1;
     }
+    const recorded = readKillingSeeds();
     const verdicts: Verdict[] = [];
     await inParallel(chosen, options.jobs, async (each) => {
       const verdict = await testMutant(each, options);
@@ -54,6 +55,11 @@ export async function main(args: readonly string[], print: (line: string) => voi
       const [killingSeed] = verdict.seeds;
       if (options.record && killingSeed !== undefined) recordKillingSeed(each.name, killingSeed);
       print(`${verdicts.length}/${chosen.length} ${line(verdict)}`);
+      const isOutdated = killingSeed !== undefined && killingSeed !== recorded.get(each.name);
+      if (options.knownSeeds && !options.record && isOutdated)
+        print(
+          `outdated: the gate's seed misses a mutant. Run: npm run mutants -- --known-seeds --only ${each.name} --record`,
+        );
       return true;
     });
     // A seed that also fails on the unchanged code says nothing about its mutant.

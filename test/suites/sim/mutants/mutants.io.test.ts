@@ -2,12 +2,20 @@ import { describe, expect, it } from 'vitest';
 import type { RunResult } from '../result.js';
 import { compileErrors } from './compiles.js';
 import { killedBy, patchedFunctions, thrownIn } from './kill.js';
+import { readKillingSeeds } from './killing-seeds.js';
 import { needsOwnChecker, patchesOf } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
 describe('the mutants', () => {
   it('have unique names', () => {
     expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
+  });
+
+  // The gate runs only these seeds, so a rule without one would be unguarded there.
+  it('each have a recorded killing seed', () => {
+    const seeds = readKillingSeeds();
+    const lacking = MUTANTS.filter(({ name }) => !seeds.has(name)).map(({ name }) => name);
+    expect(lacking, 'run: npm run mutants -- --only NAME --record').toEqual([]);
   });
 
   it("cover each area, not counting those that only a feature's own checker kills", () => {

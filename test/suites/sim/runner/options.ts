@@ -14,6 +14,8 @@ export interface SimOptions {
   readonly seeds: number;
   /** Run only the seeds with this profile or scripted scenario. */
   readonly profile: string | undefined;
+  /** Run the seeds that kill the mutants, instead of a range. */
+  readonly recorded: boolean;
   /** `--seed` was given. That seed runs twice and is reported in detail. */
   readonly single: boolean;
   readonly jobs: number;
@@ -52,6 +54,7 @@ export function simOptions(args: readonly string[]): SimOptions {
         seeds: { type: 'string', default: '200' },
         from: { type: 'string', default: '1' },
         profile: { type: 'string' },
+        recorded: { type: 'boolean', default: false },
         seed: { type: 'string' },
         jobs: { type: 'string' },
         trace: { type: 'boolean', default: false },
@@ -62,10 +65,13 @@ export function simOptions(args: readonly string[]): SimOptions {
     }),
   );
   const single = values.seed !== undefined;
+  if (values.recorded && (single || values.profile !== undefined))
+    throw new UsageError('--recorded chooses the seeds itself. Remove --seed and --profile.');
   return {
     from: parseInteger('seed', values.seed ?? values.from),
     seeds: single ? 1 : parseInteger('seeds', values.seeds),
     profile: profile(values.profile),
+    recorded: values.recorded,
     single,
     jobs: jobs(values.jobs),
     trace: values.trace,

@@ -1,5 +1,6 @@
 /** `npm run sim`: runs seeds on all cores, prints their coverage, and shows how to replay the first failure. */
 import { EXPECTED_COVERAGE, requiredCoverage } from '../expected-coverage.js';
+import { recordedSeeds } from '../mutants/killing-seeds.js';
 import { seedsOf } from '../profiles/draw.js';
 import type { RunResult } from '../result.js';
 import { bundle, removeBundles } from './bundle.js';
@@ -52,9 +53,14 @@ async function runOne(module: string, options: SimOptions, print: (line: string)
   }
 }
 
+function chooseSeeds({ recorded, profile, from, seeds }: SimOptions): number[] {
+  if (recorded) return recordedSeeds();
+  return [...(profile === undefined ? numbers(from, seeds) : seedsOf(profile, from, seeds))];
+}
+
 async function runMany(module: string, options: SimOptions, print: (line: string) => void): Promise<number> {
-  const { from, seeds, profile, jobs, checkers, without, all } = options;
-  const chosen = profile === undefined ? numbers(from, seeds) : seedsOf(profile, from, seeds);
+  const { from, profile, recorded, jobs, checkers, without, all } = options;
+  const chosen = chooseSeeds(options);
   const workers = Array.from({ length: jobs }, () => new Worker(module));
   const totals = new Totals();
   const startedAt = performance.now();
@@ -68,7 +74,7 @@ async function runMany(module: string, options: SimOptions, print: (line: string
       const now = performance.now();
       if (now - printedAt >= PROGRESS_EVERY_MS) {
         printedAt = now;
-        print(`${totals.seeds} of ${seeds} seeds, ${totals.failures.length} failed`);
+        print(`${totals.seeds} of ${chosen.length} seeds, ${totals.failures.length} failed`);
       }
       return all || failure === undefined;
     });
@@ -77,7 +83,7 @@ async function runMany(module: string, options: SimOptions, print: (line: string
     for (const line of coverageLines(totals.counts, EXPECTED_COVERAGE)) print(line);
     const rate = Math.round(totals.seeds / minutes);
     print(
-      `${totals.seeds} seeds from ${from} in ${(minutes * 60).toFixed(1)} s: ${rate} seeds per minute, ${Math.round(rate / jobs)} per core; ` +
+      `${totals.seeds} seeds from ${recorded ? 'killing-seeds.json' : from} in ${(minutes * 60).toFixed(1)} s: ${rate} seeds per minute, ${Math.round(rate / jobs)} per core; ` +
         `${Math.round(totals.events / totals.seeds)} events and ${(totals.grants / totals.seeds).toFixed(1)} grants per seed`,
     );
     const gaps = profile === undefined ? coverageGaps(totals, requiredCoverage(totals.seeds)) : [];
