@@ -1,8 +1,19 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { FULL_TAG, IN_GATE } from './test/support/gate.js';
+import { EXTENDED_TAG, FULL_TAG } from './test/support/gate.js';
+import { BUILT_FILES, importBuilt } from './test/support/import-built.js';
 
-const BUILD = 'test/support/built.setup.ts';
+const IN_GATE = process.env['FENCEPOST_GATE'] === '1';
+/** Watch mode imports the sources, because it does not rebuild `dist` after an edit. */
+const IMPORTS_BUILT = process.argv.includes('run');
+
+/** One worker runs many files of such a tier, which saves their imports. */
+const SHARED_WORKERS = {
+  isolate: false,
+  setupFiles: ['test/support/restore.setup.ts', 'test/support/properties.setup.ts'],
+};
+/** Each file of such a tier has the machine to itself. */
+const ALONE = { fileParallelism: false, sequence: { groupOrder: 2 } };
 
 /** A tier has the files `NAME.TIER.test.ts`. The gate leaves out `NAME.full.TIER.test.ts`. */
 function tier(
@@ -15,7 +26,7 @@ function tier(
     include: [`test/**/*.${name}.test.ts`],
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
-    globalSetup: [BUILD],
+    globalSetup: [],
     ...options,
     exclude: ['**/node_modules/**', ...(options.exclude ?? []), ...(IN_GATE ? [`**/*.${FULL_TAG}.*.test.ts`] : [])],
   };
@@ -24,40 +35,35 @@ function tier(
 
 /** `npm test` runs `unit` and `smoke`. docs/testing/README.md describes the tiers. */
 export default defineConfig({
+  plugins: IMPORTS_BUILT ? [importBuilt()] : [],
   test: {
     pool: 'forks',
     // Many tests wait for a TTL or a timeout, so one more worker than cores keeps the cores busy.
     maxWorkers: Math.min(availableParallelism() + 1, 6),
     // A test that passes at the second try has found a bug, so no test is repeated.
     retry: 0,
-    tags: [{ name: FULL_TAG, description: 'Left out of the gate. Only the full run has it.' }],
+    tags: [
+      { name: FULL_TAG, description: 'Left out of the gate. Only the full run has it.' },
+      { name: EXTENDED_TAG, description: 'The full run repeats it with more cases or with fresh seeds.' },
+    ],
     reporters: ['default', './test/support/tally.ts'],
+    globalSetup: ['test/support/built.setup.ts'],
     setupFiles: ['test/support/cpu-time.setup.ts'],
+    server: { deps: { external: [BUILT_FILES] } },
     projects: [
-      // One worker runs many of these files, which saves their imports.
-      tier('unit', 120_000, {
-        include: ['test/**/*.test.ts'],
-        exclude: ['**/*.*.test.ts'],
-        isolate: false,
-        globalSetup: [],
-        setupFiles: ['test/support/restore.setup.ts'],
-      }),
+      tier('unit', 120_000, { ...SHARED_WORKERS, include: ['test/**/*.test.ts'], exclude: ['**/*.*.test.ts'] }),
       tier('smoke', 180_000),
-      tier('io', 240_000),
+      tier('io', 240_000, SHARED_WORKERS),
       tier('system', 120_000),
       // These come after the tiers above, whose compilers and simulators would starve real clusters of CPU.
       tier('process', 300_000, { sequence: { groupOrder: 1 } }),
-      // These keep the machine under full load. They would gain nothing from a neighbour, and would stall its nodes.
-      tier('load', 600_000, { fileParallelism: false, sequence: { groupOrder: 2 } }),
-      tier('container', 300_000, {
-        fileParallelism: false,
-        sequence: { groupOrder: 2 },
-        globalSetup: [BUILD, 'test/support/containers.setup.ts'],
-      }),
+      // These would stall the nodes of a neighbour, or lose their own short leases beside one.
+      tier('load', 600_000, ALONE),
+      tier('container', 300_000, { ...ALONE, globalSetup: ['test/support/containers.setup.ts'] }),
       // These take an hour, so they exist only for `npm run soak`.
       ...(process.argv.includes('--project=soak') ? [tier('soak', 600_000)] : []),
       // This tier needs a Kubernetes cluster, so it exists only for `npm run test:kubernetes`.
-      ...(process.argv.includes('--project=kubernetes') ? [tier('kubernetes', 1_800_000, { globalSetup: [] })] : []),
+      ...(process.argv.includes('--project=kubernetes') ? [tier('kubernetes', 1_800_000)] : []),
     ],
   },
 });

@@ -7,20 +7,23 @@ import { parseArgs } from 'node:util';
 import { build, checkNode, install, installServers, root } from './prepare.js';
 import { vitest } from './vitest.js';
 
-const NO_SKIPS = { FENCEPOST_FORBID_SKIPS: '1' };
+const LONG_AND_STRICT = { FENCEPOST_EXTENDED: '1', FENCEPOST_FORBID_SKIPS: '1' };
 
 /**
  * Each part takes the first seed and returns an exit code.
  * @type {ReadonlyMap<string, (seed: string) => number>}
  */
 const PARTS = new Map([
-  ['containers', () => vitest(['test/suites/deploy/docker/attack'], { ...NO_SKIPS, FENCEPOST_LEADER_KILLS: '50' })],
-  ['languages', () => vitest(['test/suites/examples/languages'], { ...NO_SKIPS, FENCEPOST_HOLD_SECONDS: '60' })],
-  ['drill', () => vitest(['test/cli/drill/mistakes'], { ...NO_SKIPS, FENCEPOST_DRILL_TABLE: 'full' })],
-  ['endurance', () => vitest(['--project=soak', 'test/guard/outbox/endurance'], NO_SKIPS)],
-  ['history', () => vitest(['test/history/incidents'], { ...NO_SKIPS, FENCEPOST_HISTORY_GRANTS: '1000000' })],
-  ['bench', () => vitest(['test/suites/bench/bench'], { ...NO_SKIPS, FENCEPOST_BENCH_SYSTEMS: 'all' })],
-  ['model', () => vitest(['test/suites/model'], { ...NO_SKIPS, FENCEPOST_MODEL: 'full' })],
+  [
+    'containers',
+    () => vitest(['test/suites/deploy/docker/attack'], { ...LONG_AND_STRICT, FENCEPOST_LEADER_KILLS: '50' }),
+  ],
+  ['languages', () => vitest(['test/suites/examples/languages'], { ...LONG_AND_STRICT, FENCEPOST_HOLD_SECONDS: '60' })],
+  ['drill', () => vitest(['test/cli/drill/mistakes'], { ...LONG_AND_STRICT, FENCEPOST_DRILL_TABLE: 'full' })],
+  ['endurance', () => vitest(['--project=soak', 'test/guard/outbox/endurance'], LONG_AND_STRICT)],
+  ['history', () => vitest(['test/history/incidents'], { ...LONG_AND_STRICT, FENCEPOST_HISTORY_GRANTS: '1000000' })],
+  ['bench', () => vitest(['test/suites/bench/bench'], { ...LONG_AND_STRICT, FENCEPOST_BENCH_SYSTEMS: 'all' })],
+  ['model', () => vitest(['test/suites/model'], { ...LONG_AND_STRICT, FENCEPOST_MODEL: 'full' })],
   ['sim', (/** @type {string} */ seed) => script('sim', '--seeds', '10000', '--from', seed, '--all')],
   ['chaos', (/** @type {string} */ seed) => script('chaos', '--minutes', '30', '--seed', seed)],
 ]);
@@ -31,7 +34,7 @@ const PARTS = new Map([
  * @returns {number} its exit code
  */
 function script(name, ...args) {
-  const env = { ...process.env, ...NO_SKIPS };
+  const env = { ...process.env, ...LONG_AND_STRICT };
   return spawnSync(process.execPath, [`scripts/${name}.js`, ...args], { cwd: root, stdio: 'inherit', env }).status ?? 1;
 }
 

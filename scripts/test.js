@@ -27,6 +27,6 @@ const args = process.argv.slice(2);
 // The runner's own parser tells a path from the value of a flag. It can be loaded only after the installation.
 const { parseCLI } = await import('vitest/node');
 const { filter } = parseCLI(['vitest', 'run', ...args]);
-if (filter.length === 0) args.push('--project=unit', '--project=smoke');
-else if (needsServers(filter)) prepareServers();
+if (filter.length === 0) process.exit(vitest([...args, '--project=unit', '--project=smoke'], { FENCEPOST_GATE: '1' }));
+if (needsServers(filter)) prepareServers();
 process.exit(vitest(args));

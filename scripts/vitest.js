@@ -1,4 +1,4 @@
-/** Runs the test runner for `npm test`, `npm run test:all` and `npm run soak`. */
+/** Runs the test runner for `npm test`, `npm run test:all`, `npm run soak` and `.ci/run`. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { installServers, root } from './prepare.js';
@@ -16,10 +16,10 @@ export function prepareServers() {
  * @returns {number}
  */
 export function vitest(args, environment = {}) {
-  const { status } = spawnSync(process.execPath, [join(root, 'node_modules/vitest/vitest.mjs'), 'run', ...args], {
-    cwd: root,
-    stdio: 'inherit',
-    env: { ...process.env, ...environment },
-  });
+  const env = { ...process.env, ...environment };
+  // The runner takes a filter of tags only on its command line. vitest.config.ts leaves out the whole files.
+  const filter = env['FENCEPOST_GATE'] === '1' ? ['--tags-filter=!full'] : [];
+  const command = [join(root, 'node_modules/vitest/vitest.mjs'), 'run', ...filter, ...args];
+  const { status } = spawnSync(process.execPath, command, { cwd: root, stdio: 'inherit', env });
   return status ?? 1;
 }

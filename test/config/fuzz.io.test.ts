@@ -1,4 +1,5 @@
 /** Any corrupted configuration must load within all limits, or fail with a list of problems. */
+// @module-tag extended
 import { writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import fc from 'fast-check';
@@ -12,6 +13,7 @@ import type { NodeConfig } from '../../src/config/types.js';
 import { UsageError } from '../../src/config/usage-error.js';
 import { temporaryFolder } from '../support/cleanup.js';
 import { mutateBytes } from '../wire/mutations.js';
+import { sized } from '../support/gate.js';
 
 const directory = temporaryFolder(afterAll);
 
@@ -150,7 +152,7 @@ describe('a configuration', () => {
         count[judge({ file: path, environment: {}, flags: {} })]++;
       }),
       // One input in forty is valid. With fewer runs, the count would sometimes fail by chance.
-      { numRuns: 1_600 },
+      { numRuns: sized(320, 1_600) },
     );
     counted(count);
   });
@@ -163,7 +165,7 @@ describe('a configuration', () => {
         const path = file(mutateBytes(bytes, bytes, createRandom(seed)));
         count[judge({ file: path, environment: {}, flags: {} })]++;
       }),
-      { numRuns: 800 },
+      { numRuns: sized(160, 800) },
     );
     counted(count);
   });
@@ -181,7 +183,7 @@ describe('a configuration', () => {
       fc.property(variables, flags, (environment, given) => {
         count[judge({ file: path, environment, flags: given })]++;
       }),
-      { numRuns: 400 },
+      { numRuns: sized(80, 400) },
     );
     counted(count);
   });
@@ -196,7 +198,7 @@ describe('a configuration', () => {
       fc.property(fc.json(), (content) => {
         expect(judge({ file: file(content), environment: {}, flags: {} })).toBe('faults');
       }),
-      { numRuns: 100 },
+      { numRuns: sized(20, 100) },
     );
   });
 });

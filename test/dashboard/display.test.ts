@@ -1,4 +1,5 @@
 /** The dashboard's formats, URLs and chart geometry. */
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { printable as printableInCli } from '../../src/cli/output/printable.js';

@@ -1,4 +1,5 @@
 /** The path of a watch event through the dashboard: envelopes, follower, feed and history. */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeEnvelope, EnvelopeReader } from '../../src/dashboard/api/envelopes.js';

@@ -1,14 +1,25 @@
 /** Lets one test run through `fenced`, or through the deprecated `open` and `run`. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { describe } from 'vitest';
 import { outcomeOf } from '../../src/guard/core/fenced.js';
 import type { GuardEvent, ObserverOptions } from '../../src/guard/core/observer.js';
 import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
-import { inFullRun } from '../support/gate.js';
+import { runOf } from '../support/gate.js';
 
 /** `run` stands for both deprecated calls. */
 export type Call = 'fenced' | 'run';
 
-export const CALLS: readonly Call[] = ['fenced', ...inFullRun('run')];
+export const CALLS: readonly Call[] = ['fenced', 'run'];
+
+/** Returns the options that leave the deprecated calls to the full run. */
+export function runOfCall(call: string): { tags: string[] } {
+  return runOf({ full: call === 'run' });
+}
+
+/** Describes a suite for each call. `%s` in the title stands for the call. */
+export function describeCalls(title: string, body: (call: Call) => void): void {
+  for (const call of CALLS) describe.each([call])(title, runOfCall(call), body);
+}
 
 const observed = new AsyncLocalStorage<{ earlierIncarnation?: string | undefined }>();
 

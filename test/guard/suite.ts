@@ -1,6 +1,6 @@
 /** Registers the conformance kit as Vitest tests. */
 import { randomUUID } from 'node:crypto';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { retryUntilSettled } from '../../src/guard/conformance/check.js';
 import {
   conformanceCases,
@@ -8,8 +8,8 @@ import {
   type GuardedStore,
   type GuardSubject,
 } from '../../src/guard/conformance/index.js';
-import { IN_GATE } from '../support/gate.js';
-import { type Call, CALLS } from './calls.js';
+import { EXTENDED_TAG, IS_EXTENDED, sized } from '../support/gate.js';
+import { type Call, describeCalls } from './calls.js';
 import { viaJson } from './json.js';
 
 /** A guard whose store can use either call. */
@@ -18,7 +18,7 @@ export interface Subject extends Omit<GuardSubject, 'create'> {
 }
 
 /** Only a hung case reaches this limit. On a busy machine, the full race on DynamoDB Local takes about three minutes. */
-const LIMIT_MS = IN_GATE ? 180_000 : 600_000;
+const LIMIT_MS = sized(180_000, 600_000);
 /** The gate shortens the race of two holders, which takes most of a suite's time. */
 const GATE_ROUNDS = 50;
 
@@ -27,11 +27,12 @@ const GATE_ROUNDS = 50;
  * The subject gives the reason for each skip. A store with a slow client can lower `rounds`.
  */
 export function describeConformance(guard: Subject, options: ConformanceOptions = {}): void {
-  const settings = { limitMs: LIMIT_MS, otherIssuers: true, ...options, ...(IN_GATE && { rounds: GATE_ROUNDS }) };
-  describe.each(CALLS)(`conformance of ${guard.name} through %s`, (call) => {
+  const settings = { limitMs: LIMIT_MS, otherIssuers: true, ...options, ...(!IS_EXTENDED && { rounds: GATE_ROUNDS }) };
+  describeCalls(`conformance of ${guard.name} through %s`, (call) => {
     const subject: GuardSubject = { ...guard, create: () => guard.create(call) };
     for (const { name, skipped, run } of conformanceCases(subject, settings)) {
-      if (skipped === undefined) it(name, run, LIMIT_MS + 1_000);
+      const tags = name === 'two holders racing' ? [EXTENDED_TAG] : [];
+      if (skipped === undefined) it(name, { timeout: LIMIT_MS + 1_000, tags }, run);
     }
     it('accepts readers that create or raise a fence together, with one token', async () => {
       const store = await subject.create();

@@ -8,8 +8,9 @@ import { allRecords } from '../../src/lease/records.js';
 import { type State, summaryOf } from '../../src/lease/state.js';
 import { hashState } from '../support/hash-state.js';
 import { acquire, emptyState, endCoolDown, endWait, expire, NUMBERING, next, release } from './kit.js';
+import { EXTENDED_TAG, sized } from '../support/gate.js';
 
-const SEEDS = [1, 2, 3];
+const SEEDS = sized([1], [1, 2, 3]);
 
 /** A state with more names than a block of the sorted list holds, and a function that applies a random entry to it. */
 function busyState(seed: number): { state: State; change: () => void } {
@@ -54,26 +55,34 @@ function reloaded(state: State): State {
   return createState(summaryOf(state), NUMBERING, state.revision, allRecords(state));
 }
 
-it.each(SEEDS)('an incremental hash is that of its starting revision, despite later entries (seed %i)', (seed) => {
-  const { state, change } = busyState(seed);
-  const expected = hashState(state);
-  const steps = hashInSteps(state);
-  let step = steps.next();
-  for (; step.done !== true; step = steps.next()) change();
-  expect(step.value).toBe(expected);
-  expect(hashState(state)).not.toBe(expected);
-  expect(state.scans).toEqual([]);
-});
+it.each(SEEDS)(
+  'an incremental hash is that of its starting revision, despite later entries (seed %i)',
+  { tags: [EXTENDED_TAG] },
+  (seed) => {
+    const { state, change } = busyState(seed);
+    const expected = hashState(state);
+    const steps = hashInSteps(state);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) change();
+    expect(step.value).toBe(expected);
+    expect(hashState(state)).not.toBe(expected);
+    expect(state.scans).toEqual([]);
+  },
+);
 
-it.each(SEEDS)('the footprint equals that of the reloaded state (seed %i)', (seed) => {
+it.each(SEEDS)('the footprint equals that of the reloaded state (seed %i)', { tags: [EXTENDED_TAG] }, (seed) => {
   const { state } = busyState(seed);
   expect(state.footprint).toBeGreaterThan(0);
   expect(state.footprint).toBe(reloaded(state).footprint);
 });
 
-it.each(SEEDS)('a new prefix quota counts the existing leases and waiters (seed %i)', (seed) => {
-  const { state } = busyState(seed);
-  const prefixes = ['a', 'd', 'd1', 'd50', 'd999', 'z'].map((prefix) => ({ prefix, leases: 1, waiters: 1 }));
-  next(state, { type: 'limits', change: { prefixes }, by: 'ann' });
-  expect(state.counts.prefixes).toEqual(reloaded(state).counts.prefixes);
-});
+it.each(SEEDS)(
+  'a new prefix quota counts the existing leases and waiters (seed %i)',
+  { tags: [EXTENDED_TAG] },
+  (seed) => {
+    const { state } = busyState(seed);
+    const prefixes = ['a', 'd', 'd1', 'd50', 'd999', 'z'].map((prefix) => ({ prefix, leases: 1, waiters: 1 }));
+    next(state, { type: 'limits', change: { prefixes }, by: 'ann' });
+    expect(state.counts.prefixes).toEqual(reloaded(state).counts.prefixes);
+  },
+);

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
@@ -21,6 +22,7 @@ import {
 } from './kit.js';
 import { LeaseModel, presented } from './model.js';
 import { commandOf, operation, SMALL_LIMITS } from './operations.js';
+import { sized } from '../support/gate.js';
 
 const options = (grantsFrozen: boolean): SummaryOptions => ({ keep: 3, grantsFrozen, limits: SMALL_LIMITS });
 const holds = fc.oneof({ arbitrary: fc.constant(false), weight: 3 }, { arbitrary: fc.constant(true), weight: 1 });
@@ -50,7 +52,7 @@ describe('apply, over random commands with small limits', () => {
           compareState(state, model);
         }
       }),
-      { numRuns: 150 },
+      { numRuns: sized(30, 150) },
     );
   });
 
@@ -73,7 +75,7 @@ describe('apply, over random commands with small limits', () => {
           }
         }
       }),
-      { numRuns: 40 },
+      { numRuns: sized(8, 40) },
     );
   });
 });
@@ -97,7 +99,7 @@ describe('the records, over random commands', () => {
           expect(again.shared).toEqual(state.shared);
         }
       }),
-      { numRuns: 40 },
+      { numRuns: sized(8, 40) },
     );
   });
 
@@ -138,7 +140,7 @@ describe('the records, over random commands', () => {
         expect(contents(tableA.records.values())).toMatchObject({ leases, waiters, coolDowns, semaphore });
         expect(hashState(load(tableB))).toBe(hashState(load(tableA)));
       }),
-      { numRuns: 60 },
+      { numRuns: sized(12, 60) },
     );
   });
 });

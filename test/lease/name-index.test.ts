@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MAX_UNSORTED, NameIndex } from '../../src/lease/name-index.js';

@@ -1,4 +1,5 @@
 /** Compares the name index behind List with a sorted array, while blocks of the index split and disappear. */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';

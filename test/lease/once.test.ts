@@ -1,10 +1,12 @@
 /** A request id takes effect at most once. The table keeps only three requests, so most retries follow an eviction. */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
 import { liveCount } from '../../src/lease/lookup.js';
 import type { Lease } from '../../src/lease/types.js';
 import { acquire, emptyState, expire, granted, next, others, release, resultOf, withdraw } from './kit.js';
+import { sized } from '../support/gate.js';
 
 describe('a duplicate Acquire that arrives after evictions', () => {
   it('finds its live lease, because the id of a live lease is never evicted', () => {
@@ -89,7 +91,7 @@ describe('any number of duplicates, however late,', () => {
           }
         }
       }),
-      { numRuns: 500 },
+      { numRuns: sized(100, 500) },
     );
   });
 });

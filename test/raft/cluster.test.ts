@@ -2,6 +2,7 @@
  * Random events on the Raft cores of the scenario harness. Unlike the simulator's replicas, these cores accept any
  * change of membership, and their clocks are unrelated.
  */
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createRandom, nextInt, type Random } from '../../src/base/random.js';
@@ -13,10 +14,11 @@ import { RaftWorld, SETTINGS } from '../suites/scenario/harness/raft-world.js';
 import { member, payloadOf } from '../suites/scenario/harness/text.js';
 import { chance, pick } from '../suites/sim/random.js';
 import { configurationOf } from './kit.js';
+import { sized } from '../support/gate.js';
 
 const NAMES = ['A', 'B', 'C', 'D', 'E', 'F', 'G'];
 const SMALL = { maxAppendBytes: 100, maxInflightAppends: 4, maxInflightBytes: 300, maxUncommittedBytes: 1_000 };
-const RUNS = 100;
+const RUNS = sized(20, 100);
 /** Each of these trace lines must occur once per run on average. A run without them would prove nothing. */
 const EXPECTED = [/is leader/, /^put .* acked/, /^read .* acked/, /restores/, / TN /, /writes .*->/];
 
@@ -154,7 +156,8 @@ it('a cluster keeps every invariant and recovers, under crashes, a faulty networ
       for (const [pattern, count] of counts)
         counts.set(pattern, count + world.trace.filter((line) => pattern.test(line)).length);
     }),
-    { numRuns: RUNS, seed: 1 },
+    { numRuns: RUNS },
   );
+  console.log('COUNTS', [...counts.values()]);
   for (const [pattern, count] of counts) expect(count, pattern.source).toBeGreaterThanOrEqual(RUNS);
 });

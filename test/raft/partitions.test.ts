@@ -9,6 +9,7 @@ import { createRaft, type Raft, flush, step } from '../../src/raft/raft.js';
 import type { Effect, Input, Message } from '../../src/raft/types.js';
 import { isLeader } from '../../src/raft/view.js';
 import { configurationOf, fresh, member, optionsFor } from './kit.js';
+import { EXTENDED_TAG, sized } from '../support/gate.js';
 
 const NAMES = ['A', 'B', 'C', 'D', 'E'];
 const LINKS = NAMES.flatMap((left, at) => NAMES.slice(at + 1).map((right) => left + right));
@@ -93,8 +94,10 @@ describe('five members under every partial partition', () => {
   );
   const promised = graphs.filter(hasLinkedMajority);
 
-  it('have a stable leader that commits, if three members reach each other', { timeout: 120_000 }, () => {
+  it('have a stable leader that commits, if three members reach each other', { tags: [EXTENDED_TAG] }, () => {
+    const stride = sized(5, 1);
     const faults = promised.flatMap((down, at) => {
+      if (at % stride !== 0) return [];
       const found = fault(down, at);
       return found === undefined ? [] : [`without ${down.join(' ')}: ${found}`];
     });

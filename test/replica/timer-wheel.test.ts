@@ -1,4 +1,5 @@
 /** Compares the timer wheel with a reference model that scans all items. */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createTimerWheel, dropDue, type Scheduled, setDue, takeDue } from '../../src/replica/timer-wheel.js';

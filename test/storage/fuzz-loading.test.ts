@@ -2,6 +2,7 @@
  * Loads databases with corrupted keys and values. A log must load completely, load shorter or be rejected, and must
  * never hold a wrong entry. A table must load completely or be rejected.
  */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRandom, nextInt, type Random } from '../../src/base/random.js';
@@ -23,6 +24,7 @@ import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import { encodeStateRecord } from '../../src/wire/record/state.js';
 import * as any from '../wire/arbitraries.js';
 import { mutateBytes } from '../wire/mutations.js';
+import { sized } from '../support/gate.js';
 
 describe('the log', () => {
   it('is rejected or loads intact when one value is changed, swapped or added', async () => {
@@ -38,7 +40,7 @@ describe('the log', () => {
           else expect(got.entries).toEqual(entries);
         }
       }),
-      { numRuns: 40 },
+      { numRuns: sized(8, 40) },
     );
     expect(refused).toBeGreaterThan(300);
   });
@@ -57,7 +59,7 @@ describe('the log', () => {
           else expect(got.entries).toEqual(entries);
         }
       }),
-      { numRuns: 200 },
+      { numRuns: sized(40, 200) },
     );
     for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(20);
   });
@@ -97,7 +99,7 @@ describe('the table', () => {
           }
         },
       ),
-      { numRuns: 40 },
+      { numRuns: sized(8, 40) },
     );
     expect(refused).toBeGreaterThan(300);
   });

@@ -2,6 +2,7 @@
  * Feeds corrupted bytes to the decoders of single records and files. Changed bytes must be rejected or decode to the
  * original value. Wrong contents with a valid checksum must be rejected or decode to a value that round-trips.
  */
+// @module-tag extended
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -31,6 +32,7 @@ import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import * as any from '../wire/arbitraries.js';
 import { mutateBytes } from '../wire/mutations.js';
 import { expectSane } from '../wire/sane.js';
+import { sized } from '../support/gate.js';
 
 interface Sealed<T> {
   readonly values: fc.Arbitrary<T>;
@@ -103,7 +105,7 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
           expect(() => decode(wrong)).toThrow(CorruptBytes);
         }
       }),
-      { numRuns: 40 },
+      { numRuns: sized(8, 40) },
     );
   });
 
@@ -128,7 +130,7 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
           if (!isDeepStrictEqual(again, got)) expect(again).toEqual(got);
         }
       }),
-      { numRuns: 40 },
+      { numRuns: sized(8, 40) },
     );
     expect(refused).toBeGreaterThan(50);
   });
@@ -159,7 +161,7 @@ describe('MARK', () => {
           }
         }
       }),
-      { numRuns: 40 },
+      { numRuns: sized(8, 40) },
     );
     expect(refused).toBeGreaterThan(20);
   });

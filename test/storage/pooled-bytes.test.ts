@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { pooledBytes } from '../../src/storage/format/sealed.js';

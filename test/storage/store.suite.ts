@@ -25,6 +25,7 @@ import {
 import { type Directory, OpenStores } from './runs.js';
 import { snapshotSuite } from './snapshot.suite.js';
 import { Model, stepArbitrary } from './store.model.js';
+import { EXTENDED_TAG } from '../support/gate.js';
 
 export function storeSuite(make: () => Promise<Directory>, sequences: number): void {
   const runs = new OpenStores();
@@ -225,7 +226,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   });
 
   describe('any sequence of writes', () => {
-    it('is recovered after a kill or a clean stop', async () => {
+    it('is recovered after a kill or a clean stop', { tags: [EXTENDED_TAG] }, async () => {
       await fc.assert(
         fc.asyncProperty(fc.array(stepArbitrary, { minLength: 1, maxLength: 25 }), async (steps) => {
           const directory = await make();

@@ -1,7 +1,7 @@
 /** Fills the caches that test files share, so that no compiler runs beside a cluster with real timeouts. */
 import { availableParallelism } from 'node:os';
 import { buildCommit } from '../suites/compat/history.js';
-import { COMPARED_RELEASES } from '../suites/compat/releases.js';
+import { LAST_RELEASE, type Release, RELEASES } from '../suites/compat/releases.js';
 import { releaseFolder, serverArchive } from '../suites/package/release-tools.js';
 import { DRIVER_TESTS, MODULE, run, TELEMETRY } from '../suites/clients/go/toolchain.js';
 import { javaCommand } from '../suites/clients/java/toolchain.js';
@@ -20,15 +20,28 @@ async function buildWithMaven(): Promise<void> {
   await releaseFolder();
 }
 
-export async function main(_: readonly string[], print: (line: string) => void): Promise<number> {
-  const builds: (readonly [string, () => Promise<unknown>])[] = [
-    ['Java and the release', buildWithMaven],
+type Build = readonly [name: string, build: () => Promise<unknown>];
+
+function releaseBuilds(releases: readonly Release[]): Build[] {
+  return releases.map(({ version, commit }) => [version, () => buildCommit(commit)]);
+}
+
+/** Lists the builds of a part of the full run, or else those of the gate. */
+function buildsOf(part: string | undefined): Build[] {
+  // The test of the Spring Boot application installs a release too.
+  const needsRelease = part === 'releases' || part === 'clients';
+  const clients: Build[] = [
+    needsRelease ? ['Java and the release', buildWithMaven] : ['Java', javaCommand],
     ['Go', compileGo],
     ['Python', wheelFolder],
-    ['the server archive', serverArchive],
-    ...COMPARED_RELEASES.map(({ version, commit }) => [version, () => buildCommit(commit)] as const),
   ];
-  await inParallel(builds, availableParallelism(), async ([name, build]) => {
+  if (part === undefined) return [...clients, ...releaseBuilds([LAST_RELEASE])];
+  const archive: Build[] = part === 'releases' ? [['the server archive', serverArchive]] : [];
+  return [...clients, ...archive, ...releaseBuilds(RELEASES)];
+}
+
+export async function main([part]: readonly string[], print: (line: string) => void): Promise<number> {
+  await inParallel(buildsOf(part), availableParallelism(), async ([name, build]) => {
     const start = performance.now();
     await build();
     print(`Built ${name} in ${Math.round((performance.now() - start) / 1_000)} s`);

@@ -10,7 +10,11 @@ afterEach(() => {
 });
 
 /** Runs these test files with the real runner and the real reporter. */
-function run(files: Readonly<Record<string, string>>, environment: Readonly<Record<string, string>> = {}) {
+function run(
+  files: Readonly<Record<string, string>>,
+  environment: Readonly<Record<string, string>> = {},
+  flags: readonly string[] = [],
+) {
   const directory = mkdtempSync(join(tmpdir(), 'fencepost-tally-'));
   directories.push(directory);
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
@@ -19,7 +23,7 @@ function run(files: Readonly<Record<string, string>>, environment: Readonly<Reco
     process.execPath,
     [
       ...[resolve('node_modules/vitest/vitest.mjs'), 'run', '--root', directory, '--globals', '--pool', 'forks'],
-      ...['--reporter', resolve('test/support/tally.ts')],
+      ...['--reporter', resolve('test/support/tally.ts'), ...flags],
     ],
     {
       env: { ...process.env, FENCEPOST_FORBID_SKIPS: '0', FENCEPOST_DURATIONS: record, ...environment },
@@ -73,14 +77,17 @@ describe('the summary line', { timeout: 120_000 }, () => {
   });
 
   it.each([
-    ['the gate', '1', '1 passed, 0 failed, 0 skipped'],
-    ['the full run', '0', '1 passed, 1 failed, 1 skipped'],
-  ])('lets only the gate leave out a tagged test: %s', (_, gate, expected) => {
+    [['--tags-filter=!full'], '2 passed, 0 failed, 0 skipped'],
+    [['--tags-filter=full || extended'], '1 passed, 1 failed, 1 skipped'],
+    [[], '2 passed, 1 failed, 1 skipped'],
+  ])('counts a skipped test unless the filter %j leaves it out', (flags, expected) => {
     const files = {
-      'vitest.config.js': "export default { test: { tags: [{ name: 'full' }] } };",
-      'a.test.js': `${PASSES} describe.skip('long', { tags: ['full'] }, () => { ${PASSES} });`,
+      'vitest.config.js': "export default { test: { tags: [{ name: 'full' }, { name: 'extended' }] } };",
+      'a.test.js': `${PASSES}
+        describe('repeated', { tags: ['extended'] }, () => { ${PASSES} });
+        describe.skip('long', { tags: ['full'] }, () => { ${PASSES} });`,
     };
-    expect(run(files, { FENCEPOST_FORBID_SKIPS: '1', FENCEPOST_GATE: gate }).last).toBe(expected);
+    expect(run(files, { FENCEPOST_FORBID_SKIPS: '1' }, flags).last).toBe(expected);
   });
 
   it('counts a worker that was killed', () => {

@@ -1,7 +1,6 @@
 import { appendFileSync } from 'node:fs';
 import type { SerializedError } from 'vitest';
-import type { Reporter, TestCase, TestModule } from 'vitest/node';
-import { FULL_TAG, IN_GATE } from './gate.js';
+import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
 
 /** If this variable is 1, as in `.ci/run`, a skipped test fails the run. */
 const FORBID_SKIPS = 'FENCEPOST_FORBID_SKIPS';
@@ -12,7 +11,7 @@ const SLOWEST = 20;
 
 /**
  * Prints `N passed, N failed, N skipped` as the last line of a run, after the slowest files and the failed and skipped
- * tests. A test that the gate leaves out is not counted.
+ * tests. A test that the filter of tags leaves out is not counted.
  *
  * It counts failures that the runner's own summary hides: a file that cannot be imported, a killed worker and a
  * rejection after the last test. It writes at process exit, so nothing comes after it.
@@ -25,8 +24,10 @@ export default class Tally implements Reporter {
   #failures: string[] = [];
   #skipped: string[] = [];
   #slowest: string[] = [];
+  #tagsFilter: readonly string[] = [];
 
-  onInit(): void {
+  onInit({ config }: Vitest): void {
+    this.#tagsFilter = config.tagsFilter ?? [];
     process.once('exit', (code) => {
       for (const line of [...this.#slowest, ...this.#failures, ...this.#skipped]) process.stdout.write(`${line}\n`);
       const forbidden = this.#skipped.length > 0 && process.env[FORBID_SKIPS] === '1';
@@ -66,7 +67,7 @@ export default class Tally implements Reporter {
         const result = test.result();
         if (result.state === 'passed') this.#passed++;
         else if (result.state === 'skipped') {
-          if (IN_GATE && test.tags.includes(FULL_TAG)) continue;
+          if (!this.#tagsFilter.every((filter) => matches(filter, test.tags))) continue;
           this.#skipped.push(`skipped: ${nameOf(module, test)} (${result.note ?? 'no reason given'})`);
         } else {
           failures++;
@@ -87,6 +88,12 @@ export default class Tally implements Reporter {
       this.#failed += failures;
     }
   }
+}
+
+/** Evaluates the filters that the scripts use, which have the forms `!TAG` and `TAG || TAG`. */
+function matches(filter: string, tags: readonly string[]): boolean {
+  if (filter.startsWith('!')) return !tags.includes(filter.slice(1));
+  return filter.split(' || ').some((tag) => tags.includes(tag));
 }
 
 /** A file's times include its imports and hooks. Its CPU time is `?` if `cpu-time.setup.ts` could not measure it. */

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
 import { execute } from './processes/child.js';
+import { loadScript } from './scripts.js';
 
 async function filesOf(run: 'gate' | 'full') {
   const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
@@ -25,8 +26,7 @@ function testFilesIn(folder: string): string[] {
   });
 }
 
-// The full run filters no tags and fails on a skipped test, so it runs every test of these files.
-it('the full run has every test file in exactly one tier, except those of real pods and of leaks', () => {
+it('every test file is in exactly one tier, except those of real pods and of leaks', () => {
   const pods = 'test/suites/deploy/pods/chart.kubernetes.test.ts';
   const leaks = 'test/guard/outbox/endurance.soak.test.ts';
   expect([...listed.map(({ path }) => path), pods, leaks].sort()).toEqual(testFilesIn('test').sort());
@@ -38,14 +38,42 @@ it('every folder of test mirrors one of src, except for the suites and their sup
   expect(readdirSync('test').filter((name) => !sources.includes(name))).toEqual(['suites', 'support']);
 });
 
-it('.ci/run has a part for each slow tier, and the workflow has a job for each part', () => {
-  const { status, stdout } = spawnSync('bash', ['.ci/run', '--all', 'misspelt'], { encoding: 'utf8' });
+function partsOfCi(): string[] {
+  const { status, stdout } = spawnSync('bash', ['.ci/run', 'misspelt'], { encoding: 'utf8' });
   expect(status).toBe(1);
-  const parts = /Parts: (.*)/.exec(stdout)?.[1]?.split(' ');
+  return /Parts: (.*)/.exec(stdout)?.[1]?.split(' ') ?? [];
+}
+
+it('.ci/run has a part for each slow tier, and the workflow has a job for each part', () => {
+  const parts = partsOfCi();
   expect(parts).toEqual(
     expect.arrayContaining(listed.filter((file) => !isQuick(file)).map((file) => file.projectName)),
   );
-  expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain(`part: [${parts?.join(', ') ?? ''}]`);
+  const jobs = readFileSync('.github/workflows/ci.yml', 'utf8').match(/(?<=\[|, )"\w+"/g) ?? [];
+  expect(jobs.map((name) => name.slice(1, -1)).sort()).toEqual(parts.sort());
+});
+
+// A skipped test fails either run. So a test is in the gate, or else its file or its tag puts it into the full run.
+it('the parts of the full run have each file once: whole if the gate leaves it out, and otherwise by its tags', async () => {
+  const { selectionsOf } = await loadScript<{
+    selectionsOf: (part: string) => { tagged: string[]; whole: string[] };
+  }>('full-run.js');
+  const parts = partsOfCi();
+  const selections = parts.slice(parts.indexOf('changed') + 1).map(selectionsOf);
+  const known = listed.map(({ path }) => path);
+  const selected = (kind: 'tagged' | 'whole') =>
+    selections.flatMap((each) => each[kind].filter((word) => known.includes(word))).sort();
+  const inGate = gate.map(({ path }) => path);
+  expect(selected('tagged')).toEqual(inGate.sort());
+  expect(selected('whole')).toEqual(known.filter((path) => !inGate.includes(path)).sort());
+});
+
+it('a gate test that has more cases or fresh seeds in the full run has the tag that repeats it there', () => {
+  const untagged = gate.filter(({ path }) => {
+    const source = readFileSync(path, 'utf8');
+    return /\bfc\.assert\(|\bsized\(/.test(source) && !/EXTENDED_TAG|@module-tag\sextended/.test(source);
+  });
+  expect(untagged).toEqual([]);
 });
 
 it('the gate leaves out exactly the files that are named "full"', () => {
@@ -55,7 +83,9 @@ it('the gate leaves out exactly the files that are named "full"', () => {
 it.each([
   ['the smoke tier', /\.smoke\./],
   ['both promises', /^test\/suites\/compat\/(api\/|data|fences|upgrade)/],
-  ['every conformance suite', /conformance\./],
+  ['the conformance scenarios', /clients\/conformance\/conformance\./],
+  ["each client's own tests", /clients\/(go\/client|java\/client|python\/package)\./],
+  ["each language's guard", /guard\/fenced\/(typescript|python|go|java)\./],
   ['a paused worker', /workers\/sql\/postgres/],
   ['a container test', /docker\/attack/],
   ['the chaos run', /chaos\/chaos/],

@@ -2,6 +2,7 @@
  * Feeds corrupted bytes to every decoder of external input. A decoder must throw its documented error or return a
  * value that round-trips. It must not throw any other error, hang, or change a prototype.
  */
+// @module-tag extended
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -48,6 +49,7 @@ import { watchMessage } from './arbitrary-watches.js';
 import { mutateBytes, deeplyNested, mutateFields } from './mutations.js';
 import { expectSane } from './sane.js';
 import { made } from './reference.js';
+import { sized } from '../support/gate.js';
 
 interface Decoder<T> {
   readonly values: fc.Arbitrary<T>;
@@ -196,7 +198,7 @@ describe.each(Object.entries(decoders))('%s', (_name, one) => {
       fc.property(one.values, one.values, fc.array(seeds, { minLength: 10, maxLength: 10 }), (value, other, list) => {
         for (const seed of list) count[judge(one, mutated(one, one.encode(value), one.encode(other), seed))]++;
       }),
-      { numRuns: 30 },
+      { numRuns: sized(6, 30) },
     );
     // Both outcomes must be common, or the mutations would test little.
     expect(count.refused).toBeGreaterThan(20);
@@ -266,7 +268,7 @@ describe('a request', () => {
           expect(parseRequest(again, LIMITS)).toEqual(parsed);
         }
       }),
-      { numRuns: 100 },
+      { numRuns: sized(20, 100) },
     );
     expect(count.problems).toBeGreaterThan(50);
     expect(count.read).toBeGreaterThan(50);
@@ -298,7 +300,7 @@ describe('metadata with keys from Object.prototype', () => {
           expect(parseRequest(method.requestDeserialize(encodeCall(given)), LIMITS)).toEqual({ ok: given });
         } else fc.pre(false);
       }),
-      { numRuns: 5 },
+      { numRuns: sized(2, 5) },
     );
     expect(({} as Record<string, unknown>)['x']).toBeUndefined();
     expect(Object.keys(Object.prototype)).toEqual([]);

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
@@ -22,6 +23,7 @@ import {
 import { decodeStateRecord, encodeStateRecord } from '../../src/wire/record/state.js';
 import { chunkBytes, chunkOf } from '../support/chunks.js';
 import * as any from './arbitraries.js';
+import { sized } from '../support/gate.js';
 
 interface Codec<T> {
   readonly values: fc.Arbitrary<T>;
@@ -74,6 +76,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
       fc.property(values, (value) => {
         expect(decode(encode(value))).toEqual(value);
       }),
+      { numRuns: sized(25, 100) },
     );
   });
 
@@ -85,7 +88,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
         larger.set(bytes, 5);
         expect(decode(larger.subarray(5, 5 + bytes.length))).toEqual(value);
       }),
-      { numRuns: 20 },
+      { numRuns: sized(4, 20) },
     );
   });
 
@@ -98,7 +101,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
           if (got !== undefined) expect(decode(encode(got))).toEqual(got);
         }
       }),
-      { numRuns: 15 },
+      { numRuns: sized(3, 15) },
     );
   });
 
@@ -117,7 +120,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
           }
         },
       ),
-      { numRuns: 300 },
+      { numRuns: sized(60, 300) },
     );
   });
 
@@ -126,7 +129,7 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decoded(decode, bytes);
       }),
-      { numRuns: 300 },
+      { numRuns: sized(60, 300) },
     );
   });
 });

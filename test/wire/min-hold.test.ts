@@ -1,4 +1,5 @@
 /** A minimum hold survives every encoding, and marks stored data with the cluster version that it needs. */
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';

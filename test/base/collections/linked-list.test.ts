@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type ListEntry, LinkedList } from '../../../src/base/collections/linked-list.js';

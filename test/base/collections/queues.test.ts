@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { at, createFifo, push, shift } from '../../../src/base/collections/fifo.js';

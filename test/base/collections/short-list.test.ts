@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { appended, NO_ITEMS } from '../../../src/base/collections/short-list.js';

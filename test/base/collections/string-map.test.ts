@@ -1,6 +1,8 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StringMap, PARTS, SPLIT_ABOVE } from '../../../src/base/collections/string-map.js';
+import { sized } from '../../support/gate.js';
 
 function filled(count: number, nameOf = (at: number): string => `orders/${at}`): StringMap<string, number> {
   const map = new StringMap<string, number>();
@@ -36,7 +38,7 @@ describe('a string map', () => {
         expect([...map]).toHaveLength(model.size);
       },
     );
-    fc.assert(property, { numRuns: 30 });
+    fc.assert(property, { numRuns: sized(6, 30) });
   }, 60_000);
 
   it('uses one table while it is small', () => {

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
 import { gzipSync } from 'node:zlib';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { History } from '../../../src/cli/drill/history.js';
 import { Holdings } from '../../../src/cli/drill/holdings.js';
@@ -16,9 +16,14 @@ import { LeaseService } from '../../../src/wire/generated/v1.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { until } from '../../support/until.js';
 
-const cluster = await ProcessCluster.started({ nodes: 1 });
-afterAll(() => cluster[Symbol.asyncDispose]());
-const { clientAddress, apiAddress } = cluster.nodes[0] ?? expect.unreachable();
+let clientAddress: string;
+let apiAddress: string;
+
+beforeAll(async () => {
+  const cluster = await ProcessCluster.started({ nodes: 1 });
+  ({ clientAddress, apiAddress } = cluster.node());
+  return () => cluster[Symbol.asyncDispose]();
+});
 
 async function relayed(create: (endpoint: string, holdings: Holdings) => Server, endpoint: string) {
   const holdings = new Holdings('worker', new History(), new Workload());

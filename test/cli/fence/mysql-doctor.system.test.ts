@@ -4,6 +4,7 @@ import { FencedDatabase, MIGRATIONS } from '../../guard/mysql/database.js';
 import { MARIADB_AND_MYSQL, type MariadbKind, MariadbServer } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { doctor, fence } from './support.js';
+import { describeEach } from '../../support/matrix.js';
 
 /** Stands for the statements that protect `stock`. */
 const PROTECT = 'protect stock';
@@ -140,7 +141,7 @@ const faultsOf = ({
   ],
 ];
 
-describe.each(MARIADB_AND_MYSQL)('fence doctor on $name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('fence doctor on $name', (kind) => {
   describe.skipIf(kind.program === undefined)('findings', () => {
     let db: FencedDatabase;
     let at: string;

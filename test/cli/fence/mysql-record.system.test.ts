@@ -7,6 +7,7 @@ import { MIGRATION } from '../../guard/mysql/database.js';
 import { MARIADB_AND_MYSQL, MariadbServer } from '../../support/third-party/mariadb.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { doctor, fence, FOLDER } from './support.js';
+import { describeEach } from '../../support/matrix.js';
 
 /** The last release without the record. */
 const VERSION_5 = RELEASES[4];
@@ -14,7 +15,7 @@ const NARROW = '--protect-column stock=domain --only-operations stock=insert,upd
 const NARROW_JSON = { table: 'stock', domain_column: 'domain', operations: ['insert', 'update'], columns: ['qty'] };
 const STOCK = 'create table stock (domain varchar(9), qty int)';
 
-describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
   describe.skipIf(kind.program === undefined)('the protected tables', () => {
     let server: MariadbServer;
     const at = (user = 'root') => `mysql://${user}@127.0.0.1:${server.connection.port}/app`;

@@ -15,6 +15,7 @@ import { MARIADB, MARIADB_AND_MYSQL, MariadbServer, MYSQL } from '../../support/
 import { filesIn, SERVER, TEST_CA, UNTRUSTED_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
 import { doctor, fence, FOLDER } from './support.js';
+import { describeEach } from '../../support/matrix.js';
 
 /** A database with version 1 of the procedures, and the protected table `stock`. */
 const RELEASED = 'test/suites/compat/fixtures/format-1/fences/mariadb/dump.sql.gz';
@@ -45,7 +46,7 @@ describe.each(MARIADB)('on $name that reports an old version', (kind) => {
   });
 });
 
-describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
   describe.skipIf(kind.program === undefined)('the setup', () => {
     let server: MariadbServer;
     let folder: string;

@@ -6,6 +6,7 @@ import { D, lease } from '../../guard/lease.js';
 import { FencedDatabase, MIGRATIONS, series } from '../../guard/mysql/database.js';
 import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { doctor, fence } from './support.js';
+import { describeEach } from '../../support/matrix.js';
 
 const { version: VERSION } = mysql.migration();
 const TOKEN = 1_796_000_000_000_041n;
@@ -28,7 +29,7 @@ describe('without a server', () => {
   });
 });
 
-describe.each(MARIADB_AND_MYSQL)('on $name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
   describe.skipIf(kind.program === undefined)('fence', () => {
     let db: FencedDatabase;
     let guard: MysqlFence;

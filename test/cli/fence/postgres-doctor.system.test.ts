@@ -6,6 +6,7 @@ import { FencedDatabase } from '../../guard/postgres/database.js';
 import { newPool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { addressOf, doctor, fence, FOLDER } from './support.js';
+import { describeEach } from '../../support/matrix.js';
 
 const { version: VERSION } = postgres.migration();
 const PROTECT = "select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')";
@@ -139,7 +140,7 @@ const FAULTS: readonly (readonly [make: string[], repair: string[], found: strin
   ],
 ];
 
-describe.each(POSTGRES)('fence doctor on $name', (kind) => {
+describeEach(POSTGRES)('fence doctor on $name', (kind) => {
   describe.skipIf(kind.bin === undefined)('findings', () => {
     let db: FencedDatabase;
     let at: string;
@@ -217,14 +218,17 @@ describe.each(POSTGRES)('fence doctor on $name', (kind) => {
       expect((await doctor(at)).notes).not.toContain(note);
     });
 
-    it.each(FAULTS)('%j', async (make, repair, found) => {
-      await all(make);
-      const with_ = await doctor(at);
-      expect(with_).toMatchObject({ code: 1, faults: found });
-      await all(repair);
-      // The fix clears every finding, so the findings had no other cause.
-      expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
-    });
+    it.each(FAULTS.map(([make, repair, found]) => ({ make, repair, found })))(
+      'finds $found, case %$',
+      async ({ make, repair, found }) => {
+        await all(make);
+        const with_ = await doctor(at);
+        expect(with_).toMatchObject({ code: 1, faults: found });
+        await all(repair);
+        // The fix clears every finding, so the findings had no other cause.
+        expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
+      },
+    );
 
     it.each([
       ['alter role app reset idle_in_transaction_session_timeout', TIMEOUT],

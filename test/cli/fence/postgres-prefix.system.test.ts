@@ -4,8 +4,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { FencedDatabase, refused } from '../../guard/postgres/database.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { addressOf, doctor, fence } from './support.js';
+import { describeEach } from '../../support/matrix.js';
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('the fences under a prefix', () => {
     let db: FencedDatabase;
     const command = (line: string) => fence(`${line} --note why --json --at ${addressOf(db.server)}`);

@@ -9,6 +9,7 @@ import { FencedDatabase } from '../../guard/postgres/database.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { run } from '../kit.js';
 import { addressOf, doctor, fence } from './support.js';
+import { describeEach } from '../../support/matrix.js';
 
 const { version: VERSION } = postgres.migration();
 const TOKEN = '1796000000000041';
@@ -52,7 +53,7 @@ describe('without a server', () => {
   });
 });
 
-describe.each(POSTGRES)('on $name', (kind) => {
+describeEach(POSTGRES)('on $name', (kind) => {
   describe.skipIf(kind.bin === undefined)('fence', () => {
     let db: FencedDatabase;
     let at: string;

@@ -1,4 +1,4 @@
-/** Tests the files of `fencepost init`. `test/suites/deploy/three-hosts.system.test.ts` runs a cluster from them. */
+/** Tests the files of `fencepost init`. `test/suites/deploy/three-hosts.full.system.test.ts` runs a cluster from them. */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

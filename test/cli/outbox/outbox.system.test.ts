@@ -12,6 +12,7 @@ import { fencepost } from '../../support/processes/package.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { addressOf, doctor, fence, FOLDER } from '../fence/support.js';
 import { run } from '../kit.js';
+import { describeEach } from '../../support/matrix.js';
 
 const { Webhook } = createRequire(`${FOLDER}/`)('standardwebhooks') as {
   Webhook: new (secret: string) => { verify(body: string, headers: object): unknown };
@@ -58,7 +59,7 @@ it.each([
   expect(err).not.toContain('hidden');
 });
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('fencepost outbox', () => {
     let db: FencedDatabase;
     let node: TestServer;

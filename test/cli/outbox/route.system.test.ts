@@ -12,18 +12,18 @@ import { freeAddress } from '../../../src/testing/processes/ports.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { asClient, SERVER, TEST_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { endWithTest } from '../../support/cleanup.js';
-import { inFullRun } from '../../support/gate.js';
 import { Child } from '../../support/processes/child.js';
 import { commandOf } from '../../support/processes/package.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { addressOf, fence } from '../fence/support.js';
+import { describeEach } from '../../support/matrix.js';
 
 const KIND = POSTGRES.find(({ bin }) => bin !== undefined);
 const RUNTIMES = [
-  { name: 'this Node', program: process.execPath },
-  ...inFullRun(20, 22, 24).map((major) => {
+  { name: 'this Node', program: process.execPath, full: false },
+  ...[20, 22, 24].map((major) => {
     const bin = process.env[`FENCEPOST_NODE_${major}_BIN`];
-    return { name: `Node ${major}`, program: bin === undefined ? undefined : join(bin, 'node') };
+    return { name: `Node ${major}`, program: bin === undefined ? undefined : join(bin, 'node'), full: true };
   }),
 ];
 const LOGIN = `Basic ${Buffer.from('ann:hidden@').toString('base64')}`;
@@ -83,7 +83,7 @@ describe.skipIf(KIND === undefined)('outbox run', () => {
     await put();
   });
 
-  describe.each(RUNTIMES)('on $name', ({ program }) => {
+  describeEach(RUNTIMES)('on $name', ({ program }) => {
     it.skipIf(program === undefined).each([
       ['FENCEPOST_WEBHOOK_PROXY', {}, true],
       ['HTTPS_PROXY', {}, false],

@@ -5,12 +5,13 @@ import { FULL_TAG } from '../../support/gate.js';
 import { commandOf } from '../../support/processes/package.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { FenceStage, psql, UPDATE } from './fence-stage.js';
+import { describeEach } from '../../support/matrix.js';
 
 const PAUSE = String.raw`\! echo paused; sleep 600`;
 const LOCK_ROW = 'select from stock where id = 1 for update';
 const FULL = { tags: [FULL_TAG] };
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('run --fence', () => {
     const stage = new FenceStage(kind);
 

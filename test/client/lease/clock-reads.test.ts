@@ -1,4 +1,5 @@
 /** The uptime is expensive to read. The client saves readings, but never one that decides whether a lease is held. */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { elapsedMs, Timeline } from '../../../src/client/clock.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { disagreementMs, elapsedMs, type Reading, Timeline } from '../../../src/client/clock.js';

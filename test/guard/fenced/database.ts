@@ -98,12 +98,14 @@ async function startMysql(kind: MariadbKind): Promise<Database> {
 export const SERVERS = [
   ...POSTGRES.map((kind) => ({
     name: kind.name,
+    full: kind.full,
     dialect: 'postgres' as const,
     missing: kind.bin === undefined,
     start: () => startPostgres(kind),
   })),
   ...MARIADB_AND_MYSQL.map((kind) => ({
     name: kind.name,
+    full: kind.full,
     dialect: 'mysql' as const,
     missing: kind.program === undefined,
     start: () => startMysql(kind),

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { RedisConnection } from '../../support/third-party/redis.js';
 import type { Adapter } from '../../suites/clients/conformance/adapter.js';
-import { IN_GATE } from '../../support/gate.js';
+import { IS_EXTENDED } from '../../support/gate.js';
 import { until } from '../../support/until.js';
 import { COUNTERS, type Database } from './database.js';
 import { succeeded } from './scenarios.js';
@@ -53,7 +53,7 @@ async function laterMysqlMigration(adapter: Adapter, database: Database, fields:
   succeeded(await adapter.send('migrate', fields).result());
   expect(Number(await database.one('select count(*) from fencing_protection', 'fresh'))).toBe(2);
   expect(await database.one('select id from fencing_settings', 'fresh')).toBeNull();
-  if (!IN_GATE) await mysqlMigrationBesideReader(adapter, database, fields);
+  if (IS_EXTENDED) await mysqlMigrationBesideReader(adapter, database, fields);
   await database.one('update fencing_settings set version = 99', 'fresh');
   expect((await adapter.send('migrate', fields).result()).message).toMatch(/newer version|version 99/);
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { RedisCluster } from '../../support/third-party/redis-cluster.js';
 import { IOREDIS, REDIS } from '../../support/third-party/redis.js';
-import { FULL_TAG, inFullRun } from '../../support/gate.js';
+import { FULL_TAG } from '../../support/gate.js';
 import { Adapter } from '../../suites/clients/conformance/adapter.js';
 import { buildGuardAdapter, goMissing } from '../../suites/clients/go/toolchain.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
@@ -18,8 +18,8 @@ guardSuite({
   },
   port: 'apiAddress',
   libraries: {
-    postgres: ['pgx', 'gorm', ...inFullRun('lib/pq', 'pgx/stdlib', 'pgx/simple')],
-    mysql: ['go-sql-driver', ...inFullRun('gorm')],
+    postgres: ['pgx', 'gorm', 'lib/pq', 'pgx/stdlib', 'pgx/simple'],
+    mysql: ['go-sql-driver', 'gorm'],
     redis: ['go-redis'],
   },
   roundTrips: {

@@ -1,4 +1,3 @@
-import { inFullRun } from '../../support/gate.js';
 import { javaGuardAdapter, javaMissing } from '../../suites/clients/java/toolchain.js';
 import { guardSuite } from './suite.js';
 
@@ -7,9 +6,9 @@ guardSuite({
   build: async () => ({ command: await javaGuardAdapter() }),
   port: 'clientAddress',
   libraries: {
-    postgres: ['jdbc', 'spring-data-jpa', ...inFullRun('spring-jdbc')],
-    mysql: ['jdbc', ...inFullRun('spring-data-jpa', 'spring-jdbc')],
-    redis: ['jedis', 'lettuce', ...inFullRun('jedis-pool')],
+    postgres: ['jdbc', 'spring-data-jpa', 'spring-jdbc'],
+    mysql: ['jdbc', 'spring-data-jpa', 'spring-jdbc'],
+    redis: ['jedis', 'lettuce', 'jedis-pool'],
   },
   roundTrips: {
     jdbc: { fenced: 3, write: 1, raisesEarly: true },

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { inFullRun } from '../../support/gate.js';
 import { installedWheel, PACKAGE, pythonMissing } from '../../suites/clients/python/environment.js';
 import { guardSuite } from './suite.js';
 
@@ -14,8 +13,8 @@ guardSuite({
   },
   port: 'clientAddress',
   libraries: {
-    postgres: ['psycopg', 'asyncpg', ...ORMS, ...inFullRun('psycopg-async', 'psycopg2', ...OTHER_FORMS)],
-    mysql: ['pymysql', ...inFullRun(...ORMS, ...OTHER_FORMS)],
+    postgres: ['psycopg', 'asyncpg', ...ORMS, 'psycopg-async', 'psycopg2', ...OTHER_FORMS],
+    mysql: ['pymysql', ...ORMS, ...OTHER_FORMS],
     redis: ['redis', 'redis-async'],
   },
   roundTrips: {

@@ -1,7 +1,7 @@
 /** Runs the libraries of one language through the suite. `test/guard/fenced/README.md` specifies the adapter. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { IOREDIS, REDIS, RedisServer } from '../../support/third-party/redis.js';
-import { FULL_TAG } from '../../support/gate.js';
+import { EXTENDED_TAG, type Row, runOf } from '../../support/gate.js';
 import { Adapter } from '../../suites/clients/conformance/adapter.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { type Database, type Dialect, SERVERS } from './database.js';
@@ -13,6 +13,7 @@ import { CALLER_SCENARIOS, pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
 import { hasReachablePool, leavesReadOnlyServer } from './switchover.js';
 import { BATCH_SCENARIOS, commitsStatements, WRITE_SCENARIOS } from './write-scenarios.js';
+import { describeEach } from '../../support/matrix.js';
 
 type Server = (typeof SERVERS)[number];
 
@@ -21,7 +22,7 @@ export interface Language {
   readonly missing?: string | undefined;
   readonly build: () => Promise<{ readonly command: readonly string[] } & Partial<AsyncDisposable>>;
   readonly port: 'clientAddress' | 'apiAddress';
-  /** The values of `GUARD_LIBRARY`. The first library of a database also runs the migration. */
+  /** The values of `GUARD_LIBRARY`. The gate has only the first library of a database, which also runs the migration. */
   readonly libraries: Readonly<Record<Dialect | 'redis', readonly string[]>>;
   /** The round trips of each library on PostgreSQL. */
   readonly roundTrips: Readonly<Record<string, RoundTrips>>;
@@ -31,13 +32,21 @@ export interface Language {
   readonly outboxErrors?: boolean;
 }
 
+interface Library extends Row {
+  readonly library: string;
+}
+
+function rowsOf(libraries: readonly string[]): Library[] {
+  return libraries.map((library, at) => ({ library, full: at > 0 }));
+}
+
 /**
  * All pairs of library and server version would take too long. So only the first library runs on every version,
  * and the others are dealt out among the versions that this machine has.
  */
-function librariesOn(server: Server, servers: readonly Server[], libraries: readonly string[]): string[] {
+function librariesOn(server: Server, servers: readonly Server[], libraries: readonly string[]): Library[] {
   const versions = servers.filter(({ dialect, missing }) => dialect === server.dialect && !missing);
-  return libraries.filter((_, at) => at === 0 || versions[at % versions.length] === server);
+  return rowsOf(libraries).filter((_, at) => at === 0 || versions[at % versions.length] === server);
 }
 
 export function guardSuite(
@@ -67,14 +76,14 @@ export function guardSuite(
     });
 
     for (const server of servers)
-      describe.skipIf(server.missing)(server.name, () => {
+      describe.skipIf(server.missing)(server.name, runOf(server), () => {
         let database: Database;
         beforeAll(async () => {
           database = await server.start();
           return () => database[Symbol.asyncDispose]();
         });
 
-        describe.each(librariesOn(server, servers, libraries[server.dialect]))('%s', (library) => {
+        describeEach(librariesOn(server, servers, libraries[server.dialect]))('$library', ({ library }) => {
           let adapter: Adapter;
           beforeAll(async () => {
             adapter = await start(library, database.url('app'));
@@ -96,7 +105,7 @@ export function guardSuite(
               scenario(await Stage.start(adapter, database), writes),
             );
           // Without a batch, `write` is a loop inside `fenced`.
-          const options = { tags: batches ? [] : [FULL_TAG] };
+          const options = runOf({ full: !batches });
           const scenarios = { ...(batches && BATCH_SCENARIOS), ...(writes && WRITE_SCENARIOS) };
           for (const [name, scenario] of Object.entries(scenarios))
             it.concurrent(`write ${name}`, options, async () => scenario(await Stage.start(adapter, database)));
@@ -121,19 +130,21 @@ export function guardSuite(
               leavesReadOnlyServer(database, (url) => start(library, url), writes),
             );
           if (library === libraries[server.dialect][0])
-            it('migrates, grants and protects', () =>
-              features.migration(adapter, database, (url) => start(library, url)));
+            it('migrates, grants and protects', { tags: server.dialect === 'mysql' ? [EXTENDED_TAG] : [] }, () =>
+              features.migration(adapter, database, (url) => start(library, url)),
+            );
         });
       });
 
-    it.skipIf(REDIS.missing).each(libraries.redis)('guards Redis with %s, and converts headers', async (library) => {
-      await using server = await RedisServer.start(['--appendonly', 'no']);
-      await using adapter = await start(library, `redis://127.0.0.1:${server.port}`);
-      await using connection = await IOREDIS.connect(server.port);
-      await features.redis(adapter, connection, 'orders/eu');
-      await features.severalOnRedis(adapter, connection);
-      await features.headers(adapter);
-      await features.messageHeaders(adapter);
-    });
+    for (const { library, full } of rowsOf(libraries.redis))
+      it.skipIf(REDIS.missing)(`guards Redis with ${library}, and converts headers`, runOf({ full }), async () => {
+        await using server = await RedisServer.start(['--appendonly', 'no']);
+        await using adapter = await start(library, `redis://127.0.0.1:${server.port}`);
+        await using connection = await IOREDIS.connect(server.port);
+        await features.redis(adapter, connection, 'orders/eu');
+        await features.severalOnRedis(adapter, connection);
+        await features.headers(adapter);
+        await features.messageHeaders(adapter);
+      });
   });
 }

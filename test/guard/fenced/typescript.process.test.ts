@@ -1,8 +1,7 @@
 import { join } from 'node:path';
-import { inFullRun } from '../../support/gate.js';
 import { guardSuite } from './suite.js';
 
-const ORMS = ['kysely', ...inFullRun('drizzle', 'knex', 'typeorm', 'sequelize')];
+const ORMS = ['kysely', 'drizzle', 'knex', 'typeorm', 'sequelize'];
 
 guardSuite({
   build: () => Promise.resolve({ command: [process.execPath, join(import.meta.dirname, 'typescript-adapter.mjs')] }),

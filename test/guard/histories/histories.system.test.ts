@@ -4,7 +4,7 @@ import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { MARIADB_AND_MYSQL, MariadbServer } from '../../support/third-party/mariadb.js';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
-import { FULL_TAG, IN_GATE } from '../../support/gate.js';
+import { EXTENDED_TAG, FULL_TAG, runOf, sized } from '../../support/gate.js';
 import { violationsOf } from './checker.js';
 import { runHistory } from './history.js';
 import { type Mutants, mutated } from './mutants.js';
@@ -14,7 +14,7 @@ import { POSTGRES_CRASH_MUTANTS, POSTGRES_MUTANTS } from './postgres-mutants.js'
 import { onPostgres } from './postgres-subject.js';
 import type { Subject } from './subjects.js';
 
-const [FIRST = 1, LAST = FIRST] = (process.env['FENCEPOST_HISTORY_SEEDS'] ?? (IN_GATE ? '1-5' : '1-30'))
+const [FIRST = 1, LAST = FIRST] = (process.env['FENCEPOST_HISTORY_SEEDS'] ?? sized('1-5', '1-30'))
   .split('-')
   .map(Number);
 /** The timing varies, so no single seed is sure to kill a mutant. Most die in the first. */
@@ -37,7 +37,7 @@ function describeHistories<Server extends AsyncDisposable>(
   }, 120_000);
   afterAll(() => server[Symbol.asyncDispose]());
 
-  it('keeps every promise', { timeout: 60_000 * (LAST - FIRST + 1) }, async () => {
+  it('keeps every promise', { timeout: 60_000 * (LAST - FIRST + 1), tags: [EXTENDED_TAG] }, async () => {
     await using subject = await open(server, schema);
     for (let seed = FIRST; seed <= LAST; seed++) {
       const history = await runHistory(subject, seed, { crashes: hasCrashes(seed) });
@@ -62,7 +62,7 @@ function describeHistories<Server extends AsyncDisposable>(
 }
 
 for (const kind of POSTGRES)
-  describe.skipIf(kind.bin === undefined)(kind.name, () => {
+  describe.skipIf(kind.bin === undefined)(kind.name, runOf(kind), () => {
     describeHistories(
       () => PostgresServer.start(kind, POSTGRES_SETTINGS),
       onPostgres,
@@ -73,6 +73,6 @@ for (const kind of POSTGRES)
   });
 
 for (const kind of MARIADB_AND_MYSQL)
-  describe.skipIf(kind.program === undefined)(kind.name, () => {
+  describe.skipIf(kind.program === undefined)(kind.name, runOf(kind), () => {
     describeHistories(() => MariadbServer.start(kind), onMysql, mysql.migration().sql, MYSQL_MUTANTS);
   });

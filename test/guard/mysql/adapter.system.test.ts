@@ -8,11 +8,12 @@ import {
 } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
-import { CALLS, through } from '../calls.js';
+import { describeCalls, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { describeAdapterGuard } from '../sql/adapter-suite.js';
 import { APPLIED, mysqlDialect, PATIENT, put, set } from '../sql/dialect.js';
 import { FencedDatabase, series, settingsSql } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 type Adapter = TransactionAdapter<PoolConnection>;
 
@@ -36,7 +37,7 @@ function adapterOf(pool: Pool, isolation?: string): Adapter {
   };
 }
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlTransactions', () => {
     let db: FencedDatabase;
     let adapter: Adapter;
@@ -57,7 +58,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       mysqlTransactions,
     );
 
-    describe.each(CALLS)('%s', (call) => {
+    describeCalls('%s', (call) => {
       const guardOf = (on: Adapter) => through(call, mysqlTransactions(on, PATIENT));
       let fence: TransactionFence<PoolConnection>;
       beforeEach(() => {

@@ -13,10 +13,11 @@ import {
   type Pool,
   type PoolConnection,
 } from '../../support/third-party/mariadb.js';
-import { FULL_TAG, inFullRun } from '../../support/gate.js';
+import { FULL_TAG, runOf } from '../../support/gate.js';
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
 import { series, states } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 // The table's name sorts before fencing_fence, which matters for the order of locks.
 const BY_DOMAIN: Protection = { table: 'account', by: 'domain', value: D };
@@ -26,7 +27,7 @@ const UPDATE = 'update account set qty = qty + 1';
 const DELETE = 'delete from account';
 const MAINTENANCE = "set @fencing_maintenance = 'on'";
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('an operator', () => {
     let server: MariadbServer;
     let store: Required<FenceStore>;
@@ -125,27 +126,31 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
     });
 
     // Version 1 ran only on MariaDB.
-    const older = inFullRun(...RELEASES.slice(kind.product === 'MySQL' ? 1 : 0, 3));
-    it.for([...older, RELEASES[3]])('upgrades $version and prunes beside running guards', async (release, context) => {
-      await install(release, context);
-      await guard().open(lease(5, { domain: 'old/1' }));
-      await expect(prune('old/')).rejects.toThrow(/run fencepost fence migrate/);
-      expect(await findings()).toContain('trigger-outdated');
-      const state = { running: true };
-      const work = async () => {
-        for (let count = 2; state.running; count++) {
-          const { status } = await guard().run(lease(count >> 1), async (tx) => {
-            await tx.query('select * from account');
-            await tx.change(UPDATE);
-          });
-          expect(status).toBe('applied');
-        }
-      };
-      const upgrade = store.migrate().then(() => prune('old/'));
-      await Promise.all([work(), upgrade.finally(() => (state.running = false))]);
-      expect(await guard().open(lease(5, { domain: 'old/1' }))).toEqual({ status: 'stale', fence: 6n });
-      expect([await states(owner, UPDATE, MAINTENANCE, UPDATE), await findings()]).toEqual(['FT002 ok ok', []]);
-    });
+    for (const release of RELEASES.slice(kind.product === 'MySQL' ? 1 : 0, 4))
+      it(
+        `upgrades ${release.version} and prunes beside running guards`,
+        runOf({ full: release !== RELEASES[3] }),
+        async (context) => {
+          await install(release, context);
+          await guard().open(lease(5, { domain: 'old/1' }));
+          await expect(prune('old/')).rejects.toThrow(/run fencepost fence migrate/);
+          expect(await findings()).toContain('trigger-outdated');
+          const state = { running: true };
+          const work = async () => {
+            for (let count = 2; state.running; count++) {
+              const { status } = await guard().run(lease(count >> 1), async (tx) => {
+                await tx.query('select * from account');
+                await tx.change(UPDATE);
+              });
+              expect(status).toBe('applied');
+            }
+          };
+          const upgrade = store.migrate().then(() => prune('old/'));
+          await Promise.all([work(), upgrade.finally(() => (state.running = false))]);
+          expect(await guard().open(lease(5, { domain: 'old/1' }))).toEqual({ status: 'stale', fence: 6n });
+          expect([await states(owner, UPDATE, MAINTENANCE, UPDATE), await findings()]).toEqual(['FT002 ok ok', []]);
+        },
+      );
 
     it('finds the triggers of a renamed table, and lets a new table take its name', async () => {
       await store.migrate('app', [BY_DOMAIN]);

@@ -5,8 +5,9 @@ import { MARIADB_AND_MYSQL, type Pool } from '../../support/third-party/mariadb.
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
 import { FencedDatabase, series } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence under concurrency', () => {
     let db: FencedDatabase;
     let pool: Pool;

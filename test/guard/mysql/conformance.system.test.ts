@@ -15,6 +15,7 @@ import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { type Call, OBSERVED, through } from '../calls.js';
 import { describeConformance, type Subject } from '../suite.js';
 import { FencedDatabase } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 /** Longer than the kit's pauses. */
 const LIMIT_MS = 30_000;
@@ -120,7 +121,7 @@ async function create(db: FencedDatabase, call: Call): Promise<GuardedStore> {
   };
 }
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence', () => {
     let db: FencedDatabase;
     beforeAll(async () => {

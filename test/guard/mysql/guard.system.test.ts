@@ -8,11 +8,12 @@ import {
   SetupError,
 } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, newPool, type Pool, type PoolOptions } from '../../support/third-party/mariadb.js';
-import { CALLS, through } from '../calls.js';
+import { describeCalls, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { APPLIED, mysqlDialect, PATIENT, put, set } from '../sql/dialect.js';
 import { describePoolGuard, describeValidation } from '../sql/pool-suite.js';
 import { FencedDatabase, settingsSql } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const unreachable = () => Promise.reject(new Error('the database must not be reached'));
 describeValidation((options) => mysqlFence({ getConnection: unreachable, query: unreachable }, options), 2_000);
@@ -21,7 +22,7 @@ it('does not accept a pool as the handle of a fenced transaction', () => {
   expectTypeOf<Pool>().not.toExtend<FencedTransaction>();
 });
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlFence', () => {
     let db: FencedDatabase;
     let pool: Pool;
@@ -54,7 +55,7 @@ describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
       await promised.end();
     });
 
-    describe.each(CALLS)('%s', (call) => {
+    describeCalls('%s', (call) => {
       const guardOn = (on: Pool, options = PATIENT) => through(call, mysqlFence(on, options));
       let fence: MysqlFence;
       beforeEach(() => {

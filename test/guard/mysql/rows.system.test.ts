@@ -6,13 +6,14 @@ import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
 import { lease as leaseOf } from '../lease.js';
 import { FencedDatabase } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const TABLE = { table: 'app.Account `x`', key: 'Id' };
 const applied = { status: 'applied', value: undefined, earlierIncarnation: undefined };
 const lease = (token: number | bigint, cluster = 'prod'): FencedLease =>
   leaseOf(token, { domain: 'account/1', cluster });
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('mysqlRows', () => {
     let db: FencedDatabase;
     let pool: Pool;

@@ -4,6 +4,7 @@ import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { D, lease } from '../lease.js';
 import { FencedDatabase, MIGRATION, MIGRATIONS, series } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 /** Returns the SQLSTATE of the error, or `passed`. */
 const stateOf = (work: Promise<unknown>): Promise<unknown> =>
@@ -12,7 +13,7 @@ const stateOf = (work: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error as { sqlState?: unknown }).sqlState,
   );
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('fencing.sql', () => {
     let db: FencedDatabase;
     let pool: Pool;

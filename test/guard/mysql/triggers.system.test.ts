@@ -3,6 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { MARIADB_AND_MYSQL, MariadbServer, newPool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { MIGRATION, series, states } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const BY_COLUMN = { domain_column: 'domain' };
 const NARROW = { ...BY_COLUMN, columns: ['qty'] };
@@ -13,7 +14,7 @@ const UPSERT = `insert ${NEW_ROW} on duplicate key update note = 1`;
 const INTERRUPTED = '70100';
 const advance = (domain: string, token = 5) => `call fencing_advance('${domain}', ${token}, null, null)`;
 
-describe.each(MARIADB_AND_MYSQL)('$name', (kind) => {
+describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
   describe.skipIf(kind.program === undefined)('a protected table', () => {
     let server: MariadbServer;
     let root: PoolConnection;

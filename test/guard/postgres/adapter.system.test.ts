@@ -9,14 +9,15 @@ import {
   type TransactionFence,
 } from '../../../src/guard/postgres/index.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
-import { CALLS, through } from '../calls.js';
+import { describeCalls, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { describeAdapterGuard } from '../sql/adapter-suite.js';
 import { PATIENT, postgresDialect, put } from '../sql/dialect.js';
 import { FencedDatabase } from './database.js';
 import { pgAdapter } from './pg-adapter.js';
+import { describeEach } from '../../support/matrix.js';
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('postgresTransactions', () => {
     let db: FencedDatabase;
     let fence: TransactionFence<PostgresConnection>;
@@ -68,7 +69,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       connection.release();
     });
 
-    describe.each(CALLS)('%s', (call) => {
+    describeCalls('%s', (call) => {
       const guardOn = (adapter: TransactionAdapter<PostgresConnection> = pgAdapter(db.pool), options = PATIENT) =>
         through(call, postgresTransactions(adapter, options));
 

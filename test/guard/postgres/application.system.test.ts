@@ -14,6 +14,7 @@ import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const lease = (token: number, more: Partial<FencedLease> = {}): FencedLease => ({
   domain: D,
@@ -40,7 +41,7 @@ it('a guard rejects a single connection, or an object that is not a pool', () =>
   }
 });
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('postgresFence', () => {
     let db: FencedDatabase;
     let major: number;

@@ -15,6 +15,7 @@ import { type Call, OBSERVED, through } from '../calls.js';
 import { describeConformance, type Subject } from '../suite.js';
 import { FencedDatabase } from './database.js';
 import { pgAdapter } from './pg-adapter.js';
+import { describeEach } from '../../support/matrix.js';
 
 /** The limit is longer than the kit's pauses. */
 const OPTIONS = { ...OBSERVED, limitMs: 30_000 };
@@ -139,7 +140,7 @@ async function create(
   };
 }
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('postgresFence', () => {
     let db: FencedDatabase;
     beforeAll(async () => {

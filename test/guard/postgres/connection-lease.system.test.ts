@@ -4,10 +4,11 @@ import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const UPDATE = 'update stock set qty = qty + 1 where id = 1';
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)("a connection's lease", () => {
     let db: FencedDatabase;
     const connect = async (lease?: string) => {

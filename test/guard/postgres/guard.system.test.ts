@@ -9,11 +9,12 @@ import {
 } from '../../../src/guard/postgres/index.js';
 import { type Pool, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
-import { CALLS, through } from '../calls.js';
+import { describeCalls, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { type Options, PATIENT, postgresDialect, put, set } from '../sql/dialect.js';
 import { describePoolGuard, describeValidation } from '../sql/pool-suite.js';
 import { FencedDatabase } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const unreachable = () => Promise.reject(new Error('the database must not be reached'));
 describeValidation((options) => postgresFence({ connect: unreachable, query: unreachable }, options), 100);
@@ -24,7 +25,7 @@ it('does not accept a pool as the handle of a fenced transaction', () => {
 
 const WAITS = "select count(*) from pg_locks where locktype = 'advisory' and not granted";
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('postgresFence', () => {
     let db: FencedDatabase;
     let pool: Pool;
@@ -51,7 +52,7 @@ describe.each(POSTGRES)('$name', (kind) => {
       connection.release(true);
     });
 
-    describe.each(CALLS)('%s', (call) => {
+    describeCalls('%s', (call) => {
       const guardWith = (options: Options = {}, on: PostgresPool = pool) =>
         through(call, postgresFence(on, { ...PATIENT, ...options }));
       let fence: PostgresFence;

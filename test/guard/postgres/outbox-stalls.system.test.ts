@@ -15,6 +15,7 @@ import { TcpProxy } from '../../support/tcp-proxy.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { FencedDatabase } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const LEASE = { domain: 'outbox/pay', token: 1n, cluster: 'prod', incarnation: 'a'.repeat(32) };
 const LARGE = 300_000;
@@ -25,7 +26,7 @@ it('lets a program take the type of an entry from `enqueue`', () => {
   expectTypeOf<OutboxJsonEntry>().toExtend<Entry>();
 });
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('the outbox', () => {
     let db: FencedDatabase;
     let arrived: StoredMessage[];

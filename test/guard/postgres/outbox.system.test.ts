@@ -25,6 +25,7 @@ import { viaJson } from '../json.js';
 import { D } from '../lease.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
 import { FencedDatabase, refused } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const OUTBOX = readFileSync('src/guard/postgres/outbox.sql', 'utf8');
 const US = 'orders/us';
@@ -79,7 +80,7 @@ describe('validation before any query', () => {
   });
 });
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('the outbox', () => {
     let db: FencedDatabase;
     let fence: PostgresFence;

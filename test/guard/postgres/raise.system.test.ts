@@ -4,10 +4,11 @@ import { type PoolClient, POSTGRES } from '../../support/third-party/postgres.js
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const advance = (token: number) => `select fencing.advance('${D}', ${token})`;
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('a waiting raise', () => {
     let db: FencedDatabase;
     let former: PoolClient;

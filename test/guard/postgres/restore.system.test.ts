@@ -6,8 +6,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { addressOf, doctor } from '../../cli/fence/support.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { FencedDatabase, refused } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('a restore', () => {
     let db: FencedDatabase;
     let dump: string;

@@ -4,6 +4,7 @@ import { type FencedLease, postgresRows, type PostgresRows } from '../../../src/
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
+import { describeEach } from '../../support/matrix.js';
 
 const lease = (token: number | bigint, cluster = 'prod'): FencedLease => ({
   domain: 'account/1',
@@ -12,7 +13,7 @@ const lease = (token: number | bigint, cluster = 'prod'): FencedLease => ({
   incarnation: 'a'.repeat(32),
 });
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('postgresRows', () => {
     let server: PostgresServer;
     let pool: Pool;

@@ -5,6 +5,7 @@ import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const [FIXED, BY_COLUMN] = [`domain => '${D}'`, "domain_column => 'domain'"];
 const PARTITIONED = 'partition by list (id); create table parts_rest partition of parts default';
@@ -14,7 +15,7 @@ const LAYOUTS = [FIXED, BY_COLUMN].flatMap((by) => [
   { by, name: 'partitioned', suffix: PARTITIONED },
 ]);
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('a protected table', () => {
     let db: FencedDatabase;
     const run = (sql: string) => db.pool.query(sql);

@@ -3,11 +3,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Pool, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { FencedDatabase } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const start = (token: number, more = {}) =>
   `select fencing.start(60000, '${JSON.stringify([{ domain: 'a', token, issuer: 'fencepost:prod', incarnation: 'i', ...more }])}')`;
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('the short path of fencing.start', () => {
     let db: FencedDatabase;
     let reader: Pool;

@@ -8,8 +8,9 @@ import { until } from '../../support/until.js';
 import { D } from '../lease.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
 import { FencedDatabase, MIGRATION, MIGRATIONS, refused } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('fencing.sql', () => {
     let db: FencedDatabase;
 

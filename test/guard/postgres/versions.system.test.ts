@@ -7,6 +7,7 @@ import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/p
 import { readCompressed } from '../../suites/compat/compressed.js';
 import { findCommit } from '../../suites/compat/history.js';
 import { refused } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const { sql: MIGRATION, version: VERSION } = postgres.migration();
 const VERSION_7 = readCompressed('test/suites/compat/fixtures/format-10/fences/postgres/dump.sql.gz');
@@ -14,7 +15,7 @@ const COMMIT_OF_VERSION_8 = '8307a4dc';
 const INSERT = "insert into stock values ('new')";
 const TRIGGERS = "select tgname from pg_trigger where tgrelid = 'stock'::regclass order by 1";
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('migrate', () => {
     let server: PostgresServer;
     let databases = 0;

@@ -5,6 +5,7 @@ import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { lease } from '../lease.js';
 import { FencedDatabase, MIGRATION } from './database.js';
+import { describeEach } from '../../support/matrix.js';
 
 const LONG = { limitMs: 600_000 };
 const take = (amount: unknown, id = 1) => ({
@@ -12,7 +13,7 @@ const take = (amount: unknown, id = 1) => ({
   values: [amount, id],
 });
 
-describe.each(POSTGRES)('$name', (kind) => {
+describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('write', () => {
     let db: FencedDatabase;
 

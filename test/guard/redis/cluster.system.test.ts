@@ -24,7 +24,7 @@ import {
   type RedisDriver,
   VALKEY,
 } from '../../support/third-party/redis.js';
-import { inFullRun } from '../../support/gate.js';
+import { runOf } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 
@@ -56,13 +56,14 @@ const STATES = [
 
 for (const [kind, drivers] of [
   [REDIS, [IOREDIS, NODE_REDIS_4]],
-  ...inFullRun([VALKEY, [NODE_REDIS, IOREDIS_5, IOVALKEY]]),
+  [VALKEY, [NODE_REDIS, IOREDIS_5, IOVALKEY]],
 ] as const) {
+  const run = runOf({ full: kind === VALKEY });
   if (kind.missing !== undefined) {
-    it.skip(`a ${kind.name} cluster (${kind.missing})`);
+    it.skip(`a ${kind.name} cluster (${kind.missing})`, run);
     continue;
   }
-  describe(`a ${kind.name} cluster`, () => {
+  describe(`a ${kind.name} cluster`, run, () => {
     let cluster: RedisCluster;
     let move: SlotMove | undefined;
     beforeAll(async () => {

@@ -23,7 +23,7 @@ import {
   RedisServer,
   VALKEY,
 } from '../../support/third-party/redis.js';
-import { inFullRun } from '../../support/gate.js';
+import { runOf } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 import { type Call, OBSERVED, through } from '../calls.js';
@@ -221,13 +221,14 @@ const CLUSTER = {
 for (const [kind, driver, { name, skips, start }, rounds] of [
   [REDIS, IOREDIS, ONE_SERVER, 1_000],
   [REDIS, NODE_REDIS, ONE_SERVER, 1_000],
-  ...inFullRun([VALKEY, IOVALKEY, ONE_SERVER, 100]),
+  [VALKEY, IOVALKEY, ONE_SERVER, 100],
   [REDIS, IOREDIS, CLUSTER, 100],
 ] as const) {
   const title = `${kind.name} through ${driver.name}`;
-  if (kind.missing !== undefined) it.skip(`${title} (${kind.missing})`);
+  const run = runOf({ full: driver !== IOREDIS });
+  if (kind.missing !== undefined) it.skip(`${title} (${kind.missing})`, run);
   else
-    describe(title, () => {
+    describe(title, run, () => {
       let deployment: Deployment;
       beforeAll(async () => {
         deployment = await start(kind, driver);

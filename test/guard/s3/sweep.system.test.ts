@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { s3Fence } from '../../../src/guard/s3/index.js';
 import { PART_BYTES } from '../../../src/guard/s3/multipart.js';
 import { MINIO } from '../../support/third-party/s3.js';
-import { inFullRun } from '../../support/gate.js';
+import { runOf } from '../../support/gate.js';
 import { MinioFixture } from './minio.js';
 import { leaseOf, textOf } from './support.js';
 
@@ -18,9 +18,11 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
     `${minio.place.prefix}${folder}.fence/${token}/${randomUUID()}`;
   const leave = (keys: string[]) => Promise.all(keys.map((key) => minio.s3.putObject({ ...minio.at(key), Body: 'x' })));
 
-  it.each([[3, 2] as const, ...inFullRun([1100, 1000])])(
-    'removes %i orphans in pages of %i, and nothing else',
-    async (count, size) => {
+  for (const { count, size, full } of [
+    { count: 3, size: 2 },
+    { count: 1100, size: 1000, full: true },
+  ])
+    it(`removes ${count} orphans in pages of ${size}, and nothing else`, runOf({ full }), async () => {
       const fence = minio.guard({ listObjectsV2: (input) => minio.s3.listObjectsV2({ ...input, MaxKeys: size }) });
       await fence.fenced(leaseOf(9), (data) => data.put('a', 'named'));
       await fence.open(leaseOf(10));
@@ -31,8 +33,7 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
       expect(await fence.sweep(DOMAIN)).toEqual({ objects: count, uploads: 0 });
       expect(await fence.sweep('orders'), 'a domain without a manifest').toEqual(NOTHING);
       expect(await minio.keys()).toEqual(kept);
-    },
-  );
+    });
 
   it("aborts a paused holder's upload only after the fence has passed it", async () => {
     const fence = minio.guard();

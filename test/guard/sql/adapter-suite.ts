@@ -1,9 +1,9 @@
 /** The tests that `postgresTransactions` and `mysqlTransactions` both pass. */
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import type { TransactionAdapter, TransactionFence } from '../../../src/guard/core/adapter.js';
 import type { GuardEvent } from '../../../src/guard/core/observer.js';
 import { FenceError, isStale } from '../../../src/guard/core/sql-errors.js';
-import { CALLS, through } from '../calls.js';
+import { describeCalls, through } from '../calls.js';
 import { lease } from '../lease.js';
 import { type Dialect, type Options, PATIENT, put, type Route, stored, type Tx } from './dialect.js';
 import { describeSqlGuard } from './guard-suite.js';
@@ -33,7 +33,7 @@ export function describeAdapterGuard<T extends Tx>(
     expect(reported).toEqual(['6 applied', '5 stale', '7 rejected', '8 applied']);
   });
 
-  describe.each(CALLS)('%s', (call) => {
+  describeCalls('%s', (call) => {
     it('never repeats work that has been committed', async () => {
       const adapter = adapterOf();
       await create(adapter, PATIENT).fenced(lease(5), () => undefined);

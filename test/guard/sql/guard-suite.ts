@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { GuardEvent } from '../../../src/guard/core/observer.js';
 import { until } from '../../support/until.js';
-import { CALLS, through } from '../calls.js';
+import { describeCalls, through } from '../calls.js';
 import { checkFenced } from '../fenced-store.js';
 import { viaJson } from '../json.js';
 import { D, lease, PROD } from '../lease.js';
@@ -55,7 +55,7 @@ export function describeSqlGuard(dialect: () => Dialect, create: (options: Optio
     expect([opened, viaJson(opened)]).toMatchObject([{ value: { domain: D, token: 5n } }, { value: { token: '5' } }]);
   });
 
-  describe.each(CALLS)('%s', (call) => {
+  describeCalls('%s', (call) => {
     const guardWith = (options: Options = {}, route?: Route) =>
       through(call, create({ ...PATIENT, ...options }, route));
 

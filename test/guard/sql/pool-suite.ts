@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { PostgresFence } from '../../../src/guard/postgres/index.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
-import { CALLS, OBSERVED, through } from '../calls.js';
+import { CALLS, describeCalls, OBSERVED, through } from '../calls.js';
 import { viaJson } from '../json.js';
 import { D, lease } from '../lease.js';
 import {
@@ -80,7 +80,7 @@ export function describePoolGuard(
     expect(await qty()).toBe(1);
   });
 
-  describe.each(CALLS)('%s', (call) => {
+  describeCalls('%s', (call) => {
     const patient = () => through(call, create({ ...PATIENT, ...OBSERVED }));
     const hasty = (route?: Route) => through(call, create({ limitMs: dialect().shortLimitMs }, route));
     /** What failed work under token 5 leaves behind. Only `fenced` commits its raise before the work. */

@@ -11,7 +11,6 @@ import {
   RedisServer,
   VALKEY,
 } from '../../support/third-party/redis.js';
-import { inFullRun } from '../../support/gate.js';
 import { describeStaleHolder } from './frame.js';
 import type { RunningResource } from './resource.js';
 
@@ -45,7 +44,7 @@ async function startCluster(kind: RedisKind, driver: RedisDriver): Promise<Runni
 
 for (const [what, kind, driver, start] of [
   ['Redis', REDIS, NODE_REDIS, startServer],
-  ...inFullRun(['Valkey', VALKEY, IOVALKEY, startServer]),
+  ['Valkey', VALKEY, IOVALKEY, startServer],
   ['Redis Cluster during resharding', REDIS, IOREDIS, startCluster],
 ] as const) {
   const name = `${what} through ${driver.name}`;

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { Histogram, Registry } from 'prom-client';
 import { expect, it } from 'vitest';

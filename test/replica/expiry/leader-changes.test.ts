@@ -4,6 +4,7 @@ import type { Domain } from '../../../src/base/ids.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { acquireOf, granted, others, renew } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
+import { runOf } from '../../support/gate.js';
 
 const MINUTE_MS = 60_000;
 /** Slow timeouts, so that hours of virtual time need few messages. */
@@ -37,13 +38,15 @@ async function timeToEnd(cluster: MemoryCluster, pauseMs: number, limitMs: numbe
 }
 
 describe('with leadership transfers', () => {
-  it.each([0, 7, 300, 3_000, 3_900, 4_100, 4_900])('every %i ms, a 10 s lease ends within 17 s', async (pauseMs) => {
-    const { cluster, leader } = await scene();
-    await granted(cluster, leader, acquireOf('d', { ttlMs: 10_000 }));
-    const tookMs = await timeToEnd(cluster, pauseMs, 30_000, () => transfer(cluster));
-    expect(tookMs).toBeGreaterThan(10_000);
-    expect(tookMs).toBeLessThan(17_000);
-  });
+  // Transfers without a real pause are the costly ones to simulate.
+  for (const pauseMs of [0, 7, 300, 3_000, 3_900, 4_100, 4_900])
+    it(`every ${pauseMs} ms, a 10 s lease ends within 17 s`, runOf({ full: pauseMs < 300 }), async () => {
+      const { cluster, leader } = await scene();
+      await granted(cluster, leader, acquireOf('d', { ttlMs: 10_000 }));
+      const tookMs = await timeToEnd(cluster, pauseMs, 30_000, () => transfer(cluster));
+      expect(tookMs).toBeGreaterThan(10_000);
+      expect(tookMs).toBeLessThan(17_000);
+    });
 
   it('that come from restarts of the leader, the lease ends within the same bound', async () => {
     const { cluster, leader } = await scene();

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NOT_QUEUED, type Queued, TimerHeap } from '../../../src/replica/expiry/timer-heap.js';

@@ -8,6 +8,7 @@ import { membershipOf } from '../../../src/raft/view.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { MemoryTransfers } from '../../support/memory-transfers.js';
 import { acquireOf, responseOf, expectEqualStates, failureOf, granted, others, renew } from '../helpers.js';
+import { EXTENDED_TAG, sized } from '../../support/gate.js';
 
 const N = (name: string) => name as NodeId;
 
@@ -158,8 +159,8 @@ describe('a node that is not a member', () => {
 });
 
 describe('a membership change', () => {
-  it('continues at another node when the leader dies at any point', async () => {
-    for (let seed = 1; seed <= 40; seed++) {
+  it('continues at another node when the leader dies at any point', { tags: [EXTENDED_TAG] }, async () => {
+    for (let seed = 1; seed <= sized(10, 40); seed++) {
       const cluster = new MemoryCluster({ seed });
       const leader = await cluster.untilLeader();
       const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: 60_000 }));

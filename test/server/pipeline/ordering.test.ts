@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DomainOrder, type Ordered } from '../../../src/server/pipeline/ordering.js';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { loadBench } from './load.js';
+import { loadScript } from '../../support/scripts.js';
 
-const { chooseCores } = await loadBench<{ chooseCores: (list: string) => object }>('cores.js');
+const { chooseCores } = await loadScript<{ chooseCores: (list: string) => object }>('bench/cores.js');
 
 test.each([
   ['0,1', 0, 1],

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { loadBench } from './load.js';
+import { loadScript } from '../../support/scripts.js';
 
 interface Options {
   readonly workloads: string[];
   readonly systems: string[];
 }
 
-const { parseOptions } = await loadBench<{
+const { parseOptions } = await loadScript<{
   parseOptions: (args: string[]) => Options;
-}>('options.js');
+}>('bench/options.js');
 
 const parse = (line: string): Options => parseOptions(line.split(' '));
 

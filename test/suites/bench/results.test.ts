@@ -1,23 +1,25 @@
 import { expect, test } from 'vitest';
-import { loadBench } from './load.js';
+import { loadScript } from '../../support/scripts.js';
 
 interface Results {
   add(row: { table: string; load: string; system: string }, run: number, figures: Record<string, number>): void;
   cells(table: string): string[][];
 }
 
-const { median, quantile, turnOrder } = await loadBench<{
+const { median, quantile, turnOrder } = await loadScript<{
   median: (values: number[]) => number;
   quantile: (values: number[], share: number) => number;
   turnOrder: (items: string[], run: number) => string[];
-}>('stats.js');
-const { Results, format, markdown } = await loadBench<{
+}>('bench/stats.js');
+const { Results, format, markdown } = await loadScript<{
   Results: new () => Results;
   format: (value: number) => string;
   markdown: (cells: string[][]) => string;
-}>('results.js');
-const { aimCells } = await loadBench<{ aimCells: (results: Results, guardRows?: object[]) => string[][] }>('aims.js');
-const { chart } = await loadBench<{ chart: (results: Results, caption: string) => string }>('chart.js');
+}>('bench/results.js');
+const { aimCells } = await loadScript<{ aimCells: (results: Results, guardRows?: object[]) => string[][] }>(
+  'bench/aims.js',
+);
+const { chart } = await loadScript<{ chart: (results: Results, caption: string) => string }>('bench/chart.js');
 
 /** The rates of each system by run. An undefined rate is a failed turn. */
 function resultsOf(rates: Record<string, (number | undefined)[]>): Results {

@@ -1,13 +1,14 @@
 /** Lets a test of a page's examples also run those that a release has published. */
 import { readFileSync } from 'node:fs';
+import type { Row } from '../../support/gate.js';
 import { blocksIn } from '../../support/snippets.js';
 import { releasedFiles } from './history.js';
-import { COMPARED_RELEASES } from './releases.js';
+import { RELEASES } from './releases.js';
 
 export const TODAY = 'today';
 
-/** The text of a page in one version. */
-export interface Edition {
+/** The text of a page in one version. Only the full run has the released ones. */
+export interface Edition extends Row {
   /** A release's version, or {@link TODAY}. */
   readonly version: string;
   readonly text: string;
@@ -30,14 +31,14 @@ const SPLIT_INTO: Readonly<Record<string, readonly string[]>> = {
 /** Returns today's page, and then the page of each release that has a block in `languages` which no later one has. */
 export async function editionsOf(page: string, ...languages: readonly string[]): Promise<Edition[]> {
   const parts = [page, ...(SPLIT_INTO[page] ?? [])].map((path) => readFileSync(path, 'utf8'));
-  const editions = [{ version: TODAY, text: parts.join('\n') }];
-  for (const release of COMPARED_RELEASES.toReversed()) {
+  const editions: Edition[] = [{ version: TODAY, text: parts.join('\n') }];
+  for (const release of RELEASES.toReversed()) {
     const key = `${release.commit}:${page}`;
     const text = releasedPages.get(key) ?? (await releasedFiles(release, page)).get(page) ?? '';
     releasedPages.set(key, text);
     const known = editions.flatMap((edition) => blocksIn(edition.text, ...languages));
     const hasOwnBlock = blocksIn(text, ...languages).some((code) => !known.includes(code));
-    if (hasOwnBlock) editions.push({ version: release.version, text });
+    if (hasOwnBlock) editions.push({ version: release.version, text, full: true });
   }
   return editions;
 }

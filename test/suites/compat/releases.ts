@@ -1,7 +1,7 @@
 /** The releases that the current build must stay compatible with. */
-import { inFullRun } from '../../support/gate.js';
+import type { Row } from '../../support/gate.js';
 
-export interface Release {
+export interface Release extends Row {
   readonly version: string;
   readonly commit: string;
 }
@@ -17,8 +17,11 @@ export const RELEASES = [
 
 export const LAST_RELEASE: Release = RELEASES.reduce((_, later) => later);
 
-/** The releases that this run builds. The gate builds only the last one. */
-export const COMPARED_RELEASES = [...inFullRun(...RELEASES.slice(0, -1)), LAST_RELEASE];
+/** The releases as rows of a test that builds them. The gate builds only the last one. */
+export const COMPARED_RELEASES: readonly Release[] = RELEASES.map((release) => ({
+  ...release,
+  full: release !== LAST_RELEASE,
+}));
 
 export type Version = (typeof RELEASES)[number]['version'];
 

@@ -7,6 +7,7 @@ import { isBefore, RELEASES } from '../compat/releases.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { ROOT } from '../../support/processes/package.js';
 import { editionsOf, TODAY } from '../compat/editions.js';
+import { FULL_TAG } from '../../support/gate.js';
 
 it('the test cluster of docs/test-your-application.md runs unchanged', async () => {
   const [code = ''] = blocksIn(readFileSync(join(ROOT, 'docs/test-your-application.md'), 'utf8'), 'js');
@@ -34,16 +35,20 @@ await client.close();`;
 const ASSEMBLED_GUIDES = ['adopt', 'coming-from', 'migrations', 'one-job-per-key', 'spring', 'telemetry'];
 
 describe('programs of earlier releases', () => {
-  it.for(RELEASES)("the examples in the client's manual of $version run unchanged", async (release, context) => {
-    await requireRelease(release, context);
-    const [manual = ''] = (
-      await releasedFiles(release, release.version === '0.1.0' ? 'README.md' : 'docs/client.md')
-    ).values();
-    const outputs = await outputsOf(blocksIn(manual, 'js', 'ts'));
-    // Later manuals have only the last block. The guides have the other examples.
-    const expected = isBefore(release.version, '0.4.0') ? PRINTS : PRINTS.slice(-1);
-    expect(outputs).toEqual(expected.map((prints): unknown => expect.stringMatching(prints)));
-  });
+  it.for(RELEASES)(
+    "the examples in the client's manual of $version run unchanged",
+    { tags: [FULL_TAG] },
+    async (release, context) => {
+      await requireRelease(release, context);
+      const [manual = ''] = (
+        await releasedFiles(release, release.version === '0.1.0' ? 'README.md' : 'docs/client.md')
+      ).values();
+      const outputs = await outputsOf(blocksIn(manual, 'js', 'ts'));
+      // Later manuals have only the last block. The guides have the other examples.
+      const expected = isBefore(release.version, '0.4.0') ? PRINTS : PRINTS.slice(-1);
+      expect(outputs).toEqual(expected.map((prints): unknown => expect.stringMatching(prints)));
+    },
+  );
 
   it('a lease that was sent with a bigint replacer and reviver works', async () => {
     expect(await outputsOf([SEND_LEASE])).toEqual(['applied true\n']);

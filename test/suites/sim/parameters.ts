@@ -272,7 +272,7 @@ function drawReplica(of: Streams, scale: number): Omit<ReplicaParameters, 'watch
     heartbeatMs: 125 * scale,
     electionMinMs,
     electionMaxMs,
-    // These runs never reach the next three limits; `tight.io.test.ts` lowers them.
+    // These runs never reach the next three limits; `tight.full.io.test.ts` lowers them.
     memoryQuotaBytes: 2 ** 30,
     maxPageBytes: MAX_PAGE_BYTES,
     stepBudget: STEP_BUDGET,

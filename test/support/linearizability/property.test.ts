@@ -4,6 +4,7 @@ import { createRandom } from '../../../src/base/random.js';
 import { judge } from './check-history.js';
 import { corrupt, type Corruption, CORRUPTIONS } from './corrupt-history.js';
 import { randomHistory, type Shape } from './random-history.js';
+import { EXTENDED_TAG, FULL_TAG, sized } from '../gate.js';
 
 const SHAPE: Shape = {
   operations: 150,
@@ -25,15 +26,15 @@ const shapes: Record<string, Shape> = {
 };
 
 describe('the checker accepts valid random histories with', () => {
-  it.each(Object.entries(shapes))('%s', (_, shape) => {
-    for (let seed = 1; seed <= 25; seed++) {
+  it.each(Object.entries(shapes))('%s', { tags: [EXTENDED_TAG] }, (_, shape) => {
+    for (let seed = 1; seed <= sized(5, 25); seed++) {
       const { operations, granted } = randomHistory(seed, shape);
       expect(judge(operations, { granted }), `seed ${seed} with the log`).toEqual({ type: 'holds' });
       expect(judge(operations), `seed ${seed} without`).toEqual({ type: 'holds' });
     }
   });
 
-  it('20,000 operations', () => {
+  it('20,000 operations', { tags: [FULL_TAG] }, () => {
     const { operations, granted } = randomHistory(7, { ...SHAPE, operations: 20_000, domains: 4 });
     expect(judge(operations, { granted })).toEqual({ type: 'holds' });
   });

@@ -1,4 +1,5 @@
 /** Compares the codecs of every public message with Protobuf-ES, which passes protobuf's conformance suite. */
+// @module-tag extended
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as es from '@bufbuild/protobuf';
@@ -12,6 +13,7 @@ import { Duration } from '../../../src/wire/generated/google.js';
 import * as v1 from '../../../src/wire/generated/v1.js';
 import { PROTO_DIRECTORY } from '../../support/proto-path.js';
 import * as any from '../arbitraries.js';
+import { sized } from '../../support/gate.js';
 
 const schemaOf = (file: string) =>
   es.createFileRegistry(es.fromBinary(FileDescriptorSetSchema, readFileSync(join(PROTO_DIRECTORY, file))));
@@ -103,7 +105,7 @@ describe.each(messages.map((message) => [message.name, message] as const))('%s',
       expect(toJson(ours, message)).toEqual(withReleasedDefaults(theirs, expected));
       expect(toJson(asNew(ours), message)).toEqual(expected);
     });
-    fc.assert(property, { numRuns: 25 });
+    fc.assert(property, { numRuns: sized(5, 25) });
     for (const { jsonName, scalar } of name.endsWith('Request') ? theirs.fields : [])
       for (const json of oddValuesOf(scalar).map((value) => ({ [jsonName]: value }))) {
         const got = outcomeOf(() => canonical(encode(ours, fromJson(ours, json))));

@@ -1,4 +1,5 @@
 /** The field writer must produce the same bytes as protobufjs. */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/lease/commands.js';
@@ -8,6 +9,7 @@ import { encodeCommand } from '../../../src/wire/record/command.js';
 import { encodeStateRecord } from '../../../src/wire/record/state.js';
 import * as any from '../arbitraries.js';
 import { fieldsIn, made, messageType } from '../reference.js';
+import { sized } from '../../support/gate.js';
 
 /** Decodes `bytes` and encodes them again with protobufjs, with default values for absent fields. */
 function again(name: string, bytes: Uint8Array): number[] {
@@ -21,7 +23,7 @@ describe('the field writer', () => {
         const bytes = encodeCommand(command);
         expect([...bytes]).toEqual(again('Command', bytes));
       }),
-      { numRuns: 2_000 },
+      { numRuns: sized(400, 2_000) },
     );
   });
 
@@ -31,7 +33,7 @@ describe('the field writer', () => {
         const bytes = encodeMessage(message);
         expect([...bytes]).toEqual(again('CoreMessage', bytes));
       }),
-      { numRuns: 2_000 },
+      { numRuns: sized(400, 2_000) },
     );
   });
 
@@ -48,7 +50,7 @@ describe('the field writer', () => {
         const { value } = encodeStateRecord(record);
         expect([...value]).toEqual(again(names[record.type], value));
       }),
-      { numRuns: 2_000 },
+      { numRuns: sized(400, 2_000) },
     );
   });
 
@@ -87,7 +89,7 @@ describe('the field writer', () => {
         const bytes = writer.take();
         expect([...bytes]).toEqual([...messageType('ReleaseCommand').encode({ token: value }).finish()]);
       }),
-      { numRuns: 2_000, examples: [[2 ** 31 - 1], [2 ** 31], [2 ** 32], [2 ** 35 - 1], [2 ** 53 - 1]] },
+      { numRuns: sized(400, 2_000), examples: [[2 ** 31 - 1], [2 ** 31], [2 ** 32], [2 ** 35 - 1], [2 ** 53 - 1]] },
     );
   });
 

@@ -1,4 +1,5 @@
 /** A Frame must match the messages of each stream in `peer.proto`. */
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';

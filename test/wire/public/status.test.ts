@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { endWithTest } from '../../../support/cleanup.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { IpcChild } from '../../../support/processes/ipc-child.js';
-import { CALLS } from '../../calls.js';
+import { CALLS, runOfCall } from '../../calls.js';
 
 type Report =
   | { readonly type: 'held'; readonly token: string }
@@ -69,14 +69,16 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
       return { successor, late, between, after, tokens };
     };
 
-    it.each([...CALLS, 'rows'])(
-      'between its read and its write, %s: its write is stale, the successor’s stands',
-      async (guard) => {
-        const { successor, late, after, tokens } = await paused(guard, 'read');
-        expect([successor.status, late.status]).toEqual(['applied', 'stale']);
-        expect(after).toEqual({ qty: 9, by: tokens.second });
-      },
-    );
+    for (const guard of [...CALLS, 'rows'])
+      it(
+        `between its read and its write, ${guard}: its write is stale, the successor’s stands`,
+        runOfCall(guard),
+        async () => {
+          const { successor, late, after, tokens } = await paused(guard, 'read');
+          expect([successor.status, late.status]).toEqual(['applied', 'stale']);
+          expect(after).toEqual({ qty: 9, by: tokens.second });
+        },
+      );
 
     it('between its read and its write, without a guard: it undoes what its successor did', async () => {
       const { successor, late, after, tokens } = await paused('none', 'read');

@@ -3,19 +3,20 @@ import { describe } from 'vitest';
 import { FencedDatabase } from '../../postgres/database.js';
 import { PGBOUNCER, PgBouncer } from '../../../support/third-party/pgbouncer.js';
 import { POSTGRES } from '../../../support/third-party/postgres.js';
-import { inFullRun } from '../../../support/gate.js';
 import { describeStoppedWorker } from './database-guards.js';
+import { describeEach } from '../../../support/matrix.js';
 
 const ROUTES = [
-  ...POSTGRES.map((kind) => ({ name: kind.name, kind, pooled: false })),
-  ...inFullRun(...POSTGRES.slice(0, 1)).map((kind) => ({
+  ...POSTGRES.map((kind) => ({ name: kind.name, kind, pooled: false, full: kind.full })),
+  ...POSTGRES.slice(0, 1).map((kind) => ({
     name: `${kind.name} through ${PGBOUNCER.name}`,
     kind,
     pooled: true,
+    full: true,
   })),
 ];
 
-describe.each(ROUTES)('$name', ({ kind, pooled }) => {
+describeEach(ROUTES)('$name', ({ kind, pooled }) => {
   describe.skipIf(kind.bin === undefined || (pooled && !PGBOUNCER.isHere))('postgresFence, postgresRows', () => {
     describeStoppedWorker('postgres-worker.mjs', '55P03', async () => {
       const db = await FencedDatabase.start(kind, []);

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { FULL_TAG, IN_GATE } from '../../../support/gate.js';
+import { EXTENDED_TAG, FULL_TAG, sized } from '../../../support/gate.js';
 import { execute } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { ENVIRONMENT, executableIn, ROOT } from '../../../support/processes/package.js';
@@ -39,14 +39,14 @@ describe.skipIf(javaMissing ?? serversMissing)('the Java client (needs a JDK, Ma
     for (const each of started.reverse()) await each[Symbol.asyncDispose]();
   });
 
-  it('passes its tests', async () => {
+  it('passes its tests', { tags: [EXTENDED_TAG] }, async () => {
     const command = await executableIn(folder);
     const words = [
       // On two cores, futures would not use the common pool, as they do on a server.
       '-Djava.util.concurrent.ForkJoinPool.common.parallelism=2',
       ...['org.junit.platform.console.ConsoleLauncher', 'execute', '--select-package=dev.fencepost'],
       ...['--fail-if-no-tests', '--disable-ansi-colors', '--config=junit.jupiter.execution.timeout.default=90s'],
-      ...(IN_GATE ? [`--exclude-tag=${FULL_TAG}`] : []),
+      ...sized([`--exclude-tag=${FULL_TAG}`], []),
     ];
     const report = await java(words, { FENCEPOST_TEST_COMMAND: command, TEST_DATABASES: urls.join('\n') });
     expect(report).toMatch(/ (\d+) tests found.* \1 tests successful/s);

@@ -1,13 +1,16 @@
 /** The databases that the tests in `clients/java` use. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MARIADB_AND_MYSQL, MariadbServer } from '../../../support/third-party/mariadb.js';
+import { MARIADB, MARIADB_AND_MYSQL, MariadbServer } from '../../../support/third-party/mariadb.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
 import { ROOT } from '../../../support/processes/package.js';
+import { sized } from '../../../support/gate.js';
 
 const TABLES = 'create table writes (domain text); create table stock (sku text, qty integer);';
+const POSTGRES_KINDS = sized(POSTGRES.slice(0, 1), POSTGRES);
+const MYSQL_KINDS = sized(MARIADB, MARIADB_AND_MYSQL);
 export const serversMissing =
-  POSTGRES.some(({ bin }) => bin === undefined) || MARIADB_AND_MYSQL.some(({ program }) => program === undefined);
+  POSTGRES_KINDS.some(({ bin }) => bin === undefined) || MYSQL_KINDS.some(({ program }) => program === undefined);
 
 function urlOf(driver: string, { connection }: PostgresServer | MariadbServer): string {
   return `jdbc:${driver}://${connection.host}:${connection.port}/${connection.database}?user=${connection.user}`;
@@ -18,7 +21,7 @@ export async function startDatabases(started: AsyncDisposable[]): Promise<string
   const schema = async (guard: string): Promise<string> =>
     `${await readFile(join(ROOT, 'src/guard', guard, 'fencing.sql'), 'utf8')}\n${TABLES}`;
   const urls = [];
-  for (const kind of POSTGRES) {
+  for (const kind of POSTGRES_KINDS) {
     const server = await PostgresServer.start(kind);
     started.push(server);
     await server.pool().query(await schema('postgres'));
@@ -26,7 +29,7 @@ export async function startDatabases(started: AsyncDisposable[]): Promise<string
     // With autosave, a transaction survives an error. That is the harder case for the guard.
     urls.push(`${urlOf('postgresql', server)}&autosave=always&cleanupSavepoints=true`);
   }
-  for (const kind of MARIADB_AND_MYSQL) {
+  for (const kind of MYSQL_KINDS) {
     const server = await MariadbServer.start(kind);
     started.push(server);
     server.apply(`${await schema('mysql')} create database bare;`);

@@ -6,6 +6,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
+import { QUICK_JAVA_FLAGS } from '../../../support/third-party/daemon.js';
 
 const SOURCES = ['clients/java', 'proto'];
 /** The jar's SQL and Lua, and the example. An earlier release may lack these folders. */
@@ -21,8 +22,8 @@ export const javaMissing =
     ? undefined
     : 'no Java: apt-get install default-jdk-headless maven util-linux';
 
-/** Turns off the optimising JIT compiler, which takes half of the CPU time of a program that runs for seconds. */
-export const QUICK_JAVA = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
+/** Passes {@link QUICK_JAVA_FLAGS} to a JVM that another program starts. */
+export const QUICK_JAVA = { JAVA_TOOL_OPTIONS: QUICK_JAVA_FLAGS.join(' ') };
 
 /** Shares the user's downloads, except the group `dev`, where an earlier build of Fencepost may be installed. */
 export function createLocalRepository(folder: string): void {
@@ -64,7 +65,7 @@ export async function javaCommand(root = ROOT): Promise<string[]> {
   await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', ...operands], { cwd, env });
   const target = join(cwd, 'java/clients/java/tests/target');
   const classPath = `${join(target, 'test-classes')}:${readFileSync(join(target, 'classpath'), 'utf8')}`;
-  return ['java', ...QUICK_JAVA.JAVA_TOOL_OPTIONS.split(' '), '-cp', classPath];
+  return ['java', ...QUICK_JAVA_FLAGS, '-cp', classPath];
 }
 
 /** Builds like {@link javaCommand}, and returns the folders with the classes that users get. */

@@ -1,22 +1,26 @@
 /** Tests the built wheel of `clients/python` against real servers, and checks its source. */
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { IN_GATE } from '../../../support/gate.js';
+import { runOf } from '../../../support/gate.js';
 import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './environment.js';
 import { MAIN_SUITE, PASSED, pytest, TIMEOUT_MS } from './pytest.js';
 import { serversMissing } from './servers.js';
 
-it('the installed wheel passes its tests', { timeout: TIMEOUT_MS }, async (context) => {
-  const missing = pythonMissing ?? serversMissing;
-  if (missing !== undefined) context.skip(missing);
-  await using installed = await installedWheel();
-  const marker = 'import fencepost, importlib.resources as r; print(r.files(fencepost) / "py.typed", end="")';
-  const typed = await output([installed.python, '-c', marker], PACKAGE);
-  expect(typed).toContain('/venv/lib/');
-  expect(await readFile(typed, 'utf8')).toBe('');
-  const selection = IN_GATE ? ['-m', 'not full'] : [];
-  expect(await pytest(installed.python, [...MAIN_SUITE, ...selection])).toMatch(PASSED);
-});
+for (const marks of ['not full', 'full'])
+  it(
+    `the installed wheel passes its tests that are ${marks}`,
+    { timeout: TIMEOUT_MS, ...runOf({ full: marks === 'full' }) },
+    async (context) => {
+      const missing = pythonMissing ?? serversMissing;
+      if (missing !== undefined) context.skip(missing);
+      await using installed = await installedWheel();
+      const marker = 'import fencepost, importlib.resources as r; print(r.files(fencepost) / "py.typed", end="")';
+      const typed = await output([installed.python, '-c', marker], PACKAGE);
+      expect(typed).toContain('/venv/lib/');
+      expect(await readFile(typed, 'utf8')).toBe('');
+      expect(await pytest(installed.python, [...MAIN_SUITE, '-m', marks])).toMatch(PASSED);
+    },
+  );
 
 describe('the source', () => {
   const BENCH = '../../scripts/bench/load';

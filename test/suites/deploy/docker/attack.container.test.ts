@@ -9,7 +9,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, afterEach, type 
 import type { GetStatusAnswer } from '../../../../src/base/api.js';
 import type { NodeId } from '../../../../src/base/ids.js';
 import { now } from '../../chaos/clock.js';
-import { IN_GATE } from '../../../support/gate.js';
+import { EXTENDED_TAG, sized } from '../../../support/gate.js';
 import { until } from '../../../support/until.js';
 import { ContainerCluster, FLOOR_BYTES, NODES, others, SMALL } from './cluster.js';
 import { buildImage, docker, inspect } from './engine.js';
@@ -17,7 +17,7 @@ import { Load } from './load.js';
 import { Network, NETWORK_MISSING } from './network.js';
 import { delay, drop, PACKETS_MISSING } from './packets.js';
 
-const KILLS = Number(process.env['FENCEPOST_LEADER_KILLS'] ?? (IN_GATE ? 1 : 5));
+const KILLS = Number(process.env['FENCEPOST_LEADER_KILLS'] ?? sized(1, 5));
 /** The exit code after SIGKILL. */
 const KILLED = 137;
 
@@ -104,7 +104,7 @@ it('the internal network publishes no ports', () => {
 describe('a cluster under load', () => {
   afterEach(expectRecovery);
 
-  it(`survives ${KILLS} leader kills`, { timeout: 180_000 + KILLS * 20_000 }, async () => {
+  it(`survives ${KILLS} leader kills`, { timeout: 180_000 + KILLS * 20_000, tags: [EXTENDED_TAG] }, async () => {
     expect(KILLS, 'FENCEPOST_LEADER_KILLS').toBeGreaterThan(0);
     const gaps: number[] = [];
     while (gaps.length < KILLS) {

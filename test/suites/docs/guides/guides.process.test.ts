@@ -1,7 +1,7 @@
 /** Runs the snippets of the guides. The four languages must pass the same checks. */
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { expect, it, type TestContext } from 'vitest';
 import { type Client, connect } from '../../../../src/client/index.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
 import { blocksIn, UserProject } from '../../../support/snippets.js';
@@ -10,8 +10,9 @@ import { scratchDatabase } from '../../../cli/drill/database.js';
 import { Child } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { ENVIRONMENT } from '../../../support/processes/package.js';
-import { editionsOf } from '../../compat/editions.js';
+import { editionsOf, TODAY } from '../../compat/editions.js';
 import { PROGRAMS } from './programs.js';
+import { runOf } from '../../../support/gate.js';
 
 const TABLES = `create table ledger as select 0 as balance;
   create table orders as select 7 as id, 'paid' as status;
@@ -117,28 +118,11 @@ function snippetsOf({ language, pages }: Run): string[] {
   });
 }
 
-const projects: UserProject[] = [];
-const built = new Map<Run, { readonly command: string[]; readonly cwd: string }>();
-
-// No node starts before all programs are built. TypeScript's compiler blocks this process for seconds, which would time
-// out the calls of another language's checks.
-beforeAll(async () => {
-  const available = runs.filter(({ missing }) => missing === undefined);
-  const builds = available.map(async (run) => {
-    const project = await UserProject.create();
-    projects.push(project);
-    built.set(run, { command: await run.build(snippetsOf(run), project), cwd: project.home });
-  });
-  await Promise.all(builds);
-}, 600_000);
-
-afterAll(async () => {
-  for (const project of projects) await project[Symbol.asyncDispose]();
-});
-
-it.concurrent.for(runs)('the $language snippets of $version', async (run, context) => {
-  const { command, cwd } = built.get(run) ?? context.skip(run.missing);
-  const [program = '', ...words] = command;
+async function checkSnippets(run: Run, context: TestContext): Promise<void> {
+  if (run.missing !== undefined) context.skip(run.missing);
+  await using project = await UserProject.create();
+  const cwd = project.home;
+  const [program = '', ...words] = await run.build(snippetsOf(run), project);
   const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
 
   await using server = await PostgresServer.start(kind);
@@ -155,4 +139,11 @@ it.concurrent.for(runs)('the $language snippets of $version', async (run, contex
       new Child(program, [...words, String(at), domain], { cwd, env });
     await check({ start, client, select });
   }
-});
+}
+
+for (const run of runs) {
+  const full = run.language !== 'ts' || run.version !== TODAY;
+  it(`the ${run.language} snippets of ${run.version}`, { timeout: 600_000, ...runOf({ full }) }, (context) =>
+    checkSnippets(run, context),
+  );
+}

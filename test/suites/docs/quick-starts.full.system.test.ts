@@ -9,7 +9,6 @@ import { createLocalRepository, javaMissing, QUICK_JAVA } from '../clients/java/
 import { pythonMissing, pythonWith, sitePackages } from '../clients/python/environment.js';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { temporaryFolder } from '../../support/cleanup.js';
-import { FULL_TAG } from '../../support/gate.js';
 import { blocksIn } from '../../support/snippets.js';
 import { commitWorkingTree, withoutToolSettings } from '../package/clone.js';
 import { pathWithout, pathWithoutNode, releaseFolder, releaseMissing } from '../package/release-tools.js';
@@ -25,7 +24,7 @@ const TESTS = readFileSync('docs/test-your-application.md', 'utf8');
 const GO_TEST_HEAD = `package main
 import ("context"; "errors"; "testing"; "fencepost.invalid/fencepost"; "fencepost.invalid/fencepost/fenceposttest")
 `;
-const SLOW = { tags: [FULL_TAG], timeout: 600_000 };
+const SLOW = { timeout: 600_000 };
 
 const TOOLS = {
   python: ['python', 'python3', 'pip', 'pip3'],
@@ -148,7 +147,7 @@ function followFromRelease(
   return expectPayments(context, steps, { ...variables, PATH: pathWithoutNode(temporaryFolder()) });
 }
 
-it('python from a release, and its pytest fixture', { timeout: 600_000 }, async (context) => {
+it('python from a release, and its pytest fixture', SLOW, async (context) => {
   if (releaseMissing !== undefined) context.skip(releaseMissing);
   // The project borrows pytest and the pinned dependencies, so nothing is downloaded.
   const pinned = { PYTHONPATH: await sitePackages(await pythonWith()), PIP_NO_INDEX: '1' };

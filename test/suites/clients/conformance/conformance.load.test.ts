@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 
 import { NO_KUBERNETES } from '../../../support/third-party/control-plane.js';
 import { haproxyMissing } from '../../../support/third-party/haproxy.js';
 import { filesIn, issuedIn, SERVER, writeCertificateFiles } from '../../../support/certificates.js';
-import { FULL_TAG } from '../../../support/gate.js';
+import { FULL_TAG, runOf } from '../../../support/gate.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { buildAdapter, goMissing } from '../go/toolchain.js';
@@ -61,10 +61,13 @@ interface Candidate {
   readonly build: () => Subject | Promise<Subject>;
 }
 
+/** This client wraps Python's other one, so the gate leaves out its copy of the faults. */
+const ASYNCIO = 'Python asyncio';
+
 const OURS: readonly Candidate[] = [
   { name: 'TypeScript', build: () => typescript(ROOT) },
   { name: 'Python', missing: pythonMissing, build: () => python() },
-  { name: 'Python asyncio', missing: pythonMissing, build: () => python('asyncio') },
+  { name: ASYNCIO, missing: pythonMissing, build: () => python('asyncio') },
   { name: 'Go', missing: goMissing, build: go },
   { name: 'Java', missing: javaMissing, build: async () => ({ command: await javaAdapter(), port: 'clientAddress' }) },
 ];
@@ -123,11 +126,12 @@ describe.concurrent.each([
   { fault: 'a lost acquire response', scenario: scenarios.lostAcquireResponse },
   { fault: 'a cancellation at the moment of the grant', scenario: scenarios.cancelAtGrant },
 ])('$fault', ({ scenario, balanced }) => {
-  it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
-    const subject = subjects.get(name) ?? context.skip(missing);
-    await using stage = await Stage.start(cluster, subject, { balanced });
-    await scenario(stage);
-  });
+  for (const { name, missing } of CANDIDATES)
+    it(name, runOf({ full: name === ASYNCIO }), async (context) => {
+      const subject = subjects.get(name) ?? context.skip(missing);
+      await using stage = await Stage.start(cluster, subject, { balanced });
+      await scenario(stage);
+    });
 });
 
 for (const [title, scenario] of [...Object.entries(transport), ...Object.entries({ tokenCallback })])
@@ -206,7 +210,7 @@ for (const tls of [true, false])
     });
 
     for (const { rule, scenario, full } of tls ? GROUP_RULES : [])
-      describe(`groups: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
+      describe(`groups: ${rule}`, runOf({ full }), () => {
         it.concurrent.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
           await scenario(stages.get(name) ?? context.skip(missing));
         });
@@ -233,7 +237,7 @@ describe('groups: optional leases yield to a full quota', { tags: [FULL_TAG] }, 
 });
 
 for (const { rule, scenario, full } of STOPPING)
-  describe.concurrent(`stopping: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
+  describe.concurrent(`stopping: ${rule}`, runOf({ full }), () => {
     it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
       await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
       await scenario(stage);
@@ -255,7 +259,7 @@ describe.concurrent.each(TAKEOVER)('takeover: $rule', ({ scenario }) => {
 });
 
 for (const { rule, fault, full } of LIFELINE_FAULTS)
-  describe.concurrent(`takeover: ${rule}`, { tags: full ? [FULL_TAG] : [] }, () => {
+  describe.concurrent(`takeover: ${rule}`, runOf({ full }), () => {
     it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
       await outlast(fault, cluster, completeSubjects.get(name) ?? context.skip(missing));
     });

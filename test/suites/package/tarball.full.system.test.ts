@@ -126,7 +126,7 @@ describe('npm run release', () => {
     );
   });
 
-  it('says what it leaves out without Maven, Go and a runtime', { tags: ['full'], timeout: 300_000 }, async () => {
+  it('says what it leaves out without Maven, Go and a runtime', { timeout: 300_000 }, async () => {
     const folder = mkdtempSync(join(project.home, 'few-tools-'));
     for (const name of ['mvn', 'go']) symlinkSync('/bin/false', join(folder, name));
     const env = { ...process.env, PATH: `${folder}:${process.env['PATH'] ?? ''}`, FENCEPOST_NODE_24_BIN: folder };
@@ -144,7 +144,7 @@ describe('npm run release', () => {
     ]);
   });
 
-  it('fails if Maven cannot build', { tags: ['full'], timeout: 300_000 }, async () => {
+  it('fails if Maven cannot build', { timeout: 300_000 }, async () => {
     const variables = { MAVEN_OPTS: '-Dmaven.compiler.release=1', FENCEPOST_NODE_24_BIN: project.home };
     expect(await failedRelease('other', variables)).toMatch(/`mvn .* failed/);
   });

@@ -143,7 +143,7 @@ it('migrates SQLite without a package', async (context) => {
   expect(readFileSync(join(home, 'orders.db'), 'latin1')).toContain('fencepost_fence');
 });
 
-it('runs a drill up to its check', { tags: ['full'], timeout: 300_000 }, async () => {
+it('runs a drill up to its check', { timeout: 300_000 }, async () => {
   const worker = ['fencepost', 'run', 'job', '--ttl', '3s', '--wait', '1m', '--', 'sh', '-c', 'touch harm; sleep 1'];
   await using drill = start(['drill', '--duration', '10s', '--check', 'test ! -e harm', '--', ...worker]);
   expect(await drill.exited, drill.output).toBe(1);

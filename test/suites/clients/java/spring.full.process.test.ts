@@ -7,7 +7,6 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pathWithoutNode, releaseFolder, releaseMissing } from '../../package/release-tools.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
-import { FULL_TAG, IN_GATE } from '../../../support/gate.js';
 import { blocksIn } from '../../../support/snippets.js';
 import { until } from '../../../support/until.js';
 import { Child } from '../../../support/processes/child.js';
@@ -27,7 +26,7 @@ const [INSTALL = '', BUILD = '', DRILL = ''] = blocksIn(MANUAL, 'sh');
 const EXPORTS = BUILD.replace(/^(?!export ).*\n/gm, '');
 const RUN = `${EXPORTS}exec java -jar target/ledger-1.jar`;
 const GRADLE = join(process.env['FENCEPOST_GRADLE_BIN'] ?? '', 'gradle');
-const gradleMissing = !IN_GATE && spawnSync('sh', ['-c', 'command -v "$0"', GRADLE]).status !== 0;
+const gradleMissing = spawnSync('sh', ['-c', 'command -v "$0"', GRADLE]).status !== 0;
 const postgres = POSTGRES.find(({ bin }) => bin !== undefined);
 const missing = javaMissing ?? releaseMissing ?? postgres === undefined;
 
@@ -65,7 +64,7 @@ function pomWith(...libraries: readonly string[]): string {
 const withoutGuard = (code: string): string =>
   code.replace(/^fencepost fence migrate.*\n/gm, '').replace(/guard\.fenced\([^>]*> (.*)\);/g, '$1;');
 
-describe.skipIf(missing)('the Spring Boot application', { tags: [FULL_TAG] }, () => {
+describe.skipIf(missing)('the Spring Boot application', () => {
   const started: AsyncDisposable[] = [];
   let home: string;
   let release: string;
