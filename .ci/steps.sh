@@ -19,6 +19,14 @@ is_among() {
   return 1
 }
 
+# Prints the commit of the working tree, and says if the tree differs from it.
+describe_commit() {
+  local commit
+  commit=$(git rev-parse HEAD 2>/dev/null) || commit=unknown
+  [ -z "$(git status --porcelain 2>/dev/null)" ] || commit+=' with uncommitted changes'
+  echo "$commit"
+}
+
 # Starts a Docker engine for this run. An engine that already runs belongs to the machine and is left alone.
 start_docker() {
   docker version &>/dev/null && return
@@ -32,11 +40,13 @@ start_docker() {
   stop "dockerd did not start: $(tail -n 20 "$logs/engine")"
 }
 
-# step NAME COMMAND… runs the command and records its output, exit code, wall time and CPU time.
+# step NAME COMMAND… runs the command and records its output, exit code, wall time and CPU time. A step that is named
+# PART:NAME counts towards the budget of PART.
 step() {
   local name=$1 start=$SECONDS TIMEFORMAT=%0U+%0S
   shift
   echo "=== $name"
+  local -x FENCEPOST_DURATIONS=$PWD/.cache/durations/$name.tsv
   { time "$@" 2>&1; } 2>"$logs/$name.cpu" | tee "$logs/$name"
   echo "$name ${PIPESTATUS[0]} $((SECONDS - start)) $(($(tail -n 1 "$logs/$name.cpu")))" >>"$logs/steps"
 }
@@ -51,11 +61,13 @@ background_step() {
 wait_for_background() {
   [ ${#background[@]} -gt 0 ] || return 0
   wait "${background[@]}"
+  background=()
   cat "$logs"/*.background
+  rm "$logs"/*.background
 }
 
-# Ends with `N passed, N failed, N skipped`: the sum of the test runner's reports, plus one failure for each other step
-# that failed. Returns 0 only if nothing failed.
+# summarize COMMIT ends with `N passed, N failed, N skipped`: the sum of the test runner's reports, plus one failure for
+# each other step that failed. Returns 0 only if nothing failed.
 summarize() {
   local passed=0 failed=0 skipped=0 name code seconds cpu step_passed step_failed step_skipped
   while read -r name code seconds cpu; do
@@ -67,9 +79,12 @@ summarize() {
     failed=$((failed + ${step_failed:-0}))
     skipped=$((skipped + ${step_skipped:-0}))
     echo "$name: exit code $code after $seconds s, with $cpu s of CPU"
-    grep -aE '^(slowest|failed|skipped): ' "$logs/$name"
+    grep -aE '^(failed|skipped|outdated): ' "$logs/$name"
   done <"$logs/steps"
-  echo "whole run: $SECONDS s"
+  cp "$logs/steps" .cache/durations/steps
+  # Hosts differ too much for a time to fail a run, so the report's exit code is ignored.
+  node scripts/budget.js
+  echo "whole run: $SECONDS s, on commit $1"
   echo "$passed passed, $failed failed, $skipped skipped"
   [ "$failed" -eq 0 ]
 }

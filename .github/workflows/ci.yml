@@ -12,11 +12,15 @@ permissions:
 
 jobs:
   ci:
-    name: ${{ github.event_name == 'schedule' && 'Full run' || 'Gate' }} (${{ matrix.part }})
+    name: ${{ matrix.part }}
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, check, sim, io, system, process, load, container, changed]
+        # The parts of the full run do not repeat the gate, which every commit of the main branch has passed.
+        part: >-
+          ${{ fromJSON(github.event_name == 'schedule'
+          && '["core", "clients", "releases", "faults"]'
+          || '["check", "quick", "sim", "io", "system", "process", "load", "container", "changed"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
@@ -37,20 +41,20 @@ jobs:
       # would get the runner's engine instead.
       - name: Run in Debian
         env:
-          ARGUMENTS: ${{ github.event_name == 'schedule' && '--all' || '' }} ${{ matrix.part }}
+          PART: ${{ matrix.part }}
           BASE: ${{ github.event.pull_request.base.sha || github.event.before || 'HEAD' }}
         run: |
-          docker run --name ci --init --privileged --cgroupns host --shm-size 1g --env ARGUMENTS --env BASE \
+          docker run --name ci --init --privileged --cgroupns host --shm-size 1g --env PART --env BASE \
             --volume /var/lib/docker \
             --volume "$PWD:/checkout:ro" \
             --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
-            node:20-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $ARGUMENTS'
+            node:20-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $PART'
       - name: Report the seconds of each test file
         if: ${{ !cancelled() }}
         run: |
-          docker cp ci:/fencepost/.cache/durations.tsv .
-          sed 's/^/    /' durations.tsv >>"$GITHUB_STEP_SUMMARY"
+          docker cp ci:/fencepost/.cache/durations .
+          find durations -name '*.tsv' -exec sed 's/^/    /' {} + >>"$GITHUB_STEP_SUMMARY"
 
   kubernetes:
     name: Real pods
