@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { CALLS } from '../../guard/calls.js';
+import { FULL_TAG } from '../../support/gate.js';
 import type { AcquireRequest } from './api-client.js';
 import { CURRENT } from './build.js';
 import { checkStore } from './check-fences.js';
@@ -9,11 +10,15 @@ import { FixtureCluster, MEMBERS } from './fixture-cluster.js';
 import { type ClusterManifest, readFixtures } from './manifest.js';
 import { leveldb } from './stores/leveldb.js';
 
-for (const fixture of readFixtures()) {
+const FIXTURES = readFixtures();
+
+for (const fixture of FIXTURES) {
   const stored = fixture.cluster;
   const nodes = join(fixture.folder, 'nodes');
+  // The gate opens the oldest and the newest format.
+  const tags = FIXTURES.slice(1, -1).includes(fixture) ? [FULL_TAG] : [];
 
-  describe(`data of format ${fixture.format}`, { timeout: 180_000 }, () => {
+  describe(`data of format ${fixture.format}`, { timeout: 180_000, tags }, () => {
     test('each directory opens alone, with its snapshot and its log tail', async () => {
       await using cluster = await FixtureCluster.create(CURRENT, nodes);
       // An isolated node cannot learn that its tail is committed, so it shows exactly its snapshot.

@@ -1,6 +1,7 @@
 /** The current guards on fences that earlier builds stored in servers and in SQLite. LevelDB is in data.io.test.ts. */
 import { describe, expect, test } from 'vitest';
 import { type Call, CALLS } from '../../guard/calls.js';
+import { FULL_TAG } from '../../support/gate.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { checkStore } from './check-fences.js';
 import { buildRelease } from './history.js';
@@ -27,9 +28,9 @@ for (const fixture of FIXTURES) {
 
     // A fixture lacks a guard that is newer, and a schema that an earlier fixture has.
     for (const { title, kind } of KINDS.filter((each) => each.kind.name in fixture.stores)) {
-      // The gate checks each store's oldest fixture and its latest two.
-      const between = FIXTURES.filter(({ stores }) => kind.name in stores).slice(1, -2);
-      const tags = between.includes(fixture) ? ['full'] : [];
+      // The gate checks each store's oldest and newest fixture.
+      const between = FIXTURES.filter(({ stores }) => kind.name in stores).slice(1, -1);
+      const tags = between.includes(fixture) ? [FULL_TAG] : [];
       for (const migrate of kind.migrates === true ? [false, true] : [false]) {
         const hasOldSchema = !migrate && kind.schemaFolder !== undefined && fixture.format < FIRST_FORMAT_WITH_FENCED;
         const calls: readonly Call[] = hasOldSchema ? ['run'] : CALLS;
@@ -45,7 +46,7 @@ for (const fixture of FIXTURES) {
 
 for (const release of RELEASES) {
   const calls: readonly Call[] = isBefore(release.version, '0.4.0') ? ['run'] : CALLS;
-  describe(`the guards of release ${release.version}`, { timeout: 600_000, tags: ['full'] }, () => {
+  describe(`the guards of release ${release.version}`, { timeout: 600_000, tags: [FULL_TAG] }, () => {
     for (const kind of STORES.filter(({ migrates }) => migrates === true)) {
       test.for(calls)(`work on the current schema of ${kind.name} through %s`, async (call, context) => {
         if (kind.missing !== undefined) context.skip(kind.missing);
