@@ -57,8 +57,15 @@ export async function untilStatus(run: Run, settings: NodeSettings, path: string
 /** Runs `fencepost cert` for node `n1` and one client. Callers depend on the file names, as users' scripts do. */
 export async function makeCertificates(workspace: Workspace) {
   const dir = join(workspace.folder, 'certs');
-  const run = workspace.start(['cert', '--dir', dir, '--node', 'n1=127.0.0.1,localhost', '--client', 'billing']);
-  if ((await run.untilExit()) !== 0) throw new Error(`fencepost cert failed\n${run.stderr}`);
+  const run = await workspace.succeed([
+    'cert',
+    '--dir',
+    dir,
+    '--node',
+    'n1=127.0.0.1,localhost',
+    '--client',
+    'billing',
+  ]);
   const file = (name: string): string => join(dir, `${name}.pem`);
   return {
     run,

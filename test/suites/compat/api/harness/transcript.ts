@@ -1,6 +1,6 @@
 /** Runs command lines and collects the facts that a script can rely on: flags, exit codes and JSON fields. */
 import { jsonFacts } from '../facts.js';
-import type { Run, RunOptions, Workspace } from './workspace.js';
+import { type Ended, ended, type Run, type RunOptions, type Workspace } from './workspace.js';
 
 const USAGE_ERROR = 2;
 /** Fields whose values a script branches on, or that show the effect of an operand or flag. */
@@ -20,13 +20,18 @@ export class Transcript {
 
   /** Runs a command line to its end and records it under `name`. Resolves to its first JSON document. */
   async step<T = unknown>(name: string, words: readonly string[], options?: RunOptions): Promise<T> {
-    const [first] = await this.finish(name, this.#workspace.start(words, options));
+    const [first] = this.record(name, await this.#workspace.call(words, options));
     return first as T;
   }
 
   /** Waits for a started command to end, records it, and resolves to its JSON documents. */
   async finish(name: string, run: Run): Promise<unknown[]> {
-    const exit = await run.untilExit();
+    return this.record(name, await ended(run));
+  }
+
+  /** Records a command that has ended, and returns its JSON documents. */
+  record(name: string, run: Ended): unknown[] {
+    const exit = run.code;
     // Later steps depend on earlier ones, so a rejected command line is reported where it happens.
     if (exit === USAGE_ERROR && !name.includes('usage error'))
       throw new Error(`${name}: fencepost ${run.words.join(' ')} was rejected\n${run.stdout}${run.stderr}`);
@@ -43,7 +48,7 @@ export class Transcript {
   }
 
   /** Records the flags of a command line that has worked. The recorder compares them with `--help`. */
-  accepted({ words }: Run): void {
+  accepted({ words }: Run | Ended): void {
     const [command = '', ...rest] = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
     for (const word of rest) if (word.startsWith('--')) this.facts.push(`${command} accepts ${word}`);
   }

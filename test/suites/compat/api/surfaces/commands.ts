@@ -25,7 +25,7 @@ export function observeCommands(root: string): Promise<string[]> {
   return Workspace.use(root, async (workspace) => {
     const transcript = new Transcript(workspace);
     const certificates = await makeCertificates(workspace);
-    await transcript.finish('cert', certificates.run);
+    transcript.record('cert', certificates.run);
     const settings = { ...(await nodeSettings(workspace)), ...certificates.node };
     transcript.accepted(await startNode(workspace, settings));
     const { clientAddress } = settings;
@@ -35,6 +35,7 @@ export function observeCommands(root: string): Promise<string[]> {
 
     const status = await transcript.step<{ incarnation: string }>('status', words('status --json', ...cluster));
     await leaseCommands(stage);
+    await releaseWithOutcome(stage);
     await runCommand(stage, status.incarnation);
     const limits = '--queue-limit 7 --leases-per-principal 8 --waiters-per-principal 9 --prefix-quotas jobs/=5/6';
     await transcript.step('limits set', words(`limits set ${limits} --json`, ...cluster));
@@ -95,10 +96,17 @@ async function leaseCommands({ workspace, transcript, rpc, cluster }: Stage): Pr
     transcript.documents(`watch ${type}`, events(type));
 }
 
+async function releaseWithOutcome({ transcript, rpc, cluster }: Stage): Promise<void> {
+  const request = { domain: 'report', requestId: randomUUID(), holder: 'ann', ttlMs: 900_000 };
+  const { token } = (await rpc.call<{ granted: { token: string } }>('Acquire', request)).granted;
+  await transcript.step('release --outcome', words(`release --json report ${token} --outcome no_progress`, ...cluster));
+  await transcript.step('history of failed work', words(`history --json report --token ${token}`, ...cluster));
+}
+
 async function runCommand({ workspace, transcript, cluster }: Stage, incarnation: string): Promise<void> {
   const flags =
     '--ttl-ms 900000 --wait-ms 1000 --slots 2 --cool-down-ms 1000 --holder ann --meta team=red ' +
-    '--signal SIGINT --kill-after-ms 1000 --time-limit-ms 900000';
+    '--signal SIGINT --kill-after-ms 1000 --time-limit-ms 900000 --crash-grace-ms 600000';
   const script = 'console.log(JSON.stringify(process.env)); process.exitCode = Number(process.argv[1])';
   const run = workspace.start(words(`run gpu ${flags}`, ...cluster, '--', process.execPath, '-e', script, '7'));
   await transcript.finish('run of a command that exits with 7', run);

@@ -50,8 +50,8 @@ async function withoutCluster(workspace: Workspace, transcript: Transcript): Pro
   for (const line of ['--help', '-h', 'help get', 'get --help', 'get -h']) await transcript.step(line, words(line));
   const { version } = JSON.parse(readFileSync(join(workspace.root, 'package.json'), 'utf8')) as { version: string };
   for (const flag of ['--version', '-V']) {
-    const run = workspace.start([flag]);
-    await transcript.finish(flag, run);
+    const run = await workspace.call([flag]);
+    transcript.record(flag, run);
     transcript.note(`${flag}: prints the version of the package`, run.stdout.trim() === version);
   }
 }

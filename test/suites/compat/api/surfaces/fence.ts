@@ -10,7 +10,8 @@ export function observeFence(root: string): Promise<string[]> {
     Workspace.use(root, async (workspace) => {
       const transcript = new Transcript(workspace);
       const { host, port, user, database } = server.connection;
-      const at = `--at postgres://${user}@${host}:${port}/${database} --timeout-ms ${LIMIT_MS}`;
+      const url = `postgres://${user}@${host}:${port}/${database}`;
+      const at = `--at ${url} --timeout-ms ${LIMIT_MS}`;
       // The command loads the driver from its working directory, and this repository has `pg`.
       const step = (name: string, line: string, ...more: string[]) =>
         transcript.step(`fence ${name}`, words(`fence ${line} --json`, ...more), { cwd: import.meta.dirname });
@@ -39,6 +40,13 @@ export function observeFence(root: string): Promise<string[]> {
       await server.pool().query(`select fencing.advance('jobs/1', ${token}, 'fencepost:compat', 'first')`);
       await step('allow-issuer', `allow-issuer jobs/ staging --note copy ${at}`);
       await step('prune', `prune jobs/ --older-than-ms 0 --note old ${at}`);
+
+      // The table `orders` rejects this write unless the connection has the lease of the domain `eu`.
+      const write = `const client = new (require('pg').Client)('${url}');
+        client.connect().then(() => client.query("insert into orders values ('eu')")).then(() => client.end())`;
+      const run = `run eu --ttl 15m --fence ${url} --endpoints ${settings.clientAddress} --timeout-ms ${LIMIT_MS}`;
+      const line = words(run, ...tlsFlags(certificates.client), '--', process.execPath, '-e', write);
+      await transcript.finish('run --fence', workspace.start(line, { cwd: import.meta.dirname }));
 
       const closed = await freeAddress();
       await step('show, unreachable', `show --at postgres://${user}@${closed}/${database}`);

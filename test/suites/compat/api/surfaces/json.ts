@@ -34,9 +34,9 @@ class Routes {
     return response;
   }
 
-  async call<T = unknown>(path: string, body: object, variant = '', type = 'application/json'): Promise<T> {
+  async call<T = unknown>(path: string, body: object, variant = '', moreHeaders = {}): Promise<T> {
     const name = `${path} ${variant}`.trim();
-    const headers = { 'content-type': type, 'connect-timeout-ms': String(LIMIT_MS) };
+    const headers = { 'content-type': 'application/json', 'connect-timeout-ms': String(LIMIT_MS), ...moreHeaders };
     const response = await this.send(name, path, { method: 'POST', headers, body: JSON.stringify(body) });
     const document: unknown = await response.json();
     this.#record(name, document);
@@ -68,10 +68,23 @@ class Routes {
   }
 }
 
+/** A monitored job with a crash grace, whose holder never opens its lifeline and reports a failure. */
+async function failedJob(routes: Routes): Promise<void> {
+  const domain = 'report';
+  const request = { domain, holder: 'ann', ttlMs: 900_000, crashGraceMs: 600_000, lifelineId: randomUUID() };
+  const { token } = (await routes.call<Granted>(`${LEASE}/Acquire`, request, 'with a crash grace')).granted;
+  await routes.call(`${LEASE}/Get`, { domain }, 'with Fencepost-Lifeline', { 'fencepost-lifeline': 'true' });
+  await routes.call(`${CLUSTER}/GetStatus`, { includeInitRun: true, includeLimitChecks: true }, 'with limit checks');
+  const failure = { lease: { domain, token }, outcome: 'WORK_OUTCOME_FAILED', exitCode: 7 };
+  await routes.call(`${LEASE}/Release`, failure, 'with an outcome');
+  await routes.call(`${CLUSTER}/GetHistory`, { domain, token }, 'of failed work');
+}
+
 export function observeJson(root: string): Promise<string[]> {
   return Workspace.use(root, async (workspace) => {
     const prefixQuotas = [{ prefix: 'none/', leases: 0, waiters: 0 }];
-    const settings = { ...(await nodeSettings(workspace)), apiAddress: await freeAddress(), prefixQuotas };
+    const more = { apiAddress: await freeAddress(), prefixQuotas, monitoredDomains: 'report hold=2h' };
+    const settings = { ...(await nodeSettings(workspace)), ...more };
     await startNode(workspace, settings);
     const routes = new Routes(settings.apiAddress);
     const domain = 'orders';
@@ -90,6 +103,7 @@ export function observeJson(root: string): Promise<string[]> {
     }
     await routes.call(`${CLUSTER}/GetHistory`, lease);
     await routes.call(`${LEASE}/Withdraw`, { domain, requestId: randomUUID() });
+    await failedJob(routes);
 
     const slot = await routes.call<Granted>(`${LEASE}/Acquire`, { ...request, domain: 'gpu', slots: 2 }, 'of a slot');
     await routes.call(`${CLUSTER}/ForceRelease`, { domain: 'gpu#0', token: slot.granted.token, note: 'stuck' });
@@ -111,7 +125,7 @@ export function observeJson(root: string): Promise<string[]> {
     await routes.call(`${LEASE}/Acquire`, { ...request, domain: '' }, 'of an empty domain');
     await routes.call(`${LEASE}/Acquire`, { ...request, domain: 'none/a' }, 'over a quota');
     await routes.call(`${LEASE}/Get`, { domain, misspelled: 1 }, 'with an unknown field');
-    await routes.call(`${LEASE}/Get`, { domain }, 'as plain text', 'text/plain');
+    await routes.call(`${LEASE}/Get`, { domain }, 'as plain text', { 'content-type': 'text/plain' });
     await routes.call(`${LEASE}/NoSuchMethod`, {});
     await (await routes.send('the dashboard', '')).text();
     return routes.facts;

@@ -17,7 +17,8 @@ export async function observeLifecycle(root: string): Promise<string[]> {
       await scenario(workspace, transcript);
       facts.push(...transcript.facts);
     });
-  return facts;
+  // This reason is a message, whose wording may change.
+  return facts.filter((fact) => !fact.startsWith('member can-stop: $.reason ='));
 }
 
 /** The second node votes only at the end, so no election on a busy machine can change what the earlier steps print. */
@@ -40,6 +41,7 @@ async function changeMembers(workspace: Workspace, transcript: Transcript): Prom
   const metrics = metricFacts(await (await request(first, '/metrics')).text());
   transcript.facts.push(...metrics.filter((fact) => fact.includes('_member_')));
   await transcript.step('transfer-leadership to a learner', words('transfer-leadership n2', ...cluster));
+  await transcript.step('member can-stop', words('member can-stop n2', ...cluster));
   await transcript.step('member set-address', words(`member set-address n2 ${second.peerAddress}`, ...cluster));
 
   lost.signal('SIGKILL');

@@ -56,7 +56,7 @@ export function observeOperations(root: string): Promise<string[]> {
     await step('init', 'init --dir shop --cluster shop --node n1=127.0.0.1 --client billing=billing/');
     for (const path of readdirSync(join(workspace.folder, 'shop'), { recursive: true, encoding: 'utf8' }))
       transcript.facts.push(`init: writes ${path}`);
-    await workspace.start(words('init --dir lost --cluster compat --node n1=127.0.0.1')).success();
+    await workspace.succeed(words('init --dir lost --cluster compat --node n1=127.0.0.1'));
     await step('init --restore', 'init --dir lost --restore a.backup --grant-freeze 1m');
     return transcript.facts;
   });
@@ -65,6 +65,7 @@ export function observeOperations(root: string): Promise<string[]> {
 /** Leaves the idle semaphore `gpu` behind. */
 async function holdLeases(workspace: Workspace, transcript: Transcript, cluster: string): Promise<void> {
   const start = (line: string, ...more: string[]): Run => workspace.start(words(`${line} ${cluster}`, ...more));
+  const step = (name: string, line: string) => transcript.step(name, words(`${line} ${cluster}`));
   const printing = async (line: string): Promise<Run> => {
     const run = start(line);
     await run.until('a lease', () => jsonLines(run.stdout).length > 0);
@@ -75,7 +76,7 @@ async function holdLeases(workspace: Workspace, transcript: Transcript, cluster:
   const acquire = start(`acquire --token-only --encode café --wait 1s --min-hold-ms 1000 ${lease}`);
   await transcript.finish('acquire --token-only', acquire);
   transcript.note('acquire --token-only: prints only the token', /^\d+\n$/.test(acquire.stdout));
-  await transcript.finish('get --encode', start('get --json --encode café'));
+  await step('get --encode', 'get --json --encode café');
 
   const script = 'console.log(process.env.FENCING_ISSUER); process.exitCode = 7';
   const job = start(`lock nightly --min-hold 15m --kill-after 1s ${lease}`, '--', process.execPath, '-e', script);
@@ -83,14 +84,15 @@ async function holdLeases(workspace: Workspace, transcript: Transcript, cluster:
   transcript.note('lock: FENCING_ISSUER is the issuer', job.stdout === 'fencepost:compat\n');
   await transcript.finish('acquire during a minimum hold', start('acquire --json nightly'));
   for (const name of ['end-cool-down', 'end-cool-down of an open domain'])
-    await transcript.finish(name, start('end-cool-down --json nightly --note early'));
-  await transcript.finish('acquire --shared', start('acquire --json --shared catalog --ttl 15m --holder ann'));
+    await step(name, 'end-cool-down --json nightly --note early');
+  await step('acquire --shared', 'acquire --json --shared catalog --ttl 15m --holder ann');
 
   const labels = '--ttl 15m --meta member=a --meta shards=2';
-  await start(`acquire billing/shards --slots 2 ${labels}`).success();
-  await transcript.finish('group', start('group --json billing'));
+  await workspace.succeed(words(`acquire billing/shards --slots 2 ${labels} ${cluster}`));
+  await step('group', 'group --json billing');
 
-  const lock = await printing(`lock --json gpu --slots 2 --wait forever ${lease}`);
+  const lock = await printing(`lock --json gpu --slots 2 --wait forever --crash-grace 10m ${lease}`);
+  await step('get of a semaphore', 'get --json billing/shards');
   const leader = await printing(`elect --json scheduler here ${lease}`);
   const listener = await printing('elect --json --listen scheduler');
   for (const [name, run] of Object.entries({ lock, 'elect --listen': listener, elect: leader })) {

@@ -1,12 +1,13 @@
 /** `fencepost outbox` against a real PostgreSQL server, a node and a receiver. */
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { freeAddress } from '../../../../../src/testing/processes/ports.js';
 import { metricFacts } from '../facts.js';
-import { nodeSettings, startNode } from '../harness/node.js';
+import { makeCertificates, nodeSettings, startNode } from '../harness/node.js';
 import { Transcript, words } from '../harness/transcript.js';
 import { LIMIT_MS, Workspace } from '../harness/workspace.js';
 import { withPostgres } from './sql.js';
@@ -22,7 +23,7 @@ export function observeOutbox(root: string): Promise<string[]> {
       const at = `--at postgres://${user}@${host}:${port}/${database} --timeout-ms ${LIMIT_MS}`;
       const settings = await nodeSettings(workspace);
       await startNode(workspace, settings);
-      await workspace.start(words(`fence migrate ${at}`)).success();
+      await workspace.succeed(words(`fence migrate ${at}`));
       await server.pool().query(`
         select fencing.advance('orders', 5);
         select fencing.enqueue('mail', 'orders', '{"to":"ann"}') from generate_series(1, 2)`);
@@ -47,9 +48,35 @@ export function observeOutbox(root: string): Promise<string[]> {
         transcript.note(`outbox run: sends the header ${name}`, /^(webhook|fenc)/.test(name));
       for (const line of ['status', 'discard --cancelled', 'discard --parked', 'retry --all'])
         await transcript.step(`outbox ${line}`, words(`outbox ${line} mail --json ${at}`));
+
+      await server.pool().query(`select fencing.advance('orders', 5); select fencing.enqueue('bills', 'orders', '{}')`);
+      await postThroughProxy(workspace, transcript, `outbox run bills --endpoints ${settings.clientAddress} ${at}`);
       return transcript.facts;
     }),
   );
+}
+
+/** The receiver demands a client certificate. It listens on no port, so only the proxy's tunnel reaches it. */
+async function postThroughProxy(workspace: Workspace, transcript: Transcript, line: string): Promise<void> {
+  const { client, node } = await makeCertificates(workspace);
+  const [ca, cert, key] = [node.clientCaFile, node.clientCertFile, node.clientKeyFile].map((file) =>
+    readFileSync(file),
+  );
+  let isDelivered = false;
+  const receiver = createTlsServer({ ca, cert, key, requestCert: true }, (_, response) => {
+    response.end();
+    isDelivered = true;
+  });
+  const proxy = createServer().on('connect', (_, socket) => {
+    socket.write('HTTP/1.1 200 OK\r\n\r\n');
+    receiver.emit('connection', socket);
+  });
+  const post = `--post https://${await freeAddress()}/ --proxy ${await listen(workspace, proxy)}`;
+  const flags = `--secret-file secret --post-cert-file ${client.cert} --post-key-file ${client.key} --pause-per-domain`;
+  const sender = workspace.start(words(`${line} ${post} ${flags}`), { env: { NODE_EXTRA_CA_CERTS: client.ca } });
+  await sender.until('a delivery', () => isDelivered);
+  sender.signal('SIGTERM');
+  await transcript.finish('outbox run through a proxy, with a client certificate', sender);
 }
 
 async function startFailingReceiver(workspace: Workspace): Promise<{ url: string; requests: IncomingHttpHeaders[] }> {
@@ -58,7 +85,12 @@ async function startFailingReceiver(workspace: Workspace): Promise<{ url: string
     requests.push(request.headers);
     response.writeHead(500).end();
   });
+  return { url: await listen(workspace, server), requests };
+}
+
+/** Resolves to the server's URL. */
+async function listen(workspace: Workspace, server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   workspace.onClose(() => server.close());
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`, requests };
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
