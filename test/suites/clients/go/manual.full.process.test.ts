@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
 import { releasedFiles, requireRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
+import { isBefore, RELEASES } from '../../compat/releases.js';
 import { POSTGRES } from '../../../support/third-party/postgres.js';
 import { REDIS, RedisServer } from '../../../support/third-party/redis.js';
 import { blocksIn } from '../../../support/snippets.js';
@@ -88,8 +88,9 @@ describe("the Go client's manual", () => {
   it.for(RELEASES.slice(3))('of $version runs', async (release, context) => {
     await requireRelease(release, context);
     if (REDIS.missing !== undefined) context.skip(REDIS.missing);
+    const folder = isBefore(release.version, '0.6.0') ? 'test/process/go' : 'test/suites/clients/go';
     const [manual = '', callers = ''] = (
-      await releasedFiles(release, 'clients/go/README.md', 'test/process/go/manual_test.go')
+      await releasedFiles(release, 'clients/go/README.md', `${folder}/manual_test.go`)
     ).values();
     await using redis = await RedisServer.start();
     const { pool, env } = await startStock(context);

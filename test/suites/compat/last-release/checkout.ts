@@ -13,7 +13,8 @@ import { rewrite } from './prune.js';
 
 /** Only a broken run of one language's tests takes so long. */
 export const LIMIT_MS = 1_800_000;
-export const CONFORMANCE = 'test/process/conformance/conformance.process.test.ts';
+export const CONFORMANCE = 'test/suites/clients/conformance/conformance.process.test.ts';
+const DRIVERS = 'test/support/third-party/node_modules';
 
 export interface Checkout {
   readonly root: string;
@@ -48,7 +49,7 @@ export async function checkOutLastRelease(context: TestContext): Promise<Checkou
   }
   for (const name of ['dist', 'proto']) await cp(join(ROOT, name), join(root, name), { recursive: true });
   await symlink(join(ROOT, 'node_modules'), join(root, 'node_modules'));
-  await symlink(join(ROOT, 'test/support/third-party/node_modules'), join(root, 'test/servers/node_modules'));
+  await symlink(join(ROOT, DRIVERS), join(root, DRIVERS));
   return { root, entryPoints };
 }
 

@@ -8,7 +8,7 @@ import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
 import { releasedFiles } from '../history.js';
 import { LAST_RELEASE } from '../releases.js';
-import { hasLostLines } from './lost-lines.js';
+import { hasLostLines, namesOf } from './lost-lines.js';
 
 /** Returns the release's files under `paths` that are gone or have lost a line. A moved file is followed. */
 export async function editedFiles(...paths: string[]): Promise<string[]> {
@@ -18,8 +18,9 @@ export async function editedFiles(...paths: string[]): Promise<string[]> {
   const released = await releasedFiles(LAST_RELEASE, ...paths);
   if (released.size === 0) throw new Error(`${LAST_RELEASE.version} has no file under ${paths.join(', ')}`);
   return [...released].flatMap(([path, text]) => {
-    const today = join(ROOT, moves.get(path) ?? path);
-    return !existsSync(today) || hasLostLines(text, readFileSync(today, 'utf8')) ? [path] : [];
+    // Git misses a move to a file that is not yet added, or that has grown much.
+    const today = [...namesOf(path), moves.get(path) ?? path].map((name) => join(ROOT, name)).find(existsSync);
+    return today === undefined || hasLostLines(text, readFileSync(today, 'utf8')) ? [path] : [];
   });
 }
 

@@ -71,6 +71,10 @@ test("the last release's Go tests pass", { timeout: LIMIT_MS }, async (context) 
   const rerunsGuards = edited.some((path) => path.includes(DRIVER_TESTS));
   const rerunsClient = edited.some((path) => !path.includes(DRIVER_TESTS));
   const rerunsConformance = await conformanceNeedsRerun(`clients/go/${ADAPTER}`);
+  if (edited.length === 0 && !rerunsConformance) {
+    expectCompatible('go', { client: undefined, guards: undefined, conformance: undefined });
+    return;
+  }
   await selectTests(released);
   await cp(MODULE, module, { recursive: true });
   for (const folder of ['released', DRIVER_TESTS, ADAPTER]) {

@@ -78,12 +78,16 @@ test("the last release's Java tests pass", { timeout: LIMIT_MS }, async (context
   if (javaMissing !== undefined || serversMissing) context.skip(javaMissing ?? 'needs the SQL servers');
   const checkout = await checkOutLastRelease(context);
   const rerunsConformance = await conformanceNeedsRerun(`${TESTS}/conformance`);
+  const edited = await testsToRerun(releasedPaths(checkout, TESTS, 'Test.java'), HELPERS);
+  if (edited.length === 0 && !rerunsConformance) {
+    expectCompatible('java', { junit: undefined, conformance: undefined });
+    return;
+  }
   const released = librariesOf(await javaCommand((await buildRelease(LAST_RELEASE, context)).root));
   const current = await javaCommand();
   const [java = '', ...flags] = current.slice(0, -1);
   flags.push(`${await compileTests(join(checkout.root, 'clients/java'), released)}:${librariesOf(current)}`);
 
-  const edited = await testsToRerun(releasedPaths(checkout, TESTS, 'Test.java'), HELPERS);
   // A class whose tests all use private names is empty by now.
   const files = edited.filter((file) => HAS_TESTS.test(readFileSync(join(checkout.root, file), 'utf8')));
   const adapter = [java, ...flags, 'released.conformance.Adapter'];

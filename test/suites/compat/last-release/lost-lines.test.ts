@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hasLostLines } from './lost-lines.js';
+import { hasLostLines, namesOf } from './lost-lines.js';
 
 const RELEASED = "import {\n  run,\n} from './kit.js';\n// Why.\nrun(1);\ncheck(1);\n";
 
@@ -13,4 +13,12 @@ it.each([
   ['swapped lines', 'run(1);\ncheck(1);', 'check(1);\nrun(1);', true],
 ])('judges %s', (_, text, replacement, lost) => {
   expect(hasLostLines(RELEASED, RELEASED.replace(text, replacement))).toBe(lost);
+});
+
+it.each([
+  ['a/run.io.test.ts', ['a/run.io.test.ts', 'a/run.full.io.test.ts']],
+  ['a/run.full.io.test.ts', ['a/run.full.io.test.ts', 'a/run.io.test.ts']],
+  ['a/kit.ts', ['a/kit.ts']],
+])('follows %s between the gate and the full run', (path, names) => {
+  expect(namesOf(path)).toEqual(names);
 });

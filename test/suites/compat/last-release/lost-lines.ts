@@ -15,3 +15,9 @@ export function hasLostLines(released: string, today: string): boolean {
   for (const line of codeOf(today)) if (line === expected[found]) found++;
   return found < expected.length;
 }
+
+/** The paths that a file may have today. A test that moves between the gate and the full run gains or loses `.full`. */
+export function namesOf(path: string): string[] {
+  const [, name, ending] = /^(.+?)(?:\.full)?(\.\w+\.test\.ts)$/.exec(path) ?? [];
+  return name === undefined ? [path] : [...new Set([path, `${name}${ending}`, `${name}.full${ending}`])];
+}

@@ -14,6 +14,7 @@ const LEFT_OUT = [
   // These tests start a program that uses private names.
   'tests/test_fork.py',
   // These tests rely on an automatic fixture that changes private state.
+  'tests/test_fleet.py',
   'tests/test_pipeline.py',
   'tests/test_work.py',
   // These tests need application servers, and take long.

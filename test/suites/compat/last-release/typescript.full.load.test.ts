@@ -11,30 +11,29 @@ import { conformanceNeedsRerun, runConformance, runVitest } from './vitest.js';
 const SUITES = {
   client: /^test\/(client\/|testing\/cluster)/,
   guards: /^test\/guard\//,
-  commands: /^test\/(cli\/|testing\/control|process\/(commands\/|drill\/ledger))/,
+  commands: /^test\/(cli\/|testing\/control)/,
 };
 const LEFT_OUT = [
-  // The benchmark is no part of the package.
-  /\/bench\./,
   // These tests take minutes.
   /^test\/guard\/.*\.full\./,
-  /\/incidents\./,
+  /^test\/cli\/drill\/(group|mistakes|readers|workers)\./,
   // These tests would build the release's other clients, and not today's.
   /\/fenced\/(go|java|python)\./,
+  /\/fence-drivers\./,
   // This test reloads a module, which Vitest can do only with sources.
   /\/two-copies\./,
 ];
-const ADAPTER = 'test/process/conformance/typescript-adapter.mjs';
+const ADAPTER = 'test/suites/clients/conformance/typescript-adapter.mjs';
 /** These helpers start servers and processes. An edit there does not change what a test asserts. */
-const LAUNCHERS = /^test\/(servers|support|process\/harness)\//;
+const LAUNCHERS = /^test\/support\//;
 /** The code under test. All of it is private, except for the entry points. */
 const SUBJECT = /^src\/(client|guard|cli)\//;
 /** Private modules that tests use only as tools. Those tests get the released module. */
 const TOOLS = [
   'src/cli/dev/local-cluster.ts',
-  'src/cli/supervise/process-table.ts',
   'src/guard/conformance/check.ts',
   'src/guard/core/fence.ts',
+  'src/guard/core/fenced.ts',
   'src/guard/core/moved-back.ts',
   'src/guard/core/mutex.ts',
   'src/guard/core/sql-errors.ts',
