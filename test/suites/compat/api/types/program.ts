@@ -50,7 +50,7 @@ export function freezeDeclarations(root: string, { entries, program } = loadDecl
 /** The error tables are constants, so their sentences and retry delays are literal types. Both may change. */
 function withoutWording(declarations: string): string {
   return declarations
-    .replace(/^(\s*readonly (?:remedy|meaning)): ".*";$/gm, '$1: string;')
+    .replace(/^(\s*readonly (?:remedy|meaning)): ["'`].*;$/gm, '$1: string;')
     .replace(/^(\s*readonly retryDelayMs): \d+;$/gm, '$1: number;');
 }
 
