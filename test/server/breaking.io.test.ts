@@ -1,5 +1,5 @@
-/** The proto files are compatible with every release, and the rules in `buf.yaml` detect the changes that are not. */
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+/** The rules in `buf.yaml`, which `npm run check:breaking` applies, detect the changes that break a client. */
+import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -28,13 +28,6 @@ async function breaks(before: string, after: string): Promise<boolean> {
   expect(stdout).not.toContain('"COMPILE"');
   return code === FINDINGS;
 }
-
-it('the current proto files are compatible with every release', async () => {
-  const images = (await readdir(join(ROOT, 'proto/baseline'))).filter((name) => name.endsWith('.binpb'));
-  expect(images).toContain('proto-v1.binpb');
-  for (const image of images)
-    expect(await buf('breaking', '--against', `proto/baseline/${image}`)).toMatchObject({ code: 0, stdout: '' });
-});
 
 describe('a client that was built from proto-v1', () => {
   it.each([

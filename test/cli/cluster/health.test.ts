@@ -1,6 +1,7 @@
 /** `health`, and `status` through one endpoint. */
 import { describe, expect, it } from 'vitest';
 import type { GetStatusAnswer, PeerStatus } from '../../../src/base/api.js';
+import { LATEST_CLUSTER_VERSION as LATEST } from '../../../src/base/cluster-version.js';
 import { NOT_JOINED } from '../../../src/base/handshake.js';
 import type { Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -100,7 +101,10 @@ describe('the cluster version in status', () => {
   const at = (current: number, max: number) => ({ clusterVersion: { current, max } });
 
   it.each([
-    [through([up('n2', at(8, 8)), up('n3', at(8, 1))], status('n1', at(8, 8))), '8'],
+    [
+      through([up('n2', at(LATEST, LATEST)), up('n3', at(LATEST, 1))], status('n1', at(LATEST, LATEST))),
+      String(LATEST),
+    ],
     [
       through([up('n2', at(1, 1)), OLDER], status('n1', at(1, 2))),
       '1, held back by n2 (maxClusterVersion), n3 (older release)',

@@ -157,9 +157,10 @@ describe('npm run release', () => {
   });
 
   it('includes the internal packages that the Go client imports', async () => {
-    expect(await output('ls', 'node_modules/fencepost/clients/go/internal')).toMatch(
-      /^fences\ngenerated\nprotobuf\ntimes\nwebsocket\n?$/,
-    );
+    const module = 'node_modules/fencepost/clients/go';
+    const imported = await output('grep', '-rhoP', '--include=*.go', '(?<=invalid/fencepost/internal/)\\w+', module);
+    const shipped = await output('ls', `${module}/internal`);
+    expect(new Set(shipped.match(/\w+/g))).toEqual(new Set(imported.match(/\w+/g)));
   });
 
   it('gives every artefact the version of package.json', async () => {
