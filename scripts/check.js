@@ -1,6 +1,6 @@
 /**
  * `npm run check`: runs every static check and continues after a failure, so that one run shows all problems.
- * `npm run fix` corrects the lint and format problems that can be fixed automatically.
+ * `npm run fix` corrects the outdated records, and the lint and format problems that a program can correct.
  */
 import { spawnSync } from 'node:child_process';
 import { checkNode, install, installServers, installSiteTools, npm, root } from './prepare.js';
@@ -14,7 +14,7 @@ const CHECKS = [
   'proto',
   'generated',
   'breaking',
-  'api',
+  'records',
   'docs',
   'site',
   'version',

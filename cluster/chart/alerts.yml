@@ -1,4 +1,4 @@
-# Generated from cluster/monitoring by `npm run fix:manifests`.
+# Generated from cluster/monitoring by `npm run fix`.
 # Alert rules for Prometheus. docs/operations/alerts.md is generated from each rule and the comment above it.
 # The rules treat the targets of one job in one namespace as one cluster. The job's name must contain "fencepost".
 groups:

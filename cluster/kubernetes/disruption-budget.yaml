@@ -1,4 +1,4 @@
-# Generated from cluster/chart by `npm run fix:manifests`.
+# Generated from cluster/chart by `npm run fix`.
 # A node drain or an update evicts one member at a time, and only while the other members are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,4 +1,4 @@
-# Generated from cluster/chart by `npm run fix:manifests`.
+# Generated from cluster/chart by `npm run fix`.
 # Gives each member a stable DNS name, such as fencepost-0.fencepost. Members and clients dial these names.
 apiVersion: v1
 kind: Service

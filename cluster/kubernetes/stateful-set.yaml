@@ -1,4 +1,4 @@
-# Generated from cluster/chart by `npm run fix:manifests`.
+# Generated from cluster/chart by `npm run fix`.
 # The members, with mutual TLS. For the prerequisites, see docs/operations/kubernetes.md.
 apiVersion: apps/v1
 kind: StatefulSet

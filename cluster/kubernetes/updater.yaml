@@ -1,4 +1,4 @@
-# Generated from cluster/chart by `npm run fix:manifests`.
+# Generated from cluster/chart by `npm run fix`.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -41,12 +41,8 @@ beforeEach((context) => {
   context.skip(missing !== undefined, missing);
 });
 
-it('passes helm lint, and renders the plain manifests', () => {
+it('passes helm lint', () => {
   helm('lint', '--strict', 'cluster/chart');
-  const folder = temporaryFolder();
-  execFileSync(process.execPath, ['scripts/manifests.js', folder]);
-  const contents = (of: string) => readdirSync(of).map((file) => [file, readFileSync(join(of, file), 'utf8')]);
-  expect(contents('cluster/kubernetes'), 'run npm run fix:manifests').toEqual(contents(folder));
 });
 
 it('gives a node settings that it accepts, and a heap within the memory limit', () => {
@@ -114,11 +110,9 @@ it('asks cert-manager for a certificate for each secret that a pod mounts', () =
   for (const manifest of all) if (manifest.kind !== 'Certificate') checkSchema(manifest);
 });
 
-it('ships the current alert rules', () => {
+it('ships its copy of the alert rules', () => {
   const { spec } = render({ monitoring: { prometheusRule: true } }).one('PrometheusRule');
-  expect([spec], 'run npm run fix:manifests').toEqual(
-    parseManifests(readFileSync('cluster/monitoring/alerts.yml', 'utf8')),
-  );
+  expect([spec]).toEqual(parseManifests(readFileSync('cluster/chart/alerts.yml', 'utf8')));
 });
 
 it('passes the alert rules and the dashboard on unchanged', () => {

@@ -1,54 +1,15 @@
-/** Checks the configuration files in `cluster/`, their JSON Schema, and the table of settings in the docs. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** Checks the configuration files in `cluster/` and their JSON Schema. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { environmentName, FIELD_NAMES, FIELDS, flagName } from '../../../src/config/fields.js';
 import { loadConfig } from '../../../src/config/load.js';
-import type { NodeConfig } from '../../../src/config/types.js';
-import { expectGenerated, UPDATE_DOCS } from '../../support/generated-docs.js';
-import { asCode, asSentence, markdownTable } from '../../support/markdown.js';
 import { settingsSchema } from './settings-schema.js';
 
-const PAGE = 'docs/operations/configuration.md';
-const SCHEMA = 'cluster/config.schema.json';
 const FILES = ['cluster/local', 'cluster/config'].flatMap((dir) => readdirSync(dir).map((name) => `${dir}/${name}`));
-
-/** The manual says "grant freeze", because "hold" has other meanings. Output keeps `holdMs`, which programs read. */
-const mainName = (name: keyof NodeConfig): string => (name === 'holdMs' ? 'grantFreezeMs' : name);
-
-function defaultOf(name: keyof NodeConfig): string {
-  const { fallback, kind } = FIELDS[name];
-  if (name === 'floor' || fallback === '' || typeof fallback === 'object') return 'none';
-  if (kind === 'size' && fallback !== 0) return `${Number(fallback) / 2 ** 20}MiB`;
-  return String(fallback ?? 'required');
-}
-
-function settingsTable(): string {
-  const rows = FIELD_NAMES.map((name) => [asCode(mainName(name)), defaultOf(name), asSentence(FIELDS[name].about)]);
-  return markdownTable([['Setting', 'Default', 'Meaning'], ...rows]);
-}
-
-function spellingsTable(): string {
-  const rows = FIELD_NAMES.map(mainName).map((name) => [name, environmentName(name), flagName(name)].map(asCode));
-  return markdownTable([['Setting', 'Variable', 'Flag'], ...rows]);
-}
 
 it.each(FILES)('a node accepts %s', (file) => {
   expect(() => loadConfig({ file, environment: {}, flags: {} })).not.toThrow();
-});
-
-it('the reference lists the settings as the code defines them', async () => {
-  await expectGenerated(PAGE, { settings: settingsTable(), spellings: spellingsTable() });
-});
-
-it('the JSON Schema matches the settings (UPDATE_DOCS=1 writes it)', async () => {
-  if (UPDATE_DOCS) {
-    const { format, resolveConfig } = await import('prettier');
-    const options = { ...(await resolveConfig(SCHEMA)), filepath: SCHEMA };
-    writeFileSync(SCHEMA, await format(JSON.stringify(settingsSchema()), options));
-  }
-  expect(JSON.parse(readFileSync(SCHEMA, 'utf8'))).toEqual(settingsSchema());
 });
 
 it('the JSON Schema accepts the examples and their variations, and rejects mistakes', () => {

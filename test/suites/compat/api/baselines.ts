@@ -28,15 +28,18 @@ function baselinesOf(surface: SurfaceName, releases: readonly Release[]): { vers
     .map(({ version }) => ({ version, facts: readFacts(`${version}/${surface}.txt`) }));
 }
 
+export function releasedFacts(surface: SurfaceName, releases: readonly Release[]): string[] {
+  return baselinesOf(surface, releases).flatMap(({ facts }) => facts);
+}
+
 /** Returns the observed facts that none of `releases` has, sorted and without repeats. */
 export function newFacts(surface: SurfaceName, observed: readonly string[], releases: readonly Release[]): string[] {
-  const released = baselinesOf(surface, releases).flatMap(({ facts }) => facts);
-  return lostFacts([...new Set(observed)], released).sort();
+  return lostFacts([...new Set(observed)], releasedFacts(surface, releases)).sort();
 }
 
 /** Returns the facts of any release that a surface of the current build no longer shows. */
-export async function breaksOf(surface: SurfaceName, observed?: readonly string[]): Promise<string[]> {
-  const current = observed ?? (await SURFACES[surface].observe(ROOT));
+export async function breaksOf(surface: SurfaceName): Promise<string[]> {
+  const current = await SURFACES[surface].observe(ROOT);
   return baselinesOf(surface, RELEASES).flatMap(({ version, facts }) =>
     lostFacts(facts, current).map((fact) => `since ${version}: ${fact}`),
   );

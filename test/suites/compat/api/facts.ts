@@ -2,6 +2,7 @@
  * A fact is one line that states something a program can rely on, such as `get: lease.token is string`. A build is
  * compatible with a release when it shows every fact of that release. Additions only produce more facts.
  */
+import { type Draft, removals } from '../../records/record.js';
 
 /** Observes one public surface of the built package in `root`. */
 export type Surface = (root: string) => Promise<string[]>;
@@ -10,6 +11,20 @@ export type Surface = (root: string) => Promise<string[]>;
 export function lostFacts(released: readonly string[], current: readonly string[]): string[] {
   const shown = new Set(current);
   return released.filter((fact) => !shown.has(fact));
+}
+
+/** The facts of a surface in the releases, in the record of the main branch, and in the working tree. */
+type Generations = Readonly<Record<'released' | 'recorded' | 'current', readonly string[]>>;
+
+/** Drafts the record of the main branch, which has the facts that no release has. */
+export function draftFacts(file: string, { released, recorded, current }: Generations): Draft {
+  const unreleased = lostFacts([...new Set(current)], released).sort();
+  return {
+    file,
+    text: unreleased.map((fact) => `${fact}\n`).join(''),
+    objections: removals(lostFacts([...released, ...recorded], current)),
+    changes: lostFacts(unreleased, recorded).map((fact) => `added: ${fact}`),
+  };
 }
 
 /**

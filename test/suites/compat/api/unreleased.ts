@@ -1,36 +1,24 @@
-/** The main branch counts as released, so its declarations have a baseline too. Unlike a release's, it may grow. */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** The other clients still declare what each release and the main branch declared, and their additions are recorded. */
+import { join, relative } from 'node:path';
 import { ROOT } from '../../../support/processes/package.js';
-import { BASELINES } from './baselines.js';
-import { omissions } from './types/completeness.js';
-import { declarationBreaks, freezeDeclarations, loadDeclarations } from './types/program.js';
+import { goMissing } from '../../clients/go/toolchain.js';
+import { javaMissing } from '../../clients/java/toolchain.js';
+import { pythonMissing } from '../../clients/python/environment.js';
+import type { Finding } from '../../records/record.js';
+import { RELEASES } from '../releases.js';
+import { BASELINES, readFacts, releasedFacts } from './baselines.js';
+import { draftFacts } from './facts.js';
+import { SURFACES } from './surfaces/index.js';
 
-const FILE = join(BASELINES, 'unreleased.txt');
+const MISSING = { python: pythonMissing, go: goMissing, java: javaMissing };
 
-/** `npm run check:api`, or with `--write`, `npm run fix:api`. Resolves to the exit code. */
-export function main(args: readonly string[], say: (line: string) => void): Promise<number> {
-  const problems = check(args.includes('--write'));
-  for (const problem of problems) say(problem);
-  return Promise.resolve(problems.length === 0 ? 0 : 1);
-}
-
-function check(write: boolean): string[] {
-  const built = loadDeclarations(ROOT);
-  const recorded = readFileSync(FILE, 'utf8');
-  const problems = [
-    ...declarationBreaks(ROOT, recorded),
-    ...built.entries.flatMap(({ specifier, file }) =>
-      omissions(built.program, file).map((text) => `${specifier} ${text}`),
-    ),
-  ];
-  if (problems.length > 0) return problems;
-
-  const current = freezeDeclarations(ROOT, built);
-  if (write) writeFileSync(FILE, current);
-  // An addition is whatever a return to the record would break. A moved file or a renamed private type is none.
-  const additions = declarationBreaks(ROOT, current, write ? current : recorded);
-  if (additions.length === 0) return [];
-  const places = new Set(additions.map((text) => text.replace(/: .*/s, ': is new or wider')));
-  return [...places, 'If these additions are intended, run npm run fix:api and commit the result.'];
+export async function draftClient(language: keyof typeof MISSING): Promise<Finding> {
+  const missing = MISSING[language];
+  if (missing !== undefined) return { missing };
+  const name = `unreleased-${language}.txt`;
+  return draftFacts(relative(ROOT, join(BASELINES, name)), {
+    released: releasedFacts(language, RELEASES),
+    recorded: readFacts(name),
+    current: await SURFACES[language].observe(ROOT),
+  });
 }

@@ -1,55 +1,9 @@
-/** Generates docs/operations/alerts.md from the alert rules and the comment above each rule. */
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { parse } from 'yaml';
 import { ERRORS } from '../../../../src/base/errors.js';
-import { expectGenerated } from '../../../support/generated-docs.js';
-import { asCode, asProse } from '../../../support/markdown.js';
-
-interface Rule {
-  readonly alert: string;
-  readonly expr: string;
-  readonly for?: string;
-  readonly labels: { readonly severity: string };
-  readonly annotations: { readonly description: string };
-}
-
-const TEXT = readFileSync('cluster/monitoring/alerts.yml', 'utf8');
-const { groups } = parse(TEXT) as { groups: { name: string; rules: Rule[] }[] };
-
-function conditionOf({ alert }: Rule): string {
-  const comment = new RegExp(`((?:^ +#.*\\n)+) +- alert: ${alert}$`, 'm').exec(TEXT)?.[1];
-  if (comment === undefined) throw new Error(`Add a comment above ${alert} that says when the alert fires.`);
-  return asProse(comment.replace(/^ +#/gm, ''));
-}
-
-function excludedResults({ expr }: Rule): string[] {
-  return /result!~"(.+?)"/.exec(expr)?.[1]?.split('|') ?? [];
-}
-
-function sectionOf(rule: Rule): string {
-  const excluded = excludedResults(rule).map(asCode);
-  const delay = rule.for?.replace(/m$/, ' min').replace(/h$/, ' h') ?? 'none';
-  const advice = rule.annotations.description.replace(/{{ \$labels\.(\w+) }}/g, (_, label: string) =>
-    label.toUpperCase(),
-  );
-  return [
-    `### ${rule.alert}\n`,
-    `${conditionOf(rule)}\n`,
-    `- **Severity:** ${rule.labels.severity}`,
-    `- **Delay:** ${delay}`,
-    ...(excluded.length > 0 ? [`- **Results that do not count as failures:** ${excluded.join(', ')}`] : []),
-    `- **What to do:** ${asProse(advice)}`,
-  ].join('\n');
-}
-
-it('the reference describes every alert rule', async () => {
-  const parts = groups.map(({ name, rules }) => [name, rules.map(sectionOf).join('\n\n')] as const);
-  await expectGenerated('docs/operations/alerts.md', Object.fromEntries(parts));
-});
+import { excludedResults, GROUPS } from './alerts.js';
 
 it('FencepostCallsFailing leaves out only the errors that a client causes', () => {
-  const rules = groups.flatMap((group) => group.rules).filter(({ alert }) => alert === 'FencepostCallsFailing');
+  const rules = GROUPS.flatMap((group) => group.rules).filter(({ alert }) => alert === 'FencepostCallsFailing');
   // Apart from a bug, only a wrong request fails in a way that no retry can cure.
   const mistakes = Object.entries(ERRORS).filter(([reason, { retryable }]) => !retryable && reason !== 'INTERNAL');
   const expected = ['OK', 'CANCELLED', 'QUOTA_EXCEEDED', ...mistakes.map(([reason]) => reason)];

@@ -1,10 +1,10 @@
 /** Generates the lists of docs/errors.md from the error tables of the server and of the client. */
 import { status } from '@grpc/grpc-js';
-import { it } from 'vitest';
 import { ERRORS } from '../../../../src/base/errors.js';
 import { CLIENT_ERRORS } from '../../../../src/client/error-codes.js';
-import { expectGenerated } from '../../../support/generated-docs.js';
+import { draftPage } from '../../../support/generated-docs.js';
 import { asCode, asProse, markdownTable } from '../../../support/markdown.js';
+import type { Draft } from '../../records/record.js';
 
 type OwnCode = keyof typeof CLIENT_ERRORS;
 
@@ -51,6 +51,6 @@ function clientErrors(): string {
   return table + errors.map(([code, { meaning }]) => listItem(code, meaning)).join('\n');
 }
 
-it('the reference lists the errors as the code defines them', async () => {
-  await expectGenerated('docs/errors.md', { errors: clusterErrors(), 'client errors': clientErrors() });
-});
+export function draftErrors(): Promise<Draft> {
+  return draftPage('docs/errors.md', { errors: clusterErrors(), 'client errors': clientErrors() });
+}

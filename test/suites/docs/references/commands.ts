@@ -1,11 +1,11 @@
 /** Generates docs/commands.md. The flags come from the printed help, so the page shows the same spellings. */
-import { expect, it } from 'vitest';
 import type { SubcommandSpec } from '../../../../src/cli/arguments/command.js';
 import { CLUSTER_OPTIONS } from '../../../../src/cli/connection/options.js';
 import { COMMANDS } from '../../../../src/cli/program.js';
 import { run } from '../../../cli/kit.js';
-import { expectGenerated } from '../../../support/generated-docs.js';
+import { draftPage } from '../../../support/generated-docs.js';
 import { asCode, asProse, asSentence, markdownTable } from '../../../support/markdown.js';
+import type { Draft } from '../../records/record.js';
 
 interface Flag {
   /** For example `--ttl`. */
@@ -31,7 +31,8 @@ async function helpOf(command: string): Promise<Help> {
     term,
     about: asSentence(about),
   }));
-  expect(flags, `the flags of ${command}`).toHaveLength(out.match(/^ {2}--?\w/gm)?.length ?? 0);
+  if (flags.length !== (out.match(/^ {2}--?\w/gm)?.length ?? 0))
+    throw new Error(`The pattern FLAG misses a flag in the help of ${command}.`);
   return {
     usage: `\`\`\`text\n${/^Usage: (.+)/.exec(out)?.[1] ?? ''}\n\`\`\``,
     flags: flags.filter(({ name }) => name !== '--help'),
@@ -90,7 +91,7 @@ async function commandSection(command: (typeof COMMANDS)[number], common: readon
   ].join('\n\n');
 }
 
-it('the reference has every command, subcommand and flag of the help', async () => {
+export async function draftCommands(): Promise<Draft> {
   const commonNames = CLUSTER_OPTIONS.flatMap(({ flag }) => [`--${flag}`, `--${flag.replace(/-ms$/, '')}`]);
   const common = (await helpOf('get')).flags.filter(({ name }) => commonNames.includes(name));
   const sections: string[] = [];
@@ -99,5 +100,5 @@ it('the reference has every command, subcommand and flag of the help', async () 
     sections.push(await commandSection(command, common));
   }
   const commands = sections.join('\n\n').replace(/`docs\/([\w/-]+\.md)`/g, '[$&]($1)');
-  await expectGenerated('docs/commands.md', { 'common flags': flagTable(common), commands });
-});
+  return draftPage('docs/commands.md', { 'common flags': flagTable(common), commands });
+}

@@ -1,6 +1,4 @@
 /** Generates the tables of docs/metrics.md. prometheus.system.test.ts checks that a real node has no further metric. */
-import type { Registry } from 'prom-client';
-import { it, onTestFinished } from 'vitest';
 import type { NodeId } from '../../../../src/base/ids.js';
 import { loadAccess } from '../../../../src/credentials/access/node-access.js';
 import { createLog } from '../../../../src/log/log.js';
@@ -9,9 +7,10 @@ import { Monitor } from '../../../../src/monitoring/monitor.js';
 import { addConnectionMetrics } from '../../../../src/node/connection-metrics.js';
 import { Connections } from '../../../../src/node/connections.js';
 import { configOf } from '../../../config/kit.js';
-import { scene } from '../../../replica/waiters/kit.js';
-import { expectGenerated } from '../../../support/generated-docs.js';
+import { draftPage } from '../../../support/generated-docs.js';
 import { asCode, asProse, markdownTable } from '../../../support/markdown.js';
+import { MemoryCluster } from '../../../support/memory-cluster.js';
+import type { Finding } from '../../records/record.js';
 
 /** The members of a registered metric that the tables need. The types of prom-client omit some. */
 interface Registered {
@@ -39,13 +38,13 @@ function tableOf({ name }: Registered): string {
 }
 
 /** Registers the metrics as a node does, but without a port or a file. */
-async function nodeRegistry(): Promise<Registry> {
-  const { cluster, leader } = await scene();
+async function nodeMonitor(): Promise<Monitor> {
+  const cluster = new MemoryCluster({});
+  const leader = await cluster.untilLeader();
   const log = createLog('error', {});
   const config = { ...configOf(leader as NodeId, '', '127.0.0.1:1', '127.0.0.1:2'), historyBytes: 0 };
   const connections = new Connections(log);
   const monitor = new Monitor('none', connections.pools.http, 'test', log, () => ({ waitingFor: [], stopping: false }));
-  onTestFinished(() => monitor.close());
   const unreachable = (): Promise<never> => Promise.reject(new Error('unreachable'));
   const peers = { status: unreachable, hash: unreachable, history: unreachable, reportDivergence: unreachable };
   monitor.attach(cluster.replica(leader).context, peers, () => undefined, config);
@@ -55,7 +54,7 @@ async function nodeRegistry(): Promise<Registry> {
   loadAccess(config, log).start(monitor.registry);
   // The histogram of calls has no series before its first observation.
   monitor.calls.operation('acquire').took(1, false);
-  return monitor.registry;
+  return monitor;
 }
 
 /** The histograms declare no labels, so theirs come from a sample. */
@@ -71,12 +70,19 @@ async function rowOf(metric: Registered): Promise<string[]> {
   return [asCode(series), metric.type, asProse(metric.help)];
 }
 
-// Other systems lack the metrics of file descriptors.
-it.runIf(process.platform === 'linux')('the reference lists the metrics as a node registers them', async () => {
-  const metrics = (await nodeRegistry()).getMetricsAsArray() as unknown as Registered[];
-  metrics.sort((one, other) => (one.name < other.name ? -1 : 1));
-  for (const table of Object.keys(TABLES)) {
-    const rows = await Promise.all(metrics.filter((metric) => tableOf(metric) === table).map(rowOf));
-    await expectGenerated('docs/metrics.md', { [table]: markdownTable([['Metric', 'Type', 'Meaning'], ...rows]) });
+export async function draftMetrics(): Promise<Finding> {
+  if (process.platform !== 'linux') return { missing: 'only Linux has the metrics of file descriptors' };
+  const monitor = await nodeMonitor();
+  try {
+    const metrics = monitor.registry.getMetricsAsArray() as unknown as Registered[];
+    metrics.sort((one, other) => (one.name < other.name ? -1 : 1));
+    const parts: Record<string, string> = {};
+    for (const table of Object.keys(TABLES)) {
+      const rows = await Promise.all(metrics.filter((metric) => tableOf(metric) === table).map(rowOf));
+      parts[table] = markdownTable([['Metric', 'Type', 'Meaning'], ...rows]);
+    }
+    return await draftPage('docs/metrics.md', parts);
+  } finally {
+    await monitor.close();
   }
-});
+}

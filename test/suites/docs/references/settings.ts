@@ -1,0 +1,44 @@
+/** Generates the tables of docs/operations/configuration.md, and the JSON Schema of a configuration file. */
+import { readFileSync } from 'node:fs';
+import { environmentName, FIELD_NAMES, FIELDS, flagName } from '../../../../src/config/fields.js';
+import type { NodeConfig } from '../../../../src/config/types.js';
+import { draftPage, formatted } from '../../../support/generated-docs.js';
+import { asCode, asSentence, markdownTable } from '../../../support/markdown.js';
+import { settingsSchema } from '../../deploy/settings-schema.js';
+import { type Draft, removals } from '../../records/record.js';
+
+const PAGE = 'docs/operations/configuration.md';
+const SCHEMA = 'cluster/config.schema.json';
+
+/** The manual says "grant freeze", because "hold" has other meanings. Output keeps `holdMs`, which programs read. */
+const mainName = (name: keyof NodeConfig): string => (name === 'holdMs' ? 'grantFreezeMs' : name);
+
+function defaultOf(name: keyof NodeConfig): string {
+  const { fallback, kind } = FIELDS[name];
+  if (name === 'floor' || fallback === '' || typeof fallback === 'object') return 'none';
+  if (kind === 'size' && fallback !== 0) return `${Number(fallback) / 2 ** 20}MiB`;
+  return String(fallback ?? 'required');
+}
+
+function settingsTable(): string {
+  const rows = FIELD_NAMES.map((name) => [asCode(mainName(name)), defaultOf(name), asSentence(FIELDS[name].about)]);
+  return markdownTable([['Setting', 'Default', 'Meaning'], ...rows]);
+}
+
+function spellingsTable(): string {
+  const rows = FIELD_NAMES.map(mainName).map((name) => [name, environmentName(name), flagName(name)].map(asCode));
+  return markdownTable([['Setting', 'Variable', 'Flag'], ...rows]);
+}
+
+const keysIn = (schema: string): string[] => Object.keys((JSON.parse(schema) as { properties: object }).properties);
+
+async function draftSchema(): Promise<Draft> {
+  const text = await formatted(SCHEMA, JSON.stringify(settingsSchema()));
+  const current = keysIn(text);
+  const lost = keysIn(readFileSync(SCHEMA, 'utf8')).filter((key) => !current.includes(key));
+  return { file: SCHEMA, text, objections: removals(lost) };
+}
+
+export async function draftSettings(): Promise<Draft[]> {
+  return [await draftPage(PAGE, { settings: settingsTable(), spellings: spellingsTable() }), await draftSchema()];
+}

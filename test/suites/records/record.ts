@@ -1,0 +1,63 @@
+/** Compares committed files with what the code makes of them today, and rewrites them on request. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+
+/** A file as it would be recorded now. */
+export interface Draft {
+  readonly file: string;
+  readonly text: string;
+  /** The reasons why `text` must not be written, such as a removal from an API. */
+  readonly objections?: readonly string[];
+  /** What makes the committed file outdated. The default is the first line that differs. */
+  readonly changes?: readonly string[];
+}
+
+/** This machine cannot make a draft. */
+export interface Missing {
+  /** What to install. */
+  readonly missing: string;
+}
+
+export type Finding = Draft | Missing;
+
+export interface Policy {
+  readonly write: boolean;
+  readonly forbidSkips: boolean;
+}
+
+/** Returns the objections to a draft that lacks the `lost` parts of an API. */
+export function removals(lost: readonly string[], advice = 'Restore it, because programs may use it.'): string[] {
+  if (lost.length === 0) return [];
+  return [...lost.map((part) => `removed or changed: ${part}`), `npm run fix never records that. ${advice}`];
+}
+
+/** Reports a finding, or writes it if the policy and the draft allow that. Returns whether the record is in order. */
+export function settle(finding: Finding, { write, forbidSkips }: Policy, say: (line: string) => void): boolean {
+  if ('missing' in finding) {
+    say(`not checked: ${finding.missing}`);
+    if (forbidSkips) say('Nothing may be skipped here (FENCEPOST_FORBID_SKIPS=1).');
+    return !forbidSkips;
+  }
+  const { file, text, objections = [] } = finding;
+  const report = (verdict: string, details: readonly string[]): boolean => {
+    say([`${file} ${verdict}`, ...details].join('\n  '));
+    return false;
+  };
+  if (objections.length > 0) return report('cannot be updated:', objections);
+  const recorded = existsSync(file) ? readFileSync(file, 'utf8') : '';
+  if (text === recorded) return true;
+  if (write) {
+    writeFileSync(file, text);
+    say(`wrote ${file}`);
+    return true;
+  }
+  const { changes = firstDifference(recorded, text) } = finding;
+  return changes.length === 0 || report('is outdated. If the change is intended, run npm run fix.', changes);
+}
+
+/** Describes the first line in which two different texts differ. */
+export function firstDifference(recorded: string, current: string): string[] {
+  const [before, after] = [recorded.split('\n'), current.split('\n')];
+  const index = after.findIndex((line, at) => line !== before[at]);
+  const at = index === -1 ? after.length : index;
+  return [`line ${at + 1} is:  ${before[at] ?? '(missing)'}`, `and becomes: ${after[at] ?? '(missing)'}`];
+}
