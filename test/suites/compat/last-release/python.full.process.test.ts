@@ -53,13 +53,17 @@ test("the last release's Python tests pass", { timeout: LIMIT_MS }, async (conte
   const missing = pythonMissing ?? serversMissing;
   if (missing !== undefined) context.skip(missing);
   const checkout = await checkOutLastRelease(context);
-  await using installed = await installedWheel();
   const candidates = releasedPaths(checkout, TESTS, '.py').filter(
     (path) => path.includes('/test_') && !LEFT_OUT.some((file) => path.endsWith(file)),
   );
   const files = await testsToRerun(candidates, HELPERS);
-  const adapter = [installed.python, join(checkout.root, ADAPTER)];
   const rerunsConformance = await conformanceNeedsRerun(ADAPTER);
+  if (files.length === 0 && !rerunsConformance) {
+    expectCompatible('python', { pytest: undefined, conformance: undefined });
+    return;
+  }
+  await using installed = await installedWheel();
+  const adapter = [installed.python, join(checkout.root, ADAPTER)];
   expectCompatible('python', {
     pytest: files.length > 0 ? await runPytest(checkout, installed.python, files) : undefined,
     conformance: rerunsConformance ? await runConformance(checkout, 'GRPC', adapter) : undefined,
