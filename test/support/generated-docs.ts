@@ -1,6 +1,6 @@
 /** Puts the generated parts of the manual into their pages. */
 import { readFileSync } from 'node:fs';
-import { format, resolveConfig } from 'prettier';
+import { format, type FormatConfig } from 'oxfmt';
 import { type Draft, removals } from '../suites/records/record.js';
 
 /** The heading of a command or an alert, or the name that opens a row of a table. */
@@ -8,7 +8,8 @@ const ENTRY = /^#{3,} (.+)|^\| `(?:-\w, )?([\w-]+)/gm;
 
 /** Formats the text of `file` as the formatter would. */
 export async function formatted(file: string, text: string): Promise<string> {
-  return format(text, { ...(await resolveConfig(file)), filepath: file });
+  const style = JSON.parse(readFileSync('.oxfmtrc.json', 'utf8')) as FormatConfig;
+  return (await format(file, text, style)).code;
 }
 
 /** Returns `file` with the Markdown of each part between the comments `<!-- NAME: … -->` and `<!-- /NAME -->`. */

@@ -1,4 +1,4 @@
-/** Building blocks of the generated references. Prettier aligns the result. */
+/** Building blocks of the generated references. The formatter aligns the result. */
 
 /** Formats a Markdown table, with an empty line before and after. The first row is the heading. */
 export function markdownTable(rows: readonly (readonly string[])[]): string {

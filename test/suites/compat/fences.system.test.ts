@@ -1,7 +1,7 @@
 /** The current guards on fences that earlier builds stored in servers and in SQLite. LevelDB is in data.io.test.ts. */
 import { describe, expect, test } from 'vitest';
 import { type Call, CALLS } from '../../guard/calls.js';
-import { FULL_TAG } from '../../support/gate.js';
+import { FULL_TAG, runOf } from '../../support/gate.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { checkStore } from './check-fences.js';
 import { buildRelease } from './history.js';
@@ -12,8 +12,8 @@ import { leveldb } from './stores/leveldb.js';
 import { postgres } from './stores/postgres.js';
 
 const KINDS = [
-  ...STORES.filter((kind) => kind !== leveldb).map((kind) => ({ title: kind.name, kind })),
-  ...POSTGRES.slice(1).map((server) => ({ title: 'postgres 17 or later', kind: postgres(server) })),
+  ...STORES.filter((kind) => kind !== leveldb).map((kind) => ({ title: kind.name, kind, full: false })),
+  ...POSTGRES.slice(1).map((server) => ({ title: 'postgres 17 or later', kind: postgres(server), full: true })),
 ];
 
 const FIXTURES = readFixtures();
@@ -27,18 +27,24 @@ for (const fixture of FIXTURES) {
     });
 
     // A fixture lacks a guard that is newer, and a schema that an earlier fixture has.
-    for (const { title, kind } of KINDS.filter((each) => each.kind.name in fixture.stores)) {
+    for (const { title, kind, full } of KINDS.filter((each) => each.kind.name in fixture.stores)) {
       // The gate checks each store's oldest and newest fixture.
       const between = FIXTURES.filter(({ stores }) => kind.name in stores).slice(1, -1);
-      const tags = between.includes(fixture) ? [FULL_TAG] : [];
+      const isLeftOut = full || between.includes(fixture);
       for (const migrate of kind.migrates === true ? [false, true] : [false]) {
         const hasOldSchema = !migrate && kind.schemaFolder !== undefined && fixture.format < FIRST_FORMAT_WITH_FENCED;
         const calls: readonly Call[] = hasOldSchema ? ['run'] : CALLS;
         const state = migrate ? 'after fence migrate' : 'as stored';
-        test.for(calls)(`${title}, ${state}, through %s`, { tags }, async (call, context) => {
-          if (kind.missing !== undefined) context.skip(kind.missing);
-          await checkStore(fixture, kind, call, { migrate });
-        });
+        // The gate uses only the first call that the schema has.
+        for (const call of calls)
+          test(
+            `${title}, ${state}, through ${call}`,
+            runOf({ full: isLeftOut || call !== calls[0] }),
+            async (context) => {
+              if (kind.missing !== undefined) context.skip(kind.missing);
+              await checkStore(fixture, kind, call, { migrate });
+            },
+          );
       }
     }
   });

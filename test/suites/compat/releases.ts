@@ -1,7 +1,7 @@
 /** The releases that the current build must stay compatible with. */
-import type { Row } from '../../support/gate.js';
+import { runOf } from '../../support/gate.js';
 
-export interface Release extends Row {
+export interface Release {
   readonly version: string;
   readonly commit: string;
 }
@@ -18,11 +18,10 @@ export const RELEASES = [
 
 export const LAST_RELEASE: Release = RELEASES.reduce((_, later) => later);
 
-/** The releases as rows of a test that builds them. The gate builds only the last one. */
-export const COMPARED_RELEASES: readonly Release[] = RELEASES.map((release) => ({
-  ...release,
-  full: release !== LAST_RELEASE,
-}));
+/** Returns the options of a test that builds a release. The gate builds only the last one. */
+export function runOfRelease(release: Release): { tags: string[] } {
+  return runOf({ full: release !== LAST_RELEASE });
+}
 
 export type Version = (typeof RELEASES)[number]['version'];
 

@@ -7,57 +7,59 @@ import { until } from '../../support/until.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith, Load } from './load.js';
-import { isBefore, COMPARED_RELEASES } from './releases.js';
+import { isBefore, RELEASES, runOfRelease } from './releases.js';
 
 /** The rounds that every worker completes under each leader. */
 const ROUNDS = 5;
 
-test.for(COMPARED_RELEASES)(
-  'a rolling upgrade from $version loses no lease and fails no call',
-  async (release, context) => {
-    const old = await buildRelease(release, context);
+for (const release of RELEASES)
+  test(
+    `a rolling upgrade from ${release.version} loses no lease and fails no call`,
+    runOfRelease(release),
+    async (context) => {
+      const old = await buildRelease(release, context);
 
-    await using cluster = await ProcessCluster.started({ package: old.root });
-    await using load = new Load();
-    const endpoints = cluster.endpoints;
-    await load.add('old', old, endpoints);
-    await load.add('new', CURRENT, endpoints);
+      await using cluster = await ProcessCluster.started({ package: old.root });
+      await using load = new Load();
+      const endpoints = cluster.endpoints;
+      await load.add('old', old, endpoints);
+      await load.add('new', CURRENT, endpoints);
 
-    for (const node of cluster.nodes) {
-      // The node leads when it is stopped, so an old leader also has to transfer leadership as it shuts down.
-      await workUnder(node, cluster, load);
-      await callEveryNode(cluster, [old, CURRENT]);
-      if (isBefore(release.version, '0.3.0')) await expectNoSharing(cluster);
-      else await expectSharing(cluster, [old, CURRENT]);
-      cluster.signal(node, 'SIGTERM');
-      expect(await node.exited, node.log).toBe(0);
-      node.package = CURRENT.root;
-      cluster.start(node);
-      await untilReplicated(cluster, load);
-      await workUnder(node, cluster, load);
-      await callEveryNode(cluster, [old, CURRENT]);
-    }
-
-    await load.stop();
-    expect(load.failures).toEqual([]);
-    expect(load.tokens).toEqual([...new Set(load.tokens)].sort((a, b) => Number(a - b)));
-    await untilReplicated(cluster, load);
-    for (const node of cluster.nodes) {
-      await using client = connectWith(CURRENT, { endpoints: [node.clientAddress] });
-      for (const { name, kept } of load.workers) {
-        const { domain, token, holder, metadata } = kept;
-        expect(kept.isHeld(), name).toBe(true);
-        expect((await client.get(domain, 'local')).lease, node.name).toMatchObject({ token, holder, metadata });
+      for (const node of cluster.nodes) {
+        // The node leads when it is stopped, so an old leader also has to transfer leadership as it shuts down.
+        await workUnder(node, cluster, load);
+        await callEveryNode(cluster, [old, CURRENT]);
+        if (isBefore(release.version, '0.3.0')) await expectNoSharing(cluster);
+        else await expectSharing(cluster, [old, CURRENT]);
+        cluster.signal(node, 'SIGTERM');
+        expect(await node.exited, node.log).toBe(0);
+        node.package = CURRENT.root;
+        cluster.start(node);
+        await untilReplicated(cluster, load);
+        await workUnder(node, cluster, load);
+        await callEveryNode(cluster, [old, CURRENT]);
       }
-    }
 
-    await using reader = connectWith(CURRENT, { endpoints });
-    await using oldClient = connectWith(old, { endpoints });
-    const { token } = await reader.acquire('catalog', { shared: true });
-    expect((await oldClient.get('catalog')).lease).toMatchObject({ token });
-    expect(await oldClient.tryAcquire('catalog')).toBeUndefined();
-  },
-);
+      await load.stop();
+      expect(load.failures).toEqual([]);
+      expect(load.tokens).toEqual([...new Set(load.tokens)].sort((a, b) => Number(a - b)));
+      await untilReplicated(cluster, load);
+      for (const node of cluster.nodes) {
+        await using client = connectWith(CURRENT, { endpoints: [node.clientAddress] });
+        for (const { name, kept } of load.workers) {
+          const { domain, token, holder, metadata } = kept;
+          expect(kept.isHeld(), name).toBe(true);
+          expect((await client.get(domain, 'local')).lease, node.name).toMatchObject({ token, holder, metadata });
+        }
+      }
+
+      await using reader = connectWith(CURRENT, { endpoints });
+      await using oldClient = connectWith(old, { endpoints });
+      const { token } = await reader.acquire('catalog', { shared: true });
+      expect((await oldClient.get('catalog')).lease).toMatchObject({ token });
+      expect(await oldClient.tryAcquire('catalog')).toBeUndefined();
+    },
+  );
 
 /** Readers of both builds share one token, through old and new nodes. */
 async function expectSharing({ endpoints }: ProcessCluster, builds: readonly Build[]): Promise<void> {
@@ -82,37 +84,38 @@ async function expectNoSharing({ endpoints }: ProcessCluster): Promise<void> {
   }
 }
 
-const WITH_BACKUPS = COMPARED_RELEASES.filter(({ version }) => !isBefore(version, '0.2.0'));
+const WITH_BACKUPS = RELEASES.filter(({ version }) => !isBefore(version, '0.2.0'));
 
-test.for(WITH_BACKUPS)('the data directory and a backup of $version open', async (release, context) => {
-  const old = await buildRelease(release, context);
-  // A single node has no peer that could send it what it failed to read.
-  await using cluster = await ProcessCluster.started({ nodes: 1, package: old.root });
-  const node = cluster.node();
-  const home = dirname(node.dataDir);
-  const file = join(home, 'old.backup');
-  const endpoints = [node.clientAddress];
-  await using before = connectWith(old, { endpoints });
-  const { domain, token, metadata } = await before.slots('gpu', 3).acquire({ ttlMs: 600_000, metadata: { a: 'b' } });
-  await old.command(['snapshot', 'save', file, '--endpoints', node.clientAddress], home);
+for (const release of WITH_BACKUPS)
+  test(`the data directory and a backup of ${release.version} open`, runOfRelease(release), async (context) => {
+    const old = await buildRelease(release, context);
+    // A single node has no peer that could send it what it failed to read.
+    await using cluster = await ProcessCluster.started({ nodes: 1, package: old.root });
+    const node = cluster.node();
+    const home = dirname(node.dataDir);
+    const file = join(home, 'old.backup');
+    const endpoints = [node.clientAddress];
+    await using before = connectWith(old, { endpoints });
+    const { domain, token, metadata } = await before.slots('gpu', 3).acquire({ ttlMs: 600_000, metadata: { a: 'b' } });
+    await old.command(['snapshot', 'save', file, '--endpoints', node.clientAddress], home);
 
-  await cluster.kill(node);
-  node.package = CURRENT.root;
-  cluster.start(node);
-  await cluster.untilAllServe();
-  expect((await before.get(domain)).lease).toMatchObject({ token, metadata });
-  await before.close();
+    await cluster.kill(node);
+    node.package = CURRENT.root;
+    cluster.start(node);
+    await cluster.untilAllServe();
+    expect((await before.get(domain)).lease).toMatchObject({ token, metadata });
+    await before.close();
 
-  await cluster.kill(node);
-  await cluster.wipe(node);
-  await CURRENT.command(['snapshot', 'restore', file, '--data-dir', node.dataDir, '--hold-ms', '0'], home);
-  cluster.start(node);
-  await cluster.untilAllServe();
-  await using after = connectWith(CURRENT, { endpoints });
-  // Only the backup knows that the name is a semaphore.
-  await expect(after.acquire('gpu')).rejects.toThrow(/slots/);
-  expect((await after.slots('gpu', 3).acquire({ waitMs: 60_000 })).token).toBeGreaterThan(token);
-});
+    await cluster.kill(node);
+    await cluster.wipe(node);
+    await CURRENT.command(['snapshot', 'restore', file, '--data-dir', node.dataDir, '--hold-ms', '0'], home);
+    cluster.start(node);
+    await cluster.untilAllServe();
+    await using after = connectWith(CURRENT, { endpoints });
+    // Only the backup knows that the name is a semaphore.
+    await expect(after.acquire('gpu')).rejects.toThrow(/slots/);
+    expect((await after.slots('gpu', 3).acquire({ waitMs: 60_000 })).token).toBeGreaterThan(token);
+  });
 
 /** Makes `leader` lead, and waits until every worker has completed its rounds within one term of it. */
 async function workUnder(leader: ProcessNode, cluster: ProcessCluster, load: Load): Promise<void> {

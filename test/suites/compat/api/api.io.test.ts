@@ -2,15 +2,16 @@
 import { describe, expect, it } from 'vitest';
 import { ROOT } from '../../../support/processes/package.js';
 import { buildRelease } from '../history.js';
-import { COMPARED_RELEASES } from '../releases.js';
+import { RELEASES, runOfRelease } from '../releases.js';
 import { breaksOf, TEST_LIMIT_MS } from './baselines.js';
 import { declarationBreaks, freezeDeclarations } from './types/program.js';
 
 describe('the current build keeps', { timeout: TEST_LIMIT_MS }, () => {
-  it.for(COMPARED_RELEASES)('the type signatures of release $version', async (release, context) => {
-    const { root } = await buildRelease(release, context);
-    expect(declarationBreaks(ROOT, freezeDeclarations(root))).toEqual([]);
-  });
+  for (const release of RELEASES)
+    it(`the type signatures of release ${release.version}`, runOfRelease(release), async (context) => {
+      const { root } = await buildRelease(release, context);
+      expect(declarationBreaks(ROOT, freezeDeclarations(root))).toEqual([]);
+    });
 
   it.each([
     ['every export', 'exports'],
