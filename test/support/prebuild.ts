@@ -8,10 +8,10 @@ import { javaCommand } from '../suites/clients/java/toolchain.js';
 import { wheelFolder } from '../suites/clients/python/environment.js';
 import { inParallel } from '../suites/sim/runner/pool.js';
 
-/** Compiles the packages and their tests into Go's own cache, and runs no test. */
+/** Compiles the packages and their tests into Go's own cache, and links no program. */
 async function compileGo(): Promise<void> {
   for (const folder of [MODULE, DRIVER_TESTS, TELEMETRY])
-    await run(['go', 'test', '-race', '-exec=true', './...'], folder);
+    await run(['go', 'list', '-race', '-export', '-test', '-deps', './...'], folder);
 }
 
 /** Two Maven processes must not download into one repository at once. */

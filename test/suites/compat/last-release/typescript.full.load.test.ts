@@ -25,7 +25,7 @@ const LEFT_OUT = [
 ];
 const ADAPTER = 'test/suites/clients/conformance/typescript-adapter.mjs';
 /** These helpers start servers and processes. An edit there does not change what a test asserts. */
-const LAUNCHERS = /^test\/support\//;
+const LAUNCHERS = 'test/support/';
 /** The code under test. All of it is private, except for the entry points. */
 const SUBJECT = /^src\/(client|guard|cli)\//;
 /** Private modules that tests use only as tools. Those tests get the released module. */
@@ -70,7 +70,7 @@ test("the last release's TypeScript tests pass", { timeout: LIMIT_MS }, async (c
     .filter((path) => !LEFT_OUT.some((pattern) => pattern.test(path)) && isPublic(checkout, path));
   for (const paths of Object.values(SUITES)) expect(candidates).toContainEqual(expect.stringMatching(paths));
   const ownFiles = (test: string) =>
-    withImports(root, test).filter((path) => path.startsWith('test/') && !LAUNCHERS.test(path));
+    withImports(root, test).filter((path) => path.startsWith('test/') && !path.startsWith(LAUNCHERS));
   const edited = await editedFiles(...new Set(candidates.flatMap(ownFiles)));
   const selected = candidates.filter((test) => ownFiles(test).some((path) => edited.includes(path)));
   const rerunsConformance = await conformanceNeedsRerun(ADAPTER);

@@ -106,7 +106,7 @@ for (const program of PROGRAMS) {
 }
 
 function guidesIn(language: string): typeof GUIDES {
-  // `test/suites/docs/guard-docs.system.test.ts` runs the TypeScript of the guards' pages.
+  // `test/suites/docs/guard-docs.full.system.test.ts` runs the TypeScript of the guards' pages.
   return language === 'ts' ? GUIDES : { ...GUIDES, '../guards/outbox': [enqueuesOnce] };
 }
 

@@ -1,5 +1,4 @@
-/** Generates the tables of docs/metrics.md. prometheus.system.test.ts checks that a real node has no further metric. */
-import type { NodeId } from '../../../../src/base/ids.js';
+/** Generates the tables of docs/metrics.md. prometheus.full.system.test.ts checks that a real node has no further metric. */
 import { loadAccess } from '../../../../src/credentials/access/node-access.js';
 import { createLog } from '../../../../src/log/log.js';
 import { addCertificateGauges, type PortCertificates } from '../../../../src/monitoring/metrics/certificates.js';
@@ -42,7 +41,7 @@ async function nodeMonitor(): Promise<Monitor> {
   const cluster = new MemoryCluster({});
   const leader = await cluster.untilLeader();
   const log = createLog('error', {});
-  const config = { ...configOf(leader as NodeId, '', '127.0.0.1:1', '127.0.0.1:2'), historyBytes: 0 };
+  const config = { ...configOf(leader, '', '127.0.0.1:1', '127.0.0.1:2'), historyBytes: 0 };
   const connections = new Connections(log);
   const monitor = new Monitor('none', connections.pools.http, 'test', log, () => ({ waitingFor: [], stopping: false }));
   const unreachable = (): Promise<never> => Promise.reject(new Error('unreachable'));

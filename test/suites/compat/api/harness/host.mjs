@@ -29,8 +29,10 @@ async function run({ words, env, cwd }) {
   process.env = { ...environment, ...env };
   process.exitCode = undefined;
   process.chdir(cwd);
+  runs += 1;
   // A new URL makes Node evaluate the command's own file again, but not its imports.
-  await import(`${pathToFileURL(command).href}?run=${++runs}`);
+  const url = `${pathToFileURL(command).href}?run=${runs}`;
+  await import(url);
   process.send?.({ code: process.exitCode, ...output });
 }
 

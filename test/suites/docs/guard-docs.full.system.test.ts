@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { basename, join, relative, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../src/testing/processes/ports.js';
 import { releasedFiles, withGuardRenamed } from '../compat/history.js';
 import { RELEASES } from '../compat/releases.js';
@@ -14,18 +14,16 @@ import { RedisCluster } from '../../support/third-party/redis-cluster.js';
 import { REDIS, REDIS_MISSING, RedisServer } from '../../support/third-party/redis.js';
 import { MINIO } from '../../support/third-party/s3.js';
 import { SQLITE } from '../../support/third-party/sqlite.js';
-import { type Row } from '../../support/gate.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../../support/guard-examples.js';
 import { MailServer } from '../../support/mail-server.js';
 import { blocksIn, snippetsIn, UserProject } from '../../support/snippets.js';
-import { describeEach } from '../../support/matrix.js';
 
 /** These pages have tests of their own, which pause a holder: see `test/guard/postgres` and `test/guard/mysql`. */
 const TESTED_ELSEWHERE = ['orms.md', 'mysql-orms.md', 'other-issuers.md'];
 const CURRENT_PAGES = [...readdirSync('docs/guards').map((name) => `docs/guards/${name}`), 'README.md'];
 
 /** The pages of the working tree or of one release. */
-interface Edition extends Row {
+interface Edition {
   readonly name: string;
   readonly pages: readonly { readonly page: string; readonly text: string }[];
 }
@@ -50,8 +48,7 @@ for (const release of RELEASES) {
   const paths = release.version === '0.1.0' ? ['src/guard/README.md'] : ['docs/guards', 'README.md'];
   const edition = editionOf(release.version, await releasedFiles(release, ...paths));
   const known = EDITIONS.flatMap((each) => blocksOf(each, 'js', 'ts', 'sql'));
-  if (blocksOf(edition, 'js', 'ts', 'sql').some((code) => !known.includes(code)))
-    EDITIONS.push({ ...edition, full: true });
+  if (blocksOf(edition, 'js', 'ts', 'sql').some((code) => !known.includes(code))) EDITIONS.push(edition);
 }
 
 /** Declarations for drivers without types. */
@@ -83,7 +80,7 @@ function programOf(code: string, { given, show }: ExampleSetup, lease: string): 
   );
 }
 
-describeEach(EDITIONS)("the guards' pages and the README of $name", (edition) => {
+describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) => {
   // The blocks of a release get the token as JSON has it, so that the guards meet both forms on real resources.
   const token = edition === CURRENT ? '1_796_000_000_000_040n' : "'1796000000000040'";
   const lease = `const lease = { domain: 'orders/eu', token: ${token}, cluster: 'prod', incarnation: '${'a'.repeat(32)}' };\n`;

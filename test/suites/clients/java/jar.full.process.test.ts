@@ -3,7 +3,6 @@ import { copyFile, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/p
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { FULL_TAG } from '../../../support/gate.js';
 import { execute } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { ENVIRONMENT, ROOT } from '../../../support/processes/package.js';
@@ -139,7 +138,7 @@ describe.skipIf(javaMissing)("the Java client's jar (needs a JDK and Maven)", ()
     expect(stderr).not.toContain('\tat ');
   });
 
-  it("works before and after an application's older gRPC and newer protobuf", { tags: [FULL_TAG] }, async () => {
+  it("works before and after an application's older gRPC and newer protobuf", async () => {
     await writeFile(join(cwd, 'pom.xml'), APPLICATION);
     await run('mvn', '--batch-mode', 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies');
     const body = `var own = io.grpc.ManagedChannelBuilder.forTarget("${cluster.endpoints.join()}").usePlaintext().build();

@@ -3,7 +3,6 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
-import { FULL_TAG } from '../../support/gate.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { fencepost } from '../../support/processes/package.js';
 import { scratchDatabase } from './database.js';
@@ -53,7 +52,7 @@ describe.skipIf(postgres === undefined)('a drill fails the ledger without a guar
     await expectBoth(project, ['--seed', '1', '--duration', '10s', '--workers', '2', '--', ...NODE]);
   });
 
-  it('from the installed package, with the default flags', { tags: [FULL_TAG] }, async () => {
+  it('from the installed package, with the default flags', async () => {
     await using project = await UserProject.installed();
     await expectBoth(project, ['--seed', '2', '--', ...NODE]);
   });
