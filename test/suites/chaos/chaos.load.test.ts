@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { goMissing } from '../clients/go/toolchain.js';
 import { Child } from '../../support/processes/child.js';
 import { ROOT } from '../../support/processes/package.js';
+import { EXTENDED_TAG, sized } from '../../support/gate.js';
 
 /** Runs the command as a user does. */
 async function chaos(...args: string[]) {
@@ -11,9 +12,11 @@ async function chaos(...args: string[]) {
 
 it(
   'a short run on real processes injects every kind of fault and finds no violation',
-  { timeout: 1_200_000 },
+  { timeout: 1_200_000, tags: [EXTENDED_TAG] },
   async () => {
-    const { code, text } = await chaos('--minutes', '0.25');
+    // Without the flag, the command draws a seed.
+    const seed = sized(['--seed', '1'], []);
+    const { code, text } = await chaos('--minutes', '0.25', ...seed);
     expect(code, text).toBe(0);
     expect(text).toMatch(/^verdict after \d+ s: nothing violated$/m);
     const [, grants = '0', claims = '0', writes = '0'] =
