@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import type { JsonTestResults } from 'vitest/reporters';
 import { Child } from '../../../support/processes/child.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
-import { FULL_TAG } from '../../../support/gate.js';
+import { EXTENDED_TAG, FULL_TAG } from '../../../support/gate.js';
 import { type Checkout, CONFORMANCE, LIMIT_MS } from './checkout.js';
 import { editedFiles } from './edits.js';
 import type { TestResult } from './results.js';
@@ -25,7 +25,7 @@ export async function runVitest(
     outputFile,
     reporters: ['dot', 'json'],
     testNamePattern: `^(?!${PATCHING})`,
-    tags: [{ name: FULL_TAG, skip: true }],
+    tags: [{ name: FULL_TAG, skip: true }, { name: EXTENDED_TAG }],
     maxWorkers: 3,
     testTimeout: 180_000,
     hookTimeout: 180_000,
@@ -37,7 +37,7 @@ export async function runVitest(
   await writeFile(config, source);
   const child = new Child(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', '--config', config], {
     cwd: root,
-    env: { ...process.env, FENCEPOST_GATE: '1', ...variables },
+    env: { ...process.env, FENCEPOST_GATE: '1', FENCEPOST_EXTENDED: '0', ...variables },
     timeout: LIMIT_MS,
   });
   await child.exited;
