@@ -126,7 +126,10 @@ export async function startCluster(
   );
   await Promise.all(nodes.map((node) => node.start()));
   const [leader, follower, other] = nodes as [AccessNode, AccessNode, AccessNode];
-  await until('a leader', () => nodes.every(({ lines }) => lines.some(({ message }) => message === 'serving')));
+  const allServe = (): boolean => nodes.every(({ lines }) => lines.some(({ message }) => message === 'serving'));
+  const logs = (): string =>
+    nodes.flatMap(({ config, lines }) => lines.map((line) => `${config.nodeId} ${JSON.stringify(line)}`)).join('\n');
+  await until('a leader', allServe, { more: logs });
   const certificate = (name: string): Promise<Files> => filesOf(`user-${name}`, asClient(name));
   const credentials = { bearerToken: ADMIN.token, tls: tls ? await certificate('unlisted') : undefined };
   await using admin = connect({ endpoints: [leader.address], callTimeoutMs: 60_000, ...credentials });
