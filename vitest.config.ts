@@ -10,6 +10,8 @@ const IMPORTS_BUILT = process.argv.includes('run');
 /** One worker runs many files of such a tier, which saves their imports. */
 const SHARED_WORKERS = {
   isolate: false,
+  // The tests allocate many short-lived objects, and the other workers leave no core for a parallel collection.
+  execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'],
   setupFiles: ['test/support/restore.setup.ts', 'test/support/properties.setup.ts'],
 };
 /** Each file of such a tier has the machine to itself. */

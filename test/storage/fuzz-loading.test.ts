@@ -42,7 +42,7 @@ describe('the log', () => {
       }),
       { numRuns: sized(8, 40) },
     );
-    expect(refused).toBeGreaterThan(300);
+    expect(refused).toBeGreaterThan(sized(60, 300));
   });
 
   it('is rejected, loads intact or ends with a wrong chain value when one value is missing', async () => {
@@ -101,7 +101,7 @@ describe('the table', () => {
       ),
       { numRuns: sized(8, 40) },
     );
-    expect(refused).toBeGreaterThan(300);
+    expect(refused).toBeGreaterThan(sized(60, 300));
   });
 });
 

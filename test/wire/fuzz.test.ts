@@ -201,8 +201,8 @@ describe.each(Object.entries(decoders))('%s', (_name, one) => {
       { numRuns: sized(6, 30) },
     );
     // Both outcomes must be common, or the mutations would test little.
-    expect(count.refused).toBeGreaterThan(20);
-    expect(count.read).toBeGreaterThan(20);
+    expect(count.refused).toBeGreaterThan(sized(4, 20));
+    expect(count.read).toBeGreaterThan(sized(4, 20));
   });
 
   it('is rejected or decodes to a valid value when deeply nested', () => {

@@ -9,7 +9,7 @@ import { acquireOf } from '../helpers.js';
 import { outcome } from '../waiters/kit.js';
 import { EXTENDED_TAG, sized } from '../../support/gate.js';
 
-const LEASES = sized(10_000, 50_000);
+const LEASES = sized(15_000, 50_000);
 const TTL_MS = 20_000;
 
 it(
