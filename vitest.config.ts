@@ -10,8 +10,6 @@ const IMPORTS_BUILT = process.argv.includes('run');
 /** One worker runs many files of such a tier, which saves their imports. */
 const SHARED_WORKERS = {
   isolate: false,
-  // The tests allocate many short-lived objects, and the other workers leave no core for a parallel collection.
-  execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'],
   setupFiles: ['test/support/restore.setup.ts', 'test/support/properties.setup.ts'],
 };
 /** Each file of such a tier has the machine to itself. */
@@ -53,7 +51,13 @@ export default defineConfig({
     setupFiles: ['test/support/cpu-time.setup.ts'],
     server: { deps: { external: [BUILT_FILES] } },
     projects: [
-      tier('unit', 120_000, { ...SHARED_WORKERS, include: ['test/**/*.test.ts'], exclude: ['**/*.*.test.ts'] }),
+      tier('unit', 120_000, {
+        ...SHARED_WORKERS,
+        include: ['test/**/*.test.ts'],
+        exclude: ['**/*.*.test.ts'],
+        // The tests allocate many short-lived objects, and the other workers leave no core for a parallel collection.
+        execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'],
+      }),
       tier('smoke', 180_000),
       tier('io', 240_000, SHARED_WORKERS),
       tier('system', 120_000),
