@@ -142,9 +142,9 @@ export function installServers() {
 }
 
 /**
- * Compiles `src` into `dist` incrementally, and updates the command's bundle and the CommonJS build. The type check is optional because it is
- * slow and does not change the output. The compiler records a skipped check as pending, so a later `tsc -b` still
- * checks every file.
+ * Compiles `src` into `dist` incrementally, and updates the command's bundle and the CommonJS build. The type check is
+ * optional because it is slow and does not change the output. The compiler records a skipped check as pending, so a
+ * later `tsc -b` still checks every file.
  * @param {{ readonly typeCheck?: boolean }} [options]
  */
 export function build({ typeCheck = false } = {}) {
