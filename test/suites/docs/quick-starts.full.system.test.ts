@@ -24,6 +24,7 @@ const TESTS = readFileSync('docs/test-your-application.md', 'utf8');
 const GO_TEST_HEAD = `package main
 import ("context"; "errors"; "testing"; "fencepost.invalid/fencepost"; "fencepost.invalid/fencepost/fenceposttest")
 `;
+const GIT_URL = /"git\+file:\/\/\$CLONE"|git\+file:\/\/\/path\/to\/fencepost/;
 const SLOW = { timeout: 600_000 };
 
 const TOOLS = {
@@ -43,6 +44,16 @@ function stepsOf(page: string): string[] {
   );
 }
 
+/**
+ * Makes the steps install the command from a release's tarball. An installation from git builds the same package on
+ * every page, and takes minutes. So only the README and one quick start do it, each with its form of `npm install`.
+ */
+function withoutBuild(steps: readonly string[]): string[] {
+  if (releaseMissing !== undefined) return [...steps];
+  expect(steps.join('')).toMatch(GIT_URL);
+  return steps.map((step) => step.replace(GIT_URL, '/path/to/release/fencepost-[0-9]*.tgz'));
+}
+
 function pathFor(language: string): string {
   return pathWithout(
     temporaryFolder(),
@@ -60,7 +71,7 @@ async function runSteps(context: TestContext, steps: readonly string[], variable
   mkdirSync(cwd);
   let script = steps.join('').replace('fencepost dev &', () => DEV_ON_FREE_PORTS);
   if (script.includes('/path/to/release')) script = script.replaceAll('/path/to/release', await releaseFolder());
-  else await commitWorkingTree(clone);
+  if (script.includes('/path/to/fencepost')) await commitWorkingTree(clone);
 
   const { host, port, user } = server.connection;
   const env = { ...withoutToolSettings(ENVIRONMENT), PGHOST: host, PGPORT: String(port), PGUSER: user, ...variables };
@@ -110,9 +121,10 @@ function variablesFor(page: string): Variables {
   return { ...QUICK_JAVA, MAVEN_OPTS: `-Dmaven.repo.local=${repository}`, PATH: pathFor(page) };
 }
 
-it.for(QUICK_STARTS)('$page from a clone, with its drill', SLOW, async ({ page, missing }, context) => {
+it.for(QUICK_STARTS)('$page, with its drill', SLOW, async ({ page, missing }, context) => {
   if (missing !== undefined) context.skip(missing);
-  const steps = stepsOf(`docs/start/${page}.md`);
+  const printed = stepsOf(`docs/start/${page}.md`);
+  const steps = page === 'python' ? printed : withoutBuild(printed);
   const drill = `${steps.pop()?.trim() ?? ''} && grep -qi stale workers.log || { cat workers.log; exit 1; }`;
   await expectPayments(context, [...steps, 'kill %1\n', drill], variablesFor(page));
 });
@@ -129,7 +141,7 @@ it.for(releasedWorkers)('the $page worker of $version', SLOW, async ({ page, lan
   const path = `docs/start/${page}.md`;
   const [current = ''] = blocksIn(readFileSync(path, 'utf8'), language);
   const [released = ''] = blocksIn(text, language);
-  const withoutDrill = stepsOf(path).slice(0, -1);
+  const withoutDrill = withoutBuild(stepsOf(path).slice(0, -1));
   const steps = withoutDrill.map((step) => step.replace(current, () => released));
   expect(steps).not.toEqual(withoutDrill);
   await expectPayments(context, [...steps, 'kill %1\n'], variablesFor(page));
