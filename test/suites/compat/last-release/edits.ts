@@ -10,6 +10,19 @@ import { releasedFiles } from '../history.js';
 import { LAST_RELEASE } from '../releases.js';
 import { hasLostLines, namesOf } from './lost-lines.js';
 
+/**
+ * From the last release up to this commit, edits only reformatted tests, or divided them between the gate and the full run.
+ * A file that has lost no line since then needs no rerun either.
+ */
+const SAME_CHECKS_UNTIL = '02011808c1ec2c95dc0af04b15d2d5e58527b61d';
+
+async function hasLostChecks(released: string, today: string): Promise<boolean> {
+  const text = readFileSync(join(ROOT, today), 'utf8');
+  if (!hasLostLines(released, text)) return false;
+  const reviewed = (await releasedFiles({ ...LAST_RELEASE, commit: SAME_CHECKS_UNTIL }, today)).get(today);
+  return reviewed === undefined || hasLostLines(reviewed, text);
+}
+
 /** Returns the release's files under `paths` that are gone or have lost a line. A moved file is followed. */
 export async function editedFiles(...paths: string[]): Promise<string[]> {
   const words = ['diff', '--find-renames', '-l0', '--diff-filter=R', '--name-status', LAST_RELEASE.commit];
@@ -17,11 +30,13 @@ export async function editedFiles(...paths: string[]): Promise<string[]> {
   const moves = new Map([...stdout.matchAll(/^R\d+\t(.+)\t(.+)$/gm)].map(([, from, to]) => [from, to]));
   const released = await releasedFiles(LAST_RELEASE, ...paths);
   if (released.size === 0) throw new Error(`${LAST_RELEASE.version} has no file under ${paths.join(', ')}`);
-  return [...released].flatMap(([path, text]) => {
+  const edited: string[] = [];
+  for (const [path, text] of released) {
     // Git misses a move to a file that is not yet added, or that has grown much.
-    const today = [...namesOf(path), moves.get(path) ?? path].map((name) => join(ROOT, name)).find(existsSync);
-    return today === undefined || hasLostLines(text, readFileSync(today, 'utf8')) ? [path] : [];
-  });
+    const today = [...namesOf(path), moves.get(path) ?? path].find((name) => existsSync(join(ROOT, name)));
+    if (today === undefined || (await hasLostChecks(text, today))) edited.push(path);
+  }
+  return edited;
 }
 
 /** Returns the edited ones of `tests`. After an edit of one of their `helpers`, it returns them all. */
