@@ -3,7 +3,7 @@
  * `npm run fix` corrects the outdated records, and the lint and format problems that a program can correct.
  */
 import { spawnSync } from 'node:child_process';
-import { checkNode, install, installServers, installSiteTools, npm, root } from './prepare.js';
+import { checkNode, install, installForChecks, npm, root } from './prepare.js';
 
 const CHECKS = [
   'types',
@@ -22,12 +22,7 @@ const CHECKS = [
 
 checkNode();
 install();
-// The type check needs the declarations of the database drivers.
-if (!installServers()) process.exit(1);
-// The BullMQ example has its own dependencies, so that `npm start` and `npm test` need not install them.
-const example = spawnSync(...npm(['install', '--prefix', 'examples/bullmq']), { cwd: root, stdio: 'inherit' });
-if (example.status !== 0) process.exit(1);
-installSiteTools();
+installForChecks();
 const failed = CHECKS.filter((check) => {
   console.log(`— ${check}`);
   const { status } = spawnSync(...npm(['run', '--silent', `check:${check}`]), { cwd: root, stdio: 'inherit' });

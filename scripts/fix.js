@@ -3,7 +3,7 @@
  * failure, and never records a removal from an API.
  */
 import { spawnSync } from 'node:child_process';
-import { checkNode, install, installServers, npm, root } from './prepare.js';
+import { checkNode, install, installForChecks, npm, root } from './prepare.js';
 
 /** @type {string[]} */
 const failed = [];
@@ -22,13 +22,13 @@ function run(script) {
 
 checkNode();
 install();
-// The lint needs the declarations of the database drivers.
-if (!installServers()) process.exit(1);
+installForChecks();
 // Each step reads what the earlier ones write.
 run('version');
 if (run('check:breaking')) run('generate');
 else console.error('Nothing was generated, because the .proto files break a release. Restore what they have lost.');
 run('fix:records');
-run('fix:style');
+run('fix:lint');
+run('fix:format');
 console.log(failed.length === 0 ? 'fix: done' : `fix: failed in ${failed.join(', ')}`);
 process.exit(failed.length === 0 ? 0 : 1);

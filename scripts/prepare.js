@@ -187,3 +187,15 @@ function sourcesChanged() {
   const names = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' });
   return names.some((name) => name.endsWith('.ts') && writtenAt(join('src', name)) > builtAt);
 }
+
+/**
+ * Installs every package whose types the checks read, or exits. Without those types, the linter reports false errors, and
+ * its fixes break correct code.
+ */
+export function installForChecks() {
+  if (!installServers()) process.exit(1);
+  // The BullMQ example has its own dependencies, so that `npm start` and `npm test` need not install them.
+  const example = spawnSync(...npm(['install', '--prefix', 'examples/bullmq']), { cwd: root, stdio: 'inherit' });
+  if (example.status !== 0) process.exit(1);
+  installSiteTools();
+}
