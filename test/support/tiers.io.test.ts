@@ -29,7 +29,8 @@ function testFilesIn(folder: string): string[] {
 it('every test file is in exactly one tier, except those of real pods and of leaks', () => {
   const pods = 'test/suites/deploy/pods/chart.kubernetes.test.ts';
   const leaks = 'test/guard/outbox/endurance.soak.test.ts';
-  expect([...listed.map(({ path }) => path), pods, leaks].sort()).toEqual(testFilesIn('test').sort());
+  const advice = 'name a file NAME.test.ts, NAME.TIER.test.ts or NAME.full.TIER.test.ts, with a TIER other than unit';
+  expect([...listed.map(({ path }) => path), pods, leaks].sort(), advice).toEqual(testFilesIn('test').sort());
   expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toContain('npm run test:kubernetes');
 });
 
