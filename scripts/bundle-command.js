@@ -38,6 +38,8 @@ for (const name of readdirSync(OUT)) if (name.startsWith(CHUNK_PREFIX)) rmSync(j
 await build({
   input: { main: join(OUT, 'entry.js') },
   platform: 'node',
+  // The input is JavaScript. The root's tsconfig.json names projects that a partial copy of the repository lacks.
+  tsconfig: false,
   external: (id) => !id.startsWith('.') && !isAbsolute(id),
   plugins: [IN_PLACE],
   output: {
