@@ -56,7 +56,8 @@ type protection struct {
 // Migrate creates or upgrades the fencing objects on PostgreSQL, MySQL or MariaDB. Connect db as the owner of the tables,
 // not as the application. Migrate may be repeated, and concurrent calls take turns.
 //
-// On PostgreSQL, a failure changes nothing. MySQL and MariaDB keep the completed steps, so repeat a failed call.
+// On PostgreSQL, the schema, the grant and the protections change together or not at all. Tables with the triggers of an
+// earlier release are then upgraded one at a time. MySQL and MariaDB keep every completed step. Repeat a failed call.
 func Migrate(ctx context.Context, db *sql.DB, migration Migration) error {
 	if err := migration.apply(ctx, db); err != nil {
 		return fmt.Errorf("sqlfence: the migration failed: %w", err)
@@ -74,7 +75,10 @@ func (m Migration) apply(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	if strings.Contains(version, "PostgreSQL") {
-		return m.onPostgres(ctx, db, tables)
+		if err := m.onPostgres(ctx, db, tables); err != nil {
+			return err
+		}
+		return upgradePostgresTables(ctx, db)
 	}
 	return m.onMySQL(ctx, db, tables)
 }
@@ -105,8 +109,7 @@ func (m Migration) protections() (tables []protection, problems error) {
 func keysOf[V any](tables map[string]V) []string { return slices.Collect(maps.Keys(tables)) }
 
 func (m Migration) onPostgres(ctx context.Context, db *sql.DB, tables []protection) error {
-	// A stricter level would miss the changes of a migration that this one waits for.
-	tx, err := db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+	tx, err := beginMigration(ctx, db)
 	if err != nil {
 		return err
 	}
@@ -131,6 +134,33 @@ func (m Migration) onPostgres(ctx context.Context, db *sql.DB, tables []protecti
 		}
 	}
 	return tx.Commit()
+}
+
+// beginMigration avoids a stricter level, which would miss the changes of a migration that this one waits for.
+func beginMigration(ctx context.Context, db *sql.DB) (*sql.Tx, error) {
+	return db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+}
+
+// upgradePostgresTables commits after each table, so that it never holds the locks of two.
+func upgradePostgresTables(ctx context.Context, db *sql.DB) error {
+	statements, err := queryAll(ctx, db, "select fencing.upgrade_sql()")
+	if err != nil {
+		return err
+	}
+	for _, statement := range statements {
+		tx, err := beginMigration(ctx, db)
+		if err != nil {
+			return err
+		}
+		if _, err := tx.ExecContext(ctx, statement); err != nil {
+			_ = tx.Rollback()
+			return err
+		}
+		if err := tx.Commit(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (m Migration) onMySQL(ctx context.Context, db *sql.DB, tables []protection) error {
@@ -244,8 +274,13 @@ func execWithRetries(ctx context.Context, conn *sql.Conn, statement string) erro
 	}
 }
 
-func queryAll(ctx context.Context, conn *sql.Conn, query string, arguments ...any) (texts []string, err error) {
-	rows, err := conn.QueryContext(ctx, query, arguments...)
+// rowSource is a *sql.DB or a *sql.Conn.
+type rowSource interface {
+	QueryContext(ctx context.Context, query string, arguments ...any) (*sql.Rows, error)
+}
+
+func queryAll(ctx context.Context, source rowSource, query string, arguments ...any) (texts []string, err error) {
+	rows, err := source.QueryContext(ctx, query, arguments...)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-import type { FenceStore, Protection, ResourceKind } from '../../guard/admin/store.js';
+import type { EarlierProtection, FenceStore, Protection, ResourceKind } from '../../guard/admin/store.js';
 import { EXIT, type Io } from '../io.js';
 import { print } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
@@ -34,7 +34,7 @@ export async function migrate(
   json: boolean,
 ): Promise<number> {
   const shipped = kind.migration()?.version;
-  const before = await store.migrate(grantee, protections);
+  const { before, replaced = [], skipped = [] } = await store.migrate(grantee, protections);
   // A newer, compatible schema stays as it is.
   const version = shipped === undefined ? undefined : Math.max(shipped, before ?? 0);
   print(
@@ -46,6 +46,8 @@ export async function migrate(
       after: version ?? null,
       ...(grantee === undefined ? {} : { granted: grantee }),
       ...(protections.length === 0 ? {} : { protected: protections }),
+      ...(replaced.length === 0 ? {} : { replaced }),
+      ...(skipped.length === 0 ? {} : { skipped }),
     },
     [
       ['resource', store.name],
@@ -57,15 +59,18 @@ export async function migrate(
           ]),
       ...(grantee === undefined ? [] : [['granted to', grantee] as const]),
       ...protections.map((each) => ['protected', describe(each)] as const),
+      ...replaced.map((each) => ['replaced', { text: describe(each), tone: 'bad' }] as const),
+      ...skipped.map((each) => ['not updated', { text: each, tone: 'bad' }] as const),
     ],
   );
   return EXIT.ok;
 }
 
-function describe({ table, by, value, columns, operations }: Protection): string {
+function describe({ table, by, value, columns, operations, mode }: EarlierProtection): string {
   return [
     `${table}, by the ${by} ${value}`,
     ...(operations === undefined ? [] : [`only the operations ${operations.join(', ')}`]),
     ...(columns === undefined ? [] : [`only the columns ${columns.join(', ')}`]),
+    ...(mode === undefined ? [] : [`in ${mode} mode`]),
   ].join('; ');
 }

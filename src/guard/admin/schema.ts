@@ -1,7 +1,8 @@
 /** Admin helpers shared by the SQL databases that keep fences in a versioned schema. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { fault, note } from './findings.js';
-import type { Finding, Migration, StoredFence } from './store.js';
+import type { EarlierProtection, Finding, Migration, StoredFence } from './store.js';
 
 /** The other SQL files depend on this one, but not on each other. */
 const BASE_FILE = 'fencing.sql';
@@ -19,6 +20,17 @@ export function migrationOf(files: readonly string[]): Migration {
   const version = Number(/Version (\d+)\./.exec(sql)?.[1]);
   if (!Number.isInteger(version)) throw new Error(`${BASE_FILE} does not state its version`);
   return { version, sql };
+}
+
+/** Runs `protect`, and returns the protections that it has changed. `read` lists those of the tables that it names. */
+export async function replacedBy(
+  protect: () => Promise<unknown>,
+  read: () => Promise<readonly EarlierProtection[]>,
+): Promise<readonly EarlierProtection[]> {
+  const before = await read();
+  await protect();
+  const after = await read();
+  return before.filter((earlier) => !after.some((present) => isDeepStrictEqual(earlier, present)));
 }
 
 /** Reports that the installed schema version differs from this package's. `subject` names where it is stored. */

@@ -72,6 +72,21 @@ export interface Protection {
   readonly operations?: readonly string[];
 }
 
+/** The protection that a table had. Only PostgreSQL has an observe mode. */
+export interface EarlierProtection extends Protection {
+  readonly mode?: 'observe';
+}
+
+/** What {@link FenceStore.migrate} has found. */
+export interface Migrated {
+  /** The previous version, or undefined if there was no schema. */
+  readonly before: number | undefined;
+  /** The protections that the migration has replaced by different ones. */
+  readonly replaced?: readonly EarlierProtection[];
+  /** Each table whose triggers could not be updated, with the reason. */
+  readonly skipped?: readonly string[];
+}
+
 /** An operator's request to delete the fences under a prefix that were last raised over `olderThanMs` ago. */
 export interface PruneRequest {
   readonly prefix: string;
@@ -99,11 +114,10 @@ export interface FenceStore {
   /** The server's product name, version and address, for display. */
   readonly name: string;
   /**
-   * Upgrades the schema to this package's version, and is idempotent. Returns the previous version, or undefined if
-   * there was no schema. Does nothing for resources that need no schema. Then applies
+   * Creates or upgrades the schema. Does nothing for resources that need no schema. Then applies
    * {@link ResourceKind.grant} for `grantee`, if one is given, and protects the tables.
    */
-  migrate(grantee?: string, protections?: readonly Protection[]): Promise<number | undefined>;
+  migrate(grantee?: string, protections?: readonly Protection[]): Promise<Migrated>;
   /** Lists all fences, sorted by domain. */
   fences(): AsyncIterable<StoredFence>;
   /** Returns the domain's fence, or undefined if it has none. */

@@ -1,4 +1,4 @@
--- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 6.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 7.
 --
 -- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
 -- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed
@@ -90,7 +90,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 6) then
+  if exists (select 1 from fencing_settings s where s.version > 7) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -112,9 +112,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 6 and s.id is not null) then
-    insert into fencing_settings (version, schema_version, id) values (5, 6, v_id) on duplicate key update
-      version = greatest(version, 5), schema_version = greatest(schema_version, 6), id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 7 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 7, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 7), id = coalesce(id, v_id);
   end if;
 end //
 call fencing_install() //
@@ -135,6 +135,19 @@ begin
     = if(locate(':', p_other) > 0, p_other, concat('fencepost:', p_other));
 end /*!999999 " */ //
 
+-- Fails on a read-only server, as the server itself does unless the owner of these procedures is privileged. A fence
+-- that was stored on a replica would stop its replication when the primary stores the same domain.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_require_writable()
+begin
+  -- MariaDB 12 has names for the values of this setting. On MySQL a trigger may call this procedure, also for a
+  -- replicated statement. Only such a statement has the version of its origin.
+  if concat(@@global.read_only) not in ('0', 'OFF') /*!80029 and @@session.original_server_version = 999999 */ then
+    signal sqlstate 'HY000' set mysql_errno = 1290,
+      message_text = 'the server is running with the --read-only option, so it stores no fence: connect to the primary';
+  end if;
+end /*!999999 " */ //
+
 -- Raises the fence of a domain to this token, unless a higher token was accepted. The fence stays locked until the
 -- transaction ends. A rejection is reported in `o_status`, not as an error: the values are applied, stale, issuer,
 -- incarnation and jump. The other outputs hold the previous fence, with token 0 if there was none. A null issuer or
@@ -148,18 +161,21 @@ fencing_try_advance(
   p_incarnation varchar(512) character set utf8mb4,
   out o_status varchar(16), out o_token bigint, out o_issuer varbinary(512), out o_incarnation varbinary(512)
 )
+comment 'since version 7'
 begin
   declare v_cap bigint;
   declare v_same boolean;
   if p_domain is null or p_domain = '' or p_token is null or p_token < 1 then
     signal sqlstate '22023' set message_text = 'not a lease: domain must have 1 to 255 bytes, token must be 1 to 2^63 - 1';
   end if;
+  call fencing_require_writable();
   insert into fencing_fence (domain, token) values (p_domain, 0) on duplicate key update writes = writes + 1;
   select f.token, f.issuer, f.incarnation into o_token, o_issuer, o_incarnation
     from fencing_fence f where f.domain = p_domain for update;
   select s.max_jump into v_cap from fencing_settings s lock in share mode;
   if v_cap is null then
-    signal sqlstate '45000' set message_text = 'fencing_settings is empty: apply fencing.sql again';
+    signal sqlstate '45000' set message_text =
+      'fencing_settings is empty, as after loading a dump without data: run fencepost fence migrate, or apply fencing.sql again';
   end if;
 
   call fencing_same_issuer(o_issuer, p_issuer, v_same);
@@ -472,6 +488,7 @@ create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_enter(
   p_ms integer, p_isolation varchar(20), p_leases longtext character set utf8mb4
 )
+comment 'since version 7'
 begin
   declare v_token bigint default cast(json_unquote(json_extract(p_leases, '$[0].token')) as signed);
   declare v_fence bigint;
@@ -531,6 +548,7 @@ begin
           from fencing_fence f where f.domain = v_domain;
         call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
         if v_fence is null then
+          call fencing_require_writable();
           insert ignore into fencing_fence (domain, token) values (v_domain, 0);
           commit and no chain no release;
           set transaction isolation level read committed;

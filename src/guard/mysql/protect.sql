@@ -30,10 +30,10 @@ begin
   begin
     -- The table or its column does not exist if fencing.sql has not been applied.
     declare exit handler for sqlstate '42S02', sqlstate '42S22' begin end;
-    select count(*) into v_served from fencing_settings s where s.version between 5 and 6 and s.schema_version >= 6;
+    select count(*) into v_served from fencing_settings s where s.version between 5 and 7 and s.schema_version >= 7;
   end;
   if not v_served then
-    signal sqlstate '45000' set message_text = 'this file needs version 6 of fencing: apply fencing.sql of the same package first';
+    signal sqlstate '45000' set message_text = 'this file needs version 7 of fencing: apply fencing.sql of the same package first';
   end if;
   -- This file replaces no procedure with the comment `planner`, because it may be of a newer version. Those of this
   -- version must still follow the others to a new owner.
@@ -41,7 +41,7 @@ begin
   for planner in (
     select r.routine_name as name from information_schema.routines r, fencing_settings s
     where r.routine_schema = database() and left(r.routine_name, 8) = 'fencing_' and r.routine_comment = 'planner'
-      and hex(r.definer) <> hex(current_user()) and s.schema_version = 6
+      and hex(r.definer) <> hex(current_user()) and s.schema_version = 7
   ) do
     execute immediate concat('drop procedure `', replace(planner.name, '`', '``'), '`');
   end for;
@@ -262,7 +262,8 @@ create or replace sql security invoker view fencing_programs as
   from information_schema.routines r where r.routine_schema = database() and left(r.routine_name, 8) <> 'fencing_'
   union all select false, lower(convert(t.action_statement using utf8mb4)) collate utf8mb4_bin
   from information_schema.triggers t
-  where t.trigger_schema = database() and left(t.trigger_name, 8) <> 'fencing_' and t.trigger_name <> 'fencepost_floors' //
+  where t.trigger_schema = database() and left(t.trigger_name, 8) <> 'fencing_'
+    and t.trigger_name not in ('fencepost_floors', 'fencepost_read_only') //
 
 -- The programs that can run inside a statement. The server does not undo their failed statements one by one.
 create or replace sql security invoker view fencing_nested_programs as
@@ -350,13 +351,16 @@ end /*!999999 " */ //
 
 -- Writes the statement of one trigger, such as that for `before insert`, or null if the table needs none. `p_handled`
 -- says that the table is in fencing_handled. A zero byte, which no name contains, stands for each semicolon.
+--
+-- MySQL must not keep the planner of version 6. No guard calls this one, and its callers need no grant on it.
+drop procedure if exists fencing_write_trigger //
 create /*!999999 " */ procedure if not exists
 fencing_write_trigger(
   p_event varchar(13), p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4,
   p_new text character set utf8mb4, p_exempt mediumtext character set utf8mb4, p_handled boolean,
   out o_body longtext character set utf8mb4
 )
-comment 'planner'
+comment 'since version 7'
 begin
   declare v_by_column boolean default hex(p_old) <> hex(p_new);
   declare v_is_after boolean default p_event like 'after%';
@@ -372,6 +376,8 @@ begin
   -- The keyword IGNORE follows INSERT, a priority, a comment or a line break. Elsewhere the word is the application's data.
   declare v_may_skip text character set utf8mb4 default concat('p.info like ''%load%infile%'' or p.info like ''%ignore%''',
     ' and p.info regexp ''(insert|priority|delayed|[*]/|[*]m*![0-9]*|[^ -~]) *ignore[^a-z]''');
+  declare v_defer text character set utf8mb4 default 'set @fencing_deferred = concat(now(6), sysdate(1))';
+  declare v_on_rejection text character set utf8mb4;
 
   if p_event = 'before insert' then
     if v_by_column then
@@ -384,9 +390,15 @@ begin
     -- A statement that may skip the insert is left to the AFTER trigger. Only a condition in the trigger itself sees
     -- the statement's text, because CALL and SET replace it.
     set v_condition = concat(v_condition, ' and (cast(@fencing_deferred as binary) = concat(now(6), sysdate(1))) is not true');
-    set v_action = concat('begin declare exit handler for sqlstate ''FT001'', sqlstate ''FT002''',
-      ' if exists (select 1 from information_schema.processlist p where p.id = connection_id() and (', v_may_skip, '))',
-      ' then set @fencing_deferred = concat(now(6), sysdate(1))\0 else resignal\0 end if\0 ', v_action, '\0 end');
+    set v_on_rejection = concat('if exists (select 1 from information_schema.processlist p where p.id = connection_id() and (',
+      v_may_skip, ')) then ', v_defer, '\0 else resignal\0 end if');
+    -- MySQL cannot list the sessions while any visible statement contains an emoji or binary data. This one may then
+    -- be of either kind.
+    /*!80029
+    set v_on_rejection = concat('begin declare exit handler for 1300, 1366, 3854 ', v_defer, '\0 ', v_on_rejection, '\0 end');
+    */
+    set v_action = concat('begin declare exit handler for sqlstate ''FT001'', sqlstate ''FT002'' ', v_on_rejection, '\0 ',
+      v_action, '\0 end');
   elseif p_event = 'after update' then
     -- If all updates are covered, the BEFORE trigger has checked the old domain.
     set v_condition = case
@@ -741,14 +753,47 @@ end //
 call fencing_install() //
 drop procedure fencing_install //
 
--- Plans the current triggers for the protection that a table has. The plan is empty if that protection is unclear or
--- names a missing column, which `fence doctor` reports.
+-- Lists the owner of procedures that would store a fence on a read-only server.
+create or replace sql security invoker view fencing_read_only_unchecked as
+  select r.definer as owner from information_schema.routines r
+  where r.routine_schema = database() and r.routine_name = 'fencing_try_advance' and r.routine_comment = ''
+    and exists (select 1 from information_schema.user_privileges u
+      where u.privilege_type in ('SUPER', 'CONNECTION_ADMIN') and hex(replace(u.grantee, '''', '')) = hex(r.definer))
+    and not exists (select 1 from information_schema.triggers t
+      where t.event_object_schema = database() and t.trigger_name = 'fencepost_read_only') //
+
+-- Plans the trigger that keeps fences off a read-only server, if this database needs it. MySQL keeps the procedures of
+-- earlier versions, which do not call fencing_require_writable. The server itself stops them, unless their owner is
+-- privileged. Every raise begins with an insert.
 create /*!999999 " */ procedure if not exists
-fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
+fencing_plan_read_only(out o_plan longtext character set utf8mb4)
 comment 'planner'
 begin
+  set o_plan = '[]';
+  /*!80029
+  -- The trigger belongs to the account that runs the plan, which must be the owner.
+  if exists (select 1 from fencing_read_only_unchecked) and hex(trim(trailing substring_index(user(), '@', -1) from user()))
+    = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) then
+    set o_plan = json_array('set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1',
+      concat('create trigger if not exists fencepost_read_only before insert on fencing_fence for each row',
+        ' call fencing_require_writable()'),
+      'set session lock_wait_timeout = @fencing_ddl_wait');
+  end if;
+  */
+end /*!999999 " */ //
+
+-- Plans the current triggers for the protection that a table has. The plan is empty if that protection is unclear or
+-- names a missing column, which `fence doctor` reports.
+--
+-- It also plans the trigger above. fencing_upgrade_sql cannot, because replacing it would revoke its grants.
+-- `migrate` takes the comment as proof that the files of this version were applied to their end.
+drop procedure if exists fencing_plan_upgrade //
+create /*!999999 " */ procedure if not exists
+fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
+comment 'since version 7'
+begin
   declare v_count integer;
-  declare v_definition, v_old, v_exempt, v_unchecked, v_column longtext character set utf8mb4;
+  declare v_definition, v_old, v_exempt, v_unchecked, v_column, v_read_only longtext character set utf8mb4;
   declare exit handler for sqlstate '22023' begin end;
   set o_plan = '[]';
   call fencing_read_triggers(p_table, v_count, v_definition);
@@ -763,13 +808,13 @@ begin
     call fencing_plan_table(p_table, v_old, json_unquote(json_extract(v_definition, '$.new')),
       json_contains(v_definition, '1', '$.insert'), v_exempt, json_contains(v_definition, '1', '$.delete'), o_plan);
     call fencing_plan_locks(p_table, o_plan);
+    call fencing_plan_read_only(v_read_only);
+    set o_plan = json_merge_preserve(o_plan, v_read_only);
   end if;
 end /*!999999 " */ //
 
 -- Returns the statements that bring the triggers of all protected tables up to date. It returns none if the binary log
 -- forbids the owner to create triggers, so that a migration that names no table still passes.
---
--- `migrate` skips the files if all their objects exist, so the last one must be new in this version.
 create /*!999999 " */ procedure if not exists
 fencing_upgrade_sql()
 comment 'planner'

@@ -1,4 +1,4 @@
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 9.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 10.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. If a newer version is installed, it
 -- changes nothing, and fails unless that version is compatible. To make tables reject unfenced writes, also apply
@@ -28,7 +28,7 @@ perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 create schema if not exists fencing;
 if pg_catalog.to_regprocedure('fencing.compatible_from(integer)') is not null
   and pg_catalog.to_regclass('fencing.settings') is not null then
-  if exists (select from fencing.settings s where s.version > 9 and fencing.compatible_from(s.version) <= 9) then
+  if exists (select from fencing.settings s where s.version > 10 and fencing.compatible_from(s.version) <= 10) then
     return;
   end if;
 end if;
@@ -58,11 +58,11 @@ create table if not exists fencing.settings (
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 );
-if exists (select from fencing.settings s where s.version > 9) then
+if exists (select from fencing.settings s where s.version > 10) then
   raise exception 'this database has a newer version of fencing than this file: apply the newer file';
 end if;
-insert into fencing.settings (version) select 9 where not exists (select from fencing.settings);
-update fencing.settings set version = 9 where version < 9;
+insert into fencing.settings (version) select 10 where not exists (select from fencing.settings);
+update fencing.settings set version = 10 where version < 10;
 -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
 if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
   perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
@@ -71,7 +71,7 @@ end if;
 -- Returns the oldest version whose `migrate` may leave a schema of `version` as it is, or null if that is unknown. Each
 -- version replaces this function. A new column of the settings would make the upgrade wait for every holder.
 create or replace function fencing.compatible_from(version integer) returns integer language sql stable as $$
-  select case when version in (8, 9) then 8 end
+  select case when version in (8, 9, 10) then 8 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
@@ -259,6 +259,20 @@ begin
 end
 $$;
 
+-- Whether the committed fence already rules out a raise to this lease. Such a lease must not wait for the fence's lock:
+-- it would hold up the valid holder's next transactions, and end those that are past their deadline.
+create or replace function fencing.rejects_raise(domain text, token bigint, issuer text) returns boolean
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  old fencing.fence;
+begin
+  select * into old from fencing.fence f where f.domain = rejects_raise.domain;
+  if not found then old := fencing.floor_of(domain); end if;
+  return (fencing.full_issuer(old.issuer) <> fencing.full_issuer(issuer) or token < old.token
+    or token - old.token > (select s.max_jump from fencing.settings s)) is true;
+end
+$$;
+
 -- Makes this transaction's commit wait until all earlier commits are durable. A commit waits only if its transaction
 -- has written to the log. A sequence does that without a lock, a dead row or a message to logical decoders.
 create or replace function fencing.flush() returns boolean
@@ -308,6 +322,7 @@ declare
   cap bigint;
   ended boolean;
   absent boolean;
+  rejected boolean;
   noted text;
 begin
   if try_advance.domain is null or try_advance.token is null or try_advance.token < 1
@@ -318,21 +333,26 @@ begin
   -- This unlocked read only chooses the lock mode, and rejects stale tokens without waiting.
   select * into old from fencing.fence f where f.domain = try_advance.domain;
   if (old.token is null or old.token < try_advance.token) and not pg_try_advisory_xact_lock(1718969203, key) then
-    begin
-      perform fencing.evict(try_advance.domain);
-      perform pg_advisory_xact_lock(1718969203, key);
+    rejected := fencing.rejects_raise(try_advance.domain, try_advance.token, try_advance.issuer);
+    if rejected then
       select * into old from fencing.fence f where f.domain = try_advance.domain;
-      -- Another transaction has made the raise. Only an error frees the exclusive lock, which would stop its peers.
-      if old.token >= try_advance.token then raise sqlstate 'FT100'; end if;
-      if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-        noted := set_config('fencing.old_snapshot', 'on', true);
-      end if;
-    exception when sqlstate 'FT100' then null;
-    end;
+    else
+      begin
+        perform fencing.evict(try_advance.domain);
+        perform pg_advisory_xact_lock(1718969203, key);
+        select * into old from fencing.fence f where f.domain = try_advance.domain;
+        -- Another transaction has made the raise. Only an error frees the exclusive lock, which would stop its peers.
+        if old.token >= try_advance.token then raise sqlstate 'FT100'; end if;
+        if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+          noted := set_config('fencing.old_snapshot', 'on', true);
+        end if;
+      exception when sqlstate 'FT100' then null;
+      end;
+    end if;
   end if;
   ended := old.token = try_advance.token
     and fencing.tenure_id(old.domain, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure');
-  if ended is not true and (old.token is null or old.token <= try_advance.token) then
+  if ended is not true and rejected is not true and (old.token is null or old.token <= try_advance.token) then
     if old.token = try_advance.token and (old.incarnation is not null or try_advance.incarnation is null)
       and (old.issuer is not null or try_advance.issuer is null) then
       perform pg_advisory_xact_lock_shared(1718969203, key);
@@ -376,13 +396,19 @@ begin
   else
     if old.token < try_advance.token then
       select s.max_jump into cap from fencing.settings s;
-      if cap is null then raise exception 'fencing.settings is empty: apply fencing.sql again'; end if;
+      if cap is null then
+        raise exception 'fencing.settings is empty, as after loading a dump without data: run fencepost fence migrate, '
+          'or apply fencing.sql again';
+      end if;
     end if;
     if try_advance.token - old.token > cap then
       status := 'jump';
       message := format('token %s of %s is %s above its fence, more than max_jump in fencing.settings allows. If this '
         'really is the most recently granted token, call fencing.reset with it.',
         try_advance.token, try_advance.domain, try_advance.token - old.token);
+    elsif rejected then
+      -- An operator has changed the fence between the two reads, and this transaction lacks its lock.
+      raise serialization_failure using message = format('the fence of %s was changed concurrently', try_advance.domain);
     else
       status := 'applied';
       fence := try_advance.token;
@@ -795,7 +821,10 @@ begin
     -- try_advance evicts with the rights of its owner, which the role of a stale holder need not have granted.
     if coalesce(fencing.highest(lease.domain), 0) < lease.token then
       begin
-        perform fencing.evict(lease.domain);
+        if not pg_try_advisory_xact_lock(1718969203, hashtext(lease.domain))
+          and not fencing.rejects_raise(lease.domain, lease.token, lease.issuer) then
+          perform fencing.evict(lease.domain);
+        end if;
         if fencing.highest(lease.domain) >= lease.token then raise sqlstate 'FT100'; end if;
       exception when sqlstate 'FT100' then null;
       end;
@@ -949,7 +978,7 @@ begin
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
         'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures',
-        'outbox_stalls', 'outbox_note')
+        'outbox_stalls', 'outbox_note', 'rejects_raise')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -1000,6 +1029,12 @@ begin
     grant execute on function fencing.triggers, fencing.row_check, fencing.trigger_changes, fencing.register,
       fencing.retired, fencing.drop_retired, fencing.protected_roots to public;
     grant select, delete on fencing.own_protection to public;
+    -- The first call of an upgrade comes before protect.sql has added these.
+    if to_regproc('fencing.upgrade_sql') is not null then
+      grant execute on function fencing.trigger_args, fencing.has_random_value, fencing.has_old_triggers,
+        fencing.awaits_only_upgrade, fencing.holds_table_lock, fencing.upgrade_table, fencing.upgrade_sql,
+        fencing.upgrade_tables to public;
+    end if;
     -- Every role can read the same settings in pg_trigger.
     grant select on fencing.protection to public;
   end if;
@@ -1013,7 +1048,7 @@ perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_acc
 -- A role that was granted an older version may use `fenced` too.
 perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
 perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
-  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims');
+  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims', 'rejects_raise');
 perform fencing.set_public_rights();
 
 end

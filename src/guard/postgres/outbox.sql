@@ -25,11 +25,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 9 then
-  if fencing.compatible_from(installed) <= 9 then return; end if;
+if installed > 10 then
+  if fencing.compatible_from(installed) <= 10 then return; end if;
 end if;
-if installed is distinct from 9 then
-  raise exception 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 10 then
+  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- Delivered messages are deleted. The states of the others:

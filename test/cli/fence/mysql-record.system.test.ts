@@ -163,14 +163,26 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       expect([triggers(), await findings()]).toEqual([before, []]);
     });
 
+    it('are printed with the settings that a migration replaces', async () => {
+      const replaced = async (flags: string) =>
+        /^replaced +(.*)$/m.exec((await fence(`migrate --at ${at()} ${flags}`)).out)?.[1];
+      const narrow = '--protect stock=a --only-columns stock=qty --only-operations stock=update,delete';
+      expect([await replaced(narrow), await replaced(narrow), await replaced('--protect stock=a')]).toEqual([
+        undefined,
+        undefined,
+        'stock, by the domain a; only the operations update, delete; only the columns qty',
+      ]);
+    });
+
     it('keep the planner and the triggers of a newer schema that serves this version', async () => {
       await migrate();
-      server.apply(`update fencing_settings set version = 6, schema_version = 7; drop procedure fencing_write_trigger;
-        create procedure fencing_write_trigger(a text, b text, c text, d text, e text, f int, out body text) set body = 'do 7'`);
+      server.apply(`update fencing_settings set version = 7, schema_version = 8; drop procedure fencing_plan_table;
+        create procedure fencing_plan_table(a text, b text, c text, d int, e text, f int, out plan text) set plan =
+          json_array('create trigger if not exists newer before insert on stock for each row do 8')`);
       server.apply(MIGRATION);
       await migrate('--protect stock=a');
-      expect(triggers('action_statement')).toBe('do 7\n'.repeat(6));
-      expect(server.apply('select version, schema_version from fencing_settings')).toBe('6\t7\n');
+      expect(triggers('action_statement')).toBe('do 8\n');
+      expect(server.apply('select version, schema_version from fencing_settings')).toBe('7\t8\n');
       expect(await findings()).toEqual(['note version-ahead fencing_settings']);
     });
   });

@@ -72,7 +72,7 @@ describeEach(POSTGRES)('on $name', (kind) => {
       const first = await fence(`migrate --at ${bare}`);
       expect(first.code).toBe(0);
       expect(first.out).toMatch(
-        /^resource {8}PostgreSQL 1\d\.\d+, postgres:\/\/127\.0\.0\.1:\d+\/bare\nversion before {2}none\nversion now {5}\d$/,
+        /^resource {8}PostgreSQL 1\d\.\d+, postgres:\/\/127\.0\.0\.1:\d+\/bare\nversion before {2}none\nversion now {5}\d+$/,
       );
       const pool = db.server.pool({ database: 'bare' });
       await pool.query("select fencing.advance('orders/eu', 5)");

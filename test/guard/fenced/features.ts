@@ -42,8 +42,31 @@ export async function migration(adapter: Adapter, database: Database, connect: (
   for (const sql of ['update counters set id = 2', 'insert into notes values (2)']) await database.one(sql, 'fresh');
   for (const sql of ['update counters set n = 2', 'delete from notes'])
     await expect(database.one(sql, 'fresh')).rejects.toThrow(/protected/);
-  if (database.dialect === 'mysql')
-    await laterMysqlMigration(adapter, database, { ...fields, protect: {}, protectColumn: {} });
+  const later = database.dialect === 'mysql' ? laterMysqlMigration : laterPostgresMigration;
+  await later(adapter, database, { ...fields, protect: {}, protectColumn: {} });
+}
+
+/** A migration that names no table still updates the protected ones, each in a transaction of its own. */
+async function laterPostgresMigration(adapter: Adapter, database: Database, fields: object): Promise<void> {
+  for (const table of ['first', 'second']) {
+    await database.one(`create table ${table} (domain text)`, 'fresh');
+    await database.one(
+      `create trigger fencing_rows after insert on ${table} for each row
+        execute function fencing.check_row('enforce', 'column', 'domain')`,
+      'fresh',
+    );
+  }
+  // A row's xmin would name a subtransaction.
+  for (const sql of [
+    'create table upgrades (at xid8)',
+    `create function note_upgrade() returns event_trigger language plpgsql security definer as
+      'begin insert into public.upgrades values (pg_current_xact_id()); end'`,
+    "create event trigger upgrades on ddl_command_end when tag in ('create trigger') execute function note_upgrade()",
+  ])
+    await database.one(sql, 'fresh');
+  succeeded(await adapter.send('migrate', fields).result());
+  const transactions = `select count(distinct at) from upgrades`;
+  expect(Number(await database.one(transactions, 'fresh'))).toBe(2);
 }
 
 /** A migration that names no table still updates the protected ones, and accepts a newer schema that serves it. */

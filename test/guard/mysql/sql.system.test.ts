@@ -1,5 +1,5 @@
 /** Tests the procedures and protected tables through plain SQL, as a client in any language uses them. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { D, lease } from '../lease.js';
@@ -46,6 +46,18 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     };
     const highest = (domain: string = D) => db.one('select token from fencing_fences where domain = ?', [domain]);
     const qty = () => db.one('select qty from stock where id = 1');
+
+    it('stores no fence on a read-only server, although its owner could', async () => {
+      await pool.query('set global read_only = on');
+      onTestFinished(async () => {
+        await pool.query('set global read_only = off');
+      });
+      const leases = JSON.stringify([{ domain: D, token: '5' }]);
+      await expect(advanced(5)).rejects.toMatchObject({ errno: 1290 });
+      for (const call of ["fencing_enter(9000, 'read committed', ?)", 'fencing_start(9000, ?, null, false)'])
+        await expect(connection.query(`call ${call}`, [leases]), call).rejects.toMatchObject({ errno: 1290 });
+      expect(await db.one('select count(*) from fencing_fence')).toBe(0);
+    });
 
     it('can be applied repeatedly, but not over a newer version', async () => {
       await advanced(5);

@@ -70,6 +70,20 @@ describeEach(POSTGRES)('$name', (kind) => {
       await refused(client.query(UPDATE), code);
     });
 
+    it.each([
+      ['issuer', 6, 'staging'],
+      ['jump', 9e15, 'prod'],
+    ])("leaves a writer's transaction alone when it rejects a lease for its %s", async (status, token, issuer) => {
+      const writer = await connect(`${D},5,prod,a`);
+      // A successor would end the transaction after this deadline.
+      await writer.query(`begin; ${UPDATE}; select pg_sleep(1.1)`);
+      const leases = JSON.stringify([{ domain: D, token, issuer }]);
+      const { rows } = await (await connect()).query('select fencing.start(60000, $1)::json as report', [leases]);
+      expect([rows, await db.tryAdvance(token, issuer)]).toMatchObject([[{ report: { status } }], { status }]);
+      await writer.query('commit');
+      expect(await db.one('select qty from stock where id = 1')).toBe(11);
+    });
+
     it("lets a successor end a paused writer's transaction", async () => {
       const paused = await connect(`${D},5,prod,a`);
       await paused.query(`begin; ${UPDATE}`);

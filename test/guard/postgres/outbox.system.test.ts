@@ -129,7 +129,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(await waiting()).toBe(1);
       await db.pool.query('update fencing.settings set version = 1');
       await expect(db.pool.query(OUTBOX)).rejects.toThrow(/apply fencing.sql of the same package first/);
-      await db.pool.query('update fencing.settings set version = 9');
+      await db.pool.query('update fencing.settings set version = $1', [postgres.migration().version]);
     });
 
     describe('the producer', () => {

@@ -129,7 +129,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         await refused(client.query(`select fencing.try_advance('${D}', 4); update parts set qty = 1`), 'FT001');
       });
 
-      it('counts many writes of a transaction in few updates', async () => {
+      it('counts only the first writes of a transaction', async () => {
         await protect('', 'observe');
         const client = await open(`begin; set constraints all immediate;
           do $$ begin for n in 1..200 loop update parts set qty = n where id = 1; end loop; end $$`);
@@ -138,8 +138,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         );
         expect(rows).toEqual([{ few: true }]);
         await client.query('commit');
-        expect(await db.one('select count from fencing.observed')).toBe('200');
-        expect(await db.one('select count(*) from fencing.tally')).toBe('0');
+        expect(await db.one('select count from fencing.observed')).toBe('15');
       });
 
       it('changes its mode beside a reader, and migrates again beside a writer', async () => {
@@ -224,9 +223,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
       const observed = async () => (await run('select domain, count from fencing.observed')).rows as unknown;
       await run("insert into stock select n, 'order/0' from generate_series(1, 40) n");
-      expect(await observed()).toEqual([{ domain: 'order/0', count: '40' }]);
+      expect(await observed()).toEqual([{ domain: 'order/0', count: '15' }]);
       for (const order of [1, 2, 2]) await open(`insert into stock values (0, 'order/${order}')`);
-      expect(await observed()).toEqual([{ domain: '', count: '43' }]);
+      expect(await observed()).toEqual([{ domain: '', count: '18' }]);
       expect(await db.one('select count(*) from fencing.observation')).toBe('1');
     });
 
@@ -239,9 +238,22 @@ describeEach(POSTGRES)('$name', (kind) => {
         `${insert}; savepoint s; delete from stock; rollback to s; delete from stock; ${insert}; commit`,
       );
       expect(await db.one('select json_object_agg(operation, count) from fencing.observed')).toEqual({
-        INSERT: 60,
-        DELETE: 22,
+        INSERT: 30,
+        // The first deleted row, and the first one of a second domain.
+        DELETE: 2,
       });
+    });
+
+    it('observes a second domain and a second table late in a transaction', async () => {
+      await run(`create table parts (like stock); select fencing.protect('parts', domain => 'a', mode => 'observe'),
+        fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
+      await run(`insert into stock select n, case when n = 90 then 'b' else 'a' end from generate_series(1, 99) n;
+        insert into parts values (1)`);
+      const { rows } = await run('select relation, domain from fencing.observed order by 1');
+      expect(rows).toEqual([
+        { relation: 'public.parts', domain: 'a' },
+        { relation: 'public.stock', domain: '' },
+      ]);
     });
 
     it("lets only a table's owner delete its record", async () => {
@@ -264,7 +276,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       await update(500);
       await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
       await update(50);
-      expect(await db.one("select count(*) || ' ' || sum(count) from fencing.observed")).toBe('1 450');
+      expect(await db.one("select count(*) || ' ' || sum(count) from fencing.observed")).toBe('1 15');
     });
 
     it('lets writers pass while a migration waits for a busy table, and changes nothing if it gives up', async () => {

@@ -24,9 +24,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       await db.advance(7);
       await Promise.all([db.pool.query(MIGRATION), db.pool.query(MIGRATION)]);
       expect(await db.one('select fencing.highest($1)', [D])).toBe('7');
-      await db.pool.query('update fencing.settings set version = 10');
+      await db.pool.query('update fencing.settings set version = version + 1');
       await expect(db.pool.query(MIGRATION)).rejects.toThrow(/newer version/);
-      await db.pool.query('update fencing.settings set version = 9');
+      await db.pool.query('update fencing.settings set version = version - 1');
     });
 
     it('upgrades a version 1 database and keeps its fences, notes and protected tables', async () => {
@@ -47,7 +47,8 @@ describeEach(POSTGRES)('$name', (kind) => {
       await old.query("begin; select fencing.advance('orders/eu', 7); update stock set qty = 1; commit");
       const facts = `select version, note, qty, to_regproc('fencing.note_claim') as helper
         from fencing.settings, fencing.history, stock`;
-      expect((await old.query(facts)).rows).toEqual([{ version: 9, note: 'wrong client', qty: 1, helper: null }]);
+      const { version } = postgres.migration();
+      expect((await old.query(facts)).rows).toEqual([{ version, note: 'wrong client', qty: 1, helper: null }]);
     });
 
     it('keeps the grants of version 5, and upgrades a table beside its reader and holder', async () => {

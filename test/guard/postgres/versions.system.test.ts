@@ -2,10 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
-import { addressOf, doctor } from '../../cli/fence/support.js';
+import { addressOf, doctor, fence } from '../../cli/fence/support.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
 import { findCommit } from '../../suites/compat/history.js';
+import { until } from '../../support/until.js';
 import { refused } from './database.js';
 import { describeEach } from '../../support/matrix.js';
 
@@ -88,6 +89,45 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect((await doctor(address)).notes).toContain('trigger-outdated public.stock');
       await pool.query(MIGRATION);
       expect((await doctor(address)).notes).not.toContain('trigger-outdated public.stock');
+    });
+
+    it('frees each table before it waits for the next, and names the one that stays busy', async () => {
+      const { pool, address } = await create(VERSION_7);
+      await pool.query(`create table parts (like stock); select fencing.protect('parts', null, 'domain', 'enforce')`);
+      await begin(pool, "select fencing.advance('new', 5); insert into parts values ('new')");
+      let isDone = false;
+      const migration = fence(
+        `migrate --protect-column stock=domain --protect-column parts=domain --at ${address}`,
+      ).finally(() => (isDone = true));
+      const lockedBesideWait = `select held.relation::regclass::text from pg_locks held join pg_locks wanted using (pid)
+        where not wanted.granted and held.mode = 'ShareRowExclusiveLock' and held.relation <> wanted.relation`;
+      await until('the migration', async () => {
+        expect(await column(pool, lockedBesideWait)).toEqual([]);
+        return isDone;
+      });
+      const { code, out } = await migration;
+      expect([code, out.match(/^not updated.*/gm)]).toEqual([
+        0,
+        [expect.stringContaining('public.parts: open transactions use it')],
+      ]);
+      expect(await column(pool, TRIGGERS)).toEqual(['fencing_rows', 'fencing_truncate']);
+    });
+
+    it('prints the settings that it replaces', async () => {
+      const { address } = await create(`${MIGRATION}; create table stock (domain text, qty int);
+        select fencing.protect('stock', 'a', null, 'observe', '{qty}')`);
+      const replaced = async () =>
+        /^replaced +(.*)$/m.exec((await fence(`migrate --protect stock=a --at ${address}`)).out)?.[1];
+      expect([await replaced(), await replaced()]).toEqual([
+        'stock, by the domain a; only the columns qty; in observe mode',
+        undefined,
+      ]);
+    });
+
+    it('protects a new parent under the name of an old one, which can then become its partition', async () => {
+      const parent = `create table stock (id int) partition by range (id); select fencing.protect('stock', 'a', null, 'enforce')`;
+      const { pool } = await create(`${MIGRATION}; ${parent}; alter table stock rename to old; ${parent}`);
+      await pool.query('alter table stock attach partition old default');
     });
 
     it('locks the fences only after it has waited for the last table', async () => {

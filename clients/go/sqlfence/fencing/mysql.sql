@@ -50,7 +50,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 6) then
+  if exists (select 1 from fencing_settings s where s.version > 7) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -72,9 +72,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 6 and s.id is not null) then
-    insert into fencing_settings (version, schema_version, id) values (5, 6, v_id) on duplicate key update
-      version = greatest(version, 5), schema_version = greatest(schema_version, 6), id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 7 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 7, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 7), id = coalesce(id, v_id);
   end if;
 end
 //
@@ -96,23 +96,37 @@ begin
 end /*!999999 " */
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_require_writable()
+begin
+  -- MariaDB 12 has names for the values of this setting. On MySQL a trigger may call this procedure, also for a
+  -- replicated statement. Only such a statement has the version of its origin.
+  if concat(@@global.read_only) not in ('0', 'OFF') /*!80029 and @@session.original_server_version = 999999 */ then
+    signal sqlstate 'HY000' set mysql_errno = 1290,
+      message_text = 'the server is running with the --read-only option, so it stores no fence: connect to the primary';
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_try_advance(
   p_domain varchar(255) character set utf8mb4, p_token bigint, p_issuer varchar(512) character set utf8mb4,
   p_incarnation varchar(512) character set utf8mb4,
   out o_status varchar(16), out o_token bigint, out o_issuer varbinary(512), out o_incarnation varbinary(512)
 )
+comment 'since version 7'
 begin
   declare v_cap bigint;
   declare v_same boolean;
   if p_domain is null or p_domain = '' or p_token is null or p_token < 1 then
     signal sqlstate '22023' set message_text = 'not a lease: domain must have 1 to 255 bytes, token must be 1 to 2^63 - 1';
   end if;
+  call fencing_require_writable();
   insert into fencing_fence (domain, token) values (p_domain, 0) on duplicate key update writes = writes + 1;
   select f.token, f.issuer, f.incarnation into o_token, o_issuer, o_incarnation
     from fencing_fence f where f.domain = p_domain for update;
   select s.max_jump into v_cap from fencing_settings s lock in share mode;
   if v_cap is null then
-    signal sqlstate '45000' set message_text = 'fencing_settings is empty: apply fencing.sql again';
+    signal sqlstate '45000' set message_text =
+      'fencing_settings is empty, as after loading a dump without data: run fencepost fence migrate, or apply fencing.sql again';
   end if;
 
   call fencing_same_issuer(o_issuer, p_issuer, v_same);
@@ -385,6 +399,7 @@ create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_enter(
   p_ms integer, p_isolation varchar(20), p_leases longtext character set utf8mb4
 )
+comment 'since version 7'
 begin
   declare v_token bigint default cast(json_unquote(json_extract(p_leases, '$[0].token')) as signed);
   declare v_fence bigint;
@@ -444,6 +459,7 @@ begin
           from fencing_fence f where f.domain = v_domain;
         call fencing_same_issuer(v_fence_issuer, v_issuer, v_same);
         if v_fence is null then
+          call fencing_require_writable();
           insert ignore into fencing_fence (domain, token) values (v_domain, 0);
           commit and no chain no release;
           set transaction isolation level read committed;
@@ -913,10 +929,10 @@ begin
   begin
     -- The table or its column does not exist if fencing.sql has not been applied.
     declare exit handler for sqlstate '42S02', sqlstate '42S22' begin end;
-    select count(*) into v_served from fencing_settings s where s.version between 5 and 6 and s.schema_version >= 6;
+    select count(*) into v_served from fencing_settings s where s.version between 5 and 7 and s.schema_version >= 7;
   end;
   if not v_served then
-    signal sqlstate '45000' set message_text = 'this file needs version 6 of fencing: apply fencing.sql of the same package first';
+    signal sqlstate '45000' set message_text = 'this file needs version 7 of fencing: apply fencing.sql of the same package first';
   end if;
   -- This file replaces no procedure with the comment `planner`, because it may be of a newer version. Those of this
   -- version must still follow the others to a new owner.
@@ -924,7 +940,7 @@ begin
   for planner in (
     select r.routine_name as name from information_schema.routines r, fencing_settings s
     where r.routine_schema = database() and left(r.routine_name, 8) = 'fencing_' and r.routine_comment = 'planner'
-      and hex(r.definer) <> hex(current_user()) and s.schema_version = 6
+      and hex(r.definer) <> hex(current_user()) and s.schema_version = 7
   ) do
     execute immediate concat('drop procedure `', replace(planner.name, '`', '``'), '`');
   end for;
@@ -1120,7 +1136,8 @@ create or replace sql security invoker view fencing_programs as
   from information_schema.routines r where r.routine_schema = database() and left(r.routine_name, 8) <> 'fencing_'
   union all select false, lower(convert(t.action_statement using utf8mb4)) collate utf8mb4_bin
   from information_schema.triggers t
-  where t.trigger_schema = database() and left(t.trigger_name, 8) <> 'fencing_' and t.trigger_name <> 'fencepost_floors'
+  where t.trigger_schema = database() and left(t.trigger_name, 8) <> 'fencing_'
+    and t.trigger_name not in ('fencepost_floors', 'fencepost_read_only')
 //
 create or replace sql security invoker view fencing_nested_programs as
   select p.body from fencing_programs p where not p.is_procedure
@@ -1198,13 +1215,15 @@ begin
   commit and no chain no release;
 end /*!999999 " */
 //
+drop procedure if exists fencing_write_trigger
+//
 create /*!999999 " */ procedure if not exists
 fencing_write_trigger(
   p_event varchar(13), p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4,
   p_new text character set utf8mb4, p_exempt mediumtext character set utf8mb4, p_handled boolean,
   out o_body longtext character set utf8mb4
 )
-comment 'planner'
+comment 'since version 7'
 begin
   declare v_by_column boolean default hex(p_old) <> hex(p_new);
   declare v_is_after boolean default p_event like 'after%';
@@ -1220,6 +1239,8 @@ begin
   -- The keyword IGNORE follows INSERT, a priority, a comment or a line break. Elsewhere the word is the application's data.
   declare v_may_skip text character set utf8mb4 default concat('p.info like ''%load%infile%'' or p.info like ''%ignore%''',
     ' and p.info regexp ''(insert|priority|delayed|[*]/|[*]m*![0-9]*|[^ -~]) *ignore[^a-z]''');
+  declare v_defer text character set utf8mb4 default 'set @fencing_deferred = concat(now(6), sysdate(1))';
+  declare v_on_rejection text character set utf8mb4;
 
   if p_event = 'before insert' then
     if v_by_column then
@@ -1232,9 +1253,15 @@ begin
     -- A statement that may skip the insert is left to the AFTER trigger. Only a condition in the trigger itself sees
     -- the statement's text, because CALL and SET replace it.
     set v_condition = concat(v_condition, ' and (cast(@fencing_deferred as binary) = concat(now(6), sysdate(1))) is not true');
-    set v_action = concat('begin declare exit handler for sqlstate ''FT001'', sqlstate ''FT002''',
-      ' if exists (select 1 from information_schema.processlist p where p.id = connection_id() and (', v_may_skip, '))',
-      ' then set @fencing_deferred = concat(now(6), sysdate(1))\0 else resignal\0 end if\0 ', v_action, '\0 end');
+    set v_on_rejection = concat('if exists (select 1 from information_schema.processlist p where p.id = connection_id() and (',
+      v_may_skip, ')) then ', v_defer, '\0 else resignal\0 end if');
+    -- MySQL cannot list the sessions while any visible statement contains an emoji or binary data. This one may then
+    -- be of either kind.
+    /*!80029
+    set v_on_rejection = concat('begin declare exit handler for 1300, 1366, 3854 ', v_defer, '\0 ', v_on_rejection, '\0 end');
+    */
+    set v_action = concat('begin declare exit handler for sqlstate ''FT001'', sqlstate ''FT002'' ', v_on_rejection, '\0 ',
+      v_action, '\0 end');
   elseif p_event = 'after update' then
     -- If all updates are covered, the BEFORE trigger has checked the old domain.
     set v_condition = case
@@ -1561,12 +1588,39 @@ call fencing_install()
 //
 drop procedure fencing_install
 //
+create or replace sql security invoker view fencing_read_only_unchecked as
+  select r.definer as owner from information_schema.routines r
+  where r.routine_schema = database() and r.routine_name = 'fencing_try_advance' and r.routine_comment = ''
+    and exists (select 1 from information_schema.user_privileges u
+      where u.privilege_type in ('SUPER', 'CONNECTION_ADMIN') and hex(replace(u.grantee, '''', '')) = hex(r.definer))
+    and not exists (select 1 from information_schema.triggers t
+      where t.event_object_schema = database() and t.trigger_name = 'fencepost_read_only')
+//
 create /*!999999 " */ procedure if not exists
-fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
+fencing_plan_read_only(out o_plan longtext character set utf8mb4)
 comment 'planner'
 begin
+  set o_plan = '[]';
+  /*!80029
+  -- The trigger belongs to the account that runs the plan, which must be the owner.
+  if exists (select 1 from fencing_read_only_unchecked) and hex(trim(trailing substring_index(user(), '@', -1) from user()))
+    = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) then
+    set o_plan = json_array('set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1',
+      concat('create trigger if not exists fencepost_read_only before insert on fencing_fence for each row',
+        ' call fencing_require_writable()'),
+      'set session lock_wait_timeout = @fencing_ddl_wait');
+  end if;
+  */
+end /*!999999 " */
+//
+drop procedure if exists fencing_plan_upgrade
+//
+create /*!999999 " */ procedure if not exists
+fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
+comment 'since version 7'
+begin
   declare v_count integer;
-  declare v_definition, v_old, v_exempt, v_unchecked, v_column longtext character set utf8mb4;
+  declare v_definition, v_old, v_exempt, v_unchecked, v_column, v_read_only longtext character set utf8mb4;
   declare exit handler for sqlstate '22023' begin end;
   set o_plan = '[]';
   call fencing_read_triggers(p_table, v_count, v_definition);
@@ -1581,6 +1635,8 @@ begin
     call fencing_plan_table(p_table, v_old, json_unquote(json_extract(v_definition, '$.new')),
       json_contains(v_definition, '1', '$.insert'), v_exempt, json_contains(v_definition, '1', '$.delete'), o_plan);
     call fencing_plan_locks(p_table, o_plan);
+    call fencing_plan_read_only(v_read_only);
+    set o_plan = json_merge_preserve(o_plan, v_read_only);
   end if;
 end /*!999999 " */
 //

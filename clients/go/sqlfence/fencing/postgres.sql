@@ -1,5 +1,5 @@
 -- Generated from src/guard by `npm run generate`. Do not edit.
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 9.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 10.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones. If a newer version is installed, it
 -- changes nothing, and fails unless that version is compatible. To make tables reject unfenced writes, also apply
@@ -29,7 +29,7 @@ perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 create schema if not exists fencing;
 if pg_catalog.to_regprocedure('fencing.compatible_from(integer)') is not null
   and pg_catalog.to_regclass('fencing.settings') is not null then
-  if exists (select from fencing.settings s where s.version > 9 and fencing.compatible_from(s.version) <= 9) then
+  if exists (select from fencing.settings s where s.version > 10 and fencing.compatible_from(s.version) <= 10) then
     return;
   end if;
 end if;
@@ -59,11 +59,11 @@ create table if not exists fencing.settings (
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 );
-if exists (select from fencing.settings s where s.version > 9) then
+if exists (select from fencing.settings s where s.version > 10) then
   raise exception 'this database has a newer version of fencing than this file: apply the newer file';
 end if;
-insert into fencing.settings (version) select 9 where not exists (select from fencing.settings);
-update fencing.settings set version = 9 where version < 9;
+insert into fencing.settings (version) select 10 where not exists (select from fencing.settings);
+update fencing.settings set version = 10 where version < 10;
 -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
 if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
   perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
@@ -72,7 +72,7 @@ end if;
 -- Returns the oldest version whose `migrate` may leave a schema of `version` as it is, or null if that is unknown. Each
 -- version replaces this function. A new column of the settings would make the upgrade wait for every holder.
 create or replace function fencing.compatible_from(version integer) returns integer language sql stable as $$
-  select case when version in (8, 9) then 8 end
+  select case when version in (8, 9, 10) then 8 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
@@ -260,6 +260,20 @@ begin
 end
 $$;
 
+-- Whether the committed fence already rules out a raise to this lease. Such a lease must not wait for the fence's lock:
+-- it would hold up the valid holder's next transactions, and end those that are past their deadline.
+create or replace function fencing.rejects_raise(domain text, token bigint, issuer text) returns boolean
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+declare
+  old fencing.fence;
+begin
+  select * into old from fencing.fence f where f.domain = rejects_raise.domain;
+  if not found then old := fencing.floor_of(domain); end if;
+  return (fencing.full_issuer(old.issuer) <> fencing.full_issuer(issuer) or token < old.token
+    or token - old.token > (select s.max_jump from fencing.settings s)) is true;
+end
+$$;
+
 -- Makes this transaction's commit wait until all earlier commits are durable. A commit waits only if its transaction
 -- has written to the log. A sequence does that without a lock, a dead row or a message to logical decoders.
 create or replace function fencing.flush() returns boolean
@@ -309,6 +323,7 @@ declare
   cap bigint;
   ended boolean;
   absent boolean;
+  rejected boolean;
   noted text;
 begin
   if try_advance.domain is null or try_advance.token is null or try_advance.token < 1
@@ -319,21 +334,26 @@ begin
   -- This unlocked read only chooses the lock mode, and rejects stale tokens without waiting.
   select * into old from fencing.fence f where f.domain = try_advance.domain;
   if (old.token is null or old.token < try_advance.token) and not pg_try_advisory_xact_lock(1718969203, key) then
-    begin
-      perform fencing.evict(try_advance.domain);
-      perform pg_advisory_xact_lock(1718969203, key);
+    rejected := fencing.rejects_raise(try_advance.domain, try_advance.token, try_advance.issuer);
+    if rejected then
       select * into old from fencing.fence f where f.domain = try_advance.domain;
-      -- Another transaction has made the raise. Only an error frees the exclusive lock, which would stop its peers.
-      if old.token >= try_advance.token then raise sqlstate 'FT100'; end if;
-      if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
-        noted := set_config('fencing.old_snapshot', 'on', true);
-      end if;
-    exception when sqlstate 'FT100' then null;
-    end;
+    else
+      begin
+        perform fencing.evict(try_advance.domain);
+        perform pg_advisory_xact_lock(1718969203, key);
+        select * into old from fencing.fence f where f.domain = try_advance.domain;
+        -- Another transaction has made the raise. Only an error frees the exclusive lock, which would stop its peers.
+        if old.token >= try_advance.token then raise sqlstate 'FT100'; end if;
+        if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+          noted := set_config('fencing.old_snapshot', 'on', true);
+        end if;
+      exception when sqlstate 'FT100' then null;
+      end;
+    end if;
   end if;
   ended := old.token = try_advance.token
     and fencing.tenure_id(old.domain, old.raised_at) = pg_sequence_last_value('fencing.ended_tenure');
-  if ended is not true and (old.token is null or old.token <= try_advance.token) then
+  if ended is not true and rejected is not true and (old.token is null or old.token <= try_advance.token) then
     if old.token = try_advance.token and (old.incarnation is not null or try_advance.incarnation is null)
       and (old.issuer is not null or try_advance.issuer is null) then
       perform pg_advisory_xact_lock_shared(1718969203, key);
@@ -377,13 +397,19 @@ begin
   else
     if old.token < try_advance.token then
       select s.max_jump into cap from fencing.settings s;
-      if cap is null then raise exception 'fencing.settings is empty: apply fencing.sql again'; end if;
+      if cap is null then
+        raise exception 'fencing.settings is empty, as after loading a dump without data: run fencepost fence migrate, '
+          'or apply fencing.sql again';
+      end if;
     end if;
     if try_advance.token - old.token > cap then
       status := 'jump';
       message := format('token %s of %s is %s above its fence, more than max_jump in fencing.settings allows. If this '
         'really is the most recently granted token, call fencing.reset with it.',
         try_advance.token, try_advance.domain, try_advance.token - old.token);
+    elsif rejected then
+      -- An operator has changed the fence between the two reads, and this transaction lacks its lock.
+      raise serialization_failure using message = format('the fence of %s was changed concurrently', try_advance.domain);
     else
       status := 'applied';
       fence := try_advance.token;
@@ -796,7 +822,10 @@ begin
     -- try_advance evicts with the rights of its owner, which the role of a stale holder need not have granted.
     if coalesce(fencing.highest(lease.domain), 0) < lease.token then
       begin
-        perform fencing.evict(lease.domain);
+        if not pg_try_advisory_xact_lock(1718969203, hashtext(lease.domain))
+          and not fencing.rejects_raise(lease.domain, lease.token, lease.issuer) then
+          perform fencing.evict(lease.domain);
+        end if;
         if fencing.highest(lease.domain) >= lease.token then raise sqlstate 'FT100'; end if;
       exception when sqlstate 'FT100' then null;
       end;
@@ -950,7 +979,7 @@ begin
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
         'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures',
-        'outbox_stalls', 'outbox_note')
+        'outbox_stalls', 'outbox_note', 'rejects_raise')
     union all select 'select on ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -1001,6 +1030,12 @@ begin
     grant execute on function fencing.triggers, fencing.row_check, fencing.trigger_changes, fencing.register,
       fencing.retired, fencing.drop_retired, fencing.protected_roots to public;
     grant select, delete on fencing.own_protection to public;
+    -- The first call of an upgrade comes before protect.sql has added these.
+    if to_regproc('fencing.upgrade_sql') is not null then
+      grant execute on function fencing.trigger_args, fencing.has_random_value, fencing.has_old_triggers,
+        fencing.awaits_only_upgrade, fencing.holds_table_lock, fencing.upgrade_table, fencing.upgrade_sql,
+        fencing.upgrade_tables to public;
+    end if;
     -- Every role can read the same settings in pg_trigger.
     grant select on fencing.protection to public;
   end if;
@@ -1014,7 +1049,7 @@ perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_acc
 -- A role that was granted an older version may use `fenced` too.
 perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
 perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
-  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims');
+  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims', 'rejects_raise');
 perform fencing.set_public_rights();
 
 end
@@ -1047,11 +1082,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 9 then
-  if fencing.compatible_from(installed) <= 9 then return; end if;
+if installed > 10 then
+  if fencing.compatible_from(installed) <= 10 then return; end if;
 end if;
-if installed is distinct from 9 then
-  raise exception 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 10 then
+  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- Delivered messages are deleted. The states of the others:
@@ -1619,6 +1654,10 @@ $file$;
 -- Such a write fails with SQLSTATE FT002. The other codes are listed in fencing.sql. A table's owner can write without a
 -- lease after `set local fencing.maintenance = on`.
 --
+-- The file locks no protected table, so the tables keep the triggers of an earlier version, which still protect them.
+-- `fencepost fence migrate` replaces those triggers. If you apply this file yourself, run this afterwards:
+--   psql -Atc 'select fencing.upgrade_sql()' | psql
+--
 -- The file has four parts: the record of observe mode, the checks, the functions that install the checks, and the
 -- upgrade. docs/internals/protected-tables.md gives the design.
 
@@ -1630,11 +1669,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 9 then
-  if fencing.compatible_from(installed) <= 9 then return; end if;
+if installed > 10 then
+  if fencing.compatible_from(installed) <= 10 then return; end if;
 end if;
-if installed is distinct from 9 then
-  raise exception 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 10 then
+  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- Part 1: the record of observe mode
@@ -1656,15 +1695,14 @@ create table if not exists fencing.observation (
   primary key (relation, operation, code, domain, role, application, pid)
 );
 
--- The later observations of open transactions. Each update of a row passes all the versions that its transaction has
--- made, so counting in fencing.observation alone would take quadratic time. A row stands for a series of equal
--- observations. `position` counts the transaction's observed writes, up to the first of that series.
+-- This table gives fencing.add_observations its type. Only the functions before version 10 wrote to it.
 create unlogged table if not exists fencing.tally (
   relation text, operation text, code text, domain text, count bigint, detail text, position bigint
 );
 
--- A transaction locks a slot and writes only that slot's rows, so it never waits for another. The key `other_domains`
--- in the detail says that a row counts the writes of more than one domain.
+-- A transaction locks a slot and writes only that slot's rows, so it never waits for another. It reads no other row, so
+-- it adds no dependency between serializable transactions. The key `other_domains` in the detail says that a row counts
+-- the writes of more than one domain.
 create or replace function fencing.add_observations(seen fencing.tally[]) returns void language plpgsql as $$
 begin
   for slot in 1..10000 loop
@@ -1691,7 +1729,8 @@ begin
 end
 $$;
 
--- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own.
+-- Before version 10, this trigger function counted a transaction's later writes at the commit. Its scan of the shared table
+-- failed serializable transactions. It now serves only a transaction that was open during the upgrade.
 create or replace function fencing.add_tally() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
@@ -1710,34 +1749,32 @@ begin
 end
 $$;
 
--- Records writes that enforce mode would have rejected. A transaction's first 15 calls are stored at once.
+-- Records writes that enforce mode would have rejected. Each update of a row passes all the versions that its transaction
+-- has made, so counting every write would take quadratic time. After its first 15 calls, a transaction therefore records
+-- only what is new: a table, operation or code, or a second domain for one of those.
 create or replace function fencing.observe(relation text, operation text, domain text, count bigint) returns void
 language plpgsql as $$
 declare
   earlier bigint := concat(0, current_setting('fencing.observations', true));
-  series text := current_setting('fencing.series', true);
+  -- The kinds of writes that are recorded, each between two line breaks.
+  recorded text := current_setting('fencing.recorded', true);
   claim jsonb := case when current_setting('fencing.claims', true) <> '' then fencing.claim_of(domain) end;
   code text := fencing.error_code(claim ->> 'status');
-  any_domain text := concat(code, ' ', operation, ' ', relation);
-  this_domain text := concat(any_domain, ' of ', domain);
-  seen fencing.tally;
+  kind text := concat(chr(10), code, ' ', operation, ' ', relation);
+  this_domain text := concat(kind, ' of ', domain, chr(10));
+  several_domains text := kind || chr(10);
   was text;
 begin
-  was := set_config('fencing.observations', (earlier + case when earlier < 15 then 1 else count end)::text, true);
-  -- Most rows of a bulk update end here.
-  if series in (this_domain, any_domain) then return; end if;
-
-  seen := (relation, operation, code, coalesce(domain, ''), count,
-    jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'), earlier + 1);
-  if earlier < 15 then
-    perform fencing.add_observations(array[seen]);
-    return;
-  elsif earlier = 15 then
-    set constraints fencing.add_tally deferred;
+  if strpos(recorded, several_domains) > 0 or strpos(recorded, this_domain) > 0 then
+    -- Most rows of a bulk update end here.
+    if earlier >= 15 then return; end if;
+  else
+    was := set_config('fencing.recorded',
+      concat(recorded, case when strpos(recorded, kind || ' of ') > 0 then several_domains else this_domain end), true);
   end if;
-  insert into fencing.tally select seen.*;
-  -- Once a second domain has appeared, further ones add nothing to the record.
-  was := set_config('fencing.series', case when starts_with(series, any_domain || ' of ') then any_domain else this_domain end, true);
+  was := set_config('fencing.observations', (earlier + 1)::text, true);
+  perform fencing.add_observations(array[(relation, operation, code, '', count,
+    jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'), null)::fencing.tally]);
 end
 $$;
 
@@ -1788,10 +1825,12 @@ $$;
 
 -- Whether this session loads a dump. A parallel restore can create a partitioned table's trigger before it has loaded
 -- the partitions. PGAPPNAME or the address can replace the program's name, but every dump makes these two settings.
+-- A tool that has loaded a dump may keep them on a pooled connection, so an INSERT counts only from psql.
 create or replace function fencing.is_restoring() returns boolean language sql as $$
   select current_setting('application_name') = 'pg_restore'
     or current_setting('check_function_bodies') = 'off' and current_setting('row_security') = 'off'
-      and starts_with(current_query(), 'COPY ')
+      and (starts_with(current_query(), 'COPY ')
+        or starts_with(current_query(), 'INSERT INTO ') and current_setting('application_name') = 'psql')
 $$;
 
 -- The arguments of the triggers, from index 0, are the mode, 'domain' or 'column', and the domain or the column's name. A
@@ -2064,6 +2103,17 @@ language sql stable set search_path = pg_catalog, pg_temp as $$
   select f.member::regclass from family f
 $$;
 
+-- Whether a trigger has a random name or a random condition, as before version 10. Two databases with the same
+-- migrations then give different dumps, and two copies of a table from one dump suppress each other's checks.
+create or replace function fencing.has_random_value(relation regclass, name text, args text[]) returns boolean
+language sql stable set search_path = pg_catalog, pg_temp as $$
+  select name ~ '^fencing_rows_[0-9a-f]{8}$' or case when args[1] = 'domain' and coalesce(args[4], '{}') = '{}' then exists (
+    -- This condition names no column, so it can be printed without a lock on the table.
+    select from pg_trigger t where t.tgrelid = relation and t.tgname = name
+      and pg_get_expr(t.tgqual, 0) ~ $pattern$' [0-9a-f]{8}-[0-9a-f-]{27}'$pattern$
+  ) else false end
+$$;
+
 -- Returns the statements that give `tables`, which are those of `relation`, the triggers for `args`. A new trigger must
 -- then be enabled, and may wait for its generated function. So the caller asks again until no statement is left.
 create or replace function fencing.trigger_changes(relation regclass, tables regclass[], args text[]) returns setof text
@@ -2082,24 +2132,29 @@ begin
 
   return query
     with present as (
-      select t.*, exists (select from pg_subscription_rel s
+      select t.*, fencing.has_random_value(t.relation, t.name, t.args) as is_random, exists (select from pg_subscription_rel s
         where s.srrelid = t.relation or s.srrelid in (select pg_partition_ancestors(t.relation))) as subscribed
       from fencing.triggers() t where t.relation = any(tables)
     ), wanted (of, name, type, events, level, function, condition) as materialized (
       select c.oid::regclass,
         case
-          -- Partitions get a copy of this trigger, so no table that is attached later may already use its name.
+          -- Partitions get a copy of this trigger, so no table that is attached later may already use its name. Such a
+          -- table may once have had this table's name, and so takes up the first candidate.
           when c.relkind = 'p' then coalesce(
-            (select min(p.name) from present p where p.relation = c.oid and not p.is_copy and starts_with(p.name, 'fencing_rows_')),
-            'fencing_rows_' || left(gen_random_uuid()::text, 8))
+            (select min(p.name) from present p
+              where p.relation = c.oid and not p.is_copy and p.name ~ '^fencing_rows_[0-9a-f]{12}$'),
+            (select candidate from generate_series(1, 1000) n,
+                concat('fencing_rows_', left(encode(sha256(convert_to(c.oid::regclass || ' ' || n, 'UTF8')), 'hex'), 12)) candidate
+              where not exists (select from pg_trigger t where t.tgname = candidate) order by n limit 1))
           when args[1] = 'domain' and not exists (select from pg_inherits i where i.inhrelid = c.oid) then 'fencing_writes'
           else 'fencing_rows'
         end,
         row_type, row_events, 'row', row_function,
-        -- If all rows have one domain, a statement queues one check. That check clears the setting.
+        -- If all rows have one domain, a statement queues one check. That check clears the setting. The value is plain
+        -- text, so that it changes with the table's name or domain when someone edits a dump.
         case when not reads_rows then format($sql$case when current_setting('fencing.queued', true) = %1$s then false
           else set_config('fencing.queued', %1$s, true) is not null end$sql$,
-          format('pg_current_xact_id()::text || %L', ' ' || gen_random_uuid()))
+          format('pg_current_xact_id()::text || %L', concat_ws(' ', '', c.oid::regclass, args[0], args[2])))
         end
       from pg_class c where c.oid = any(tables) and (c.oid = relation or not c.relispartition)
         and not exists (select from present p where p.relation = c.oid and p.is_copy and p.args = args)
@@ -2116,7 +2171,7 @@ begin
       select w.of, format('create or replace trigger %I %s on %s for each %s %s execute function %s(%s)', w.name, w.events, w.of,
         w.level, 'when (' || w.condition || ')', w.function, (select string_agg(quote_literal(a), ', ') from unnest(args) a))
       from wanted w where not exists (select from present p where (p.relation, p.name, p.type, p.function, p.has_condition, p.args)
-        = (w.of, w.name, w.type, w.function, w.condition is not null, args))
+        = (w.of, w.name, w.type, w.function, w.condition is not null, args) and not p.is_random)
     ), steps (of, statement) as (
       table replacements
       union all
@@ -2136,16 +2191,19 @@ begin
 end
 $$;
 
+-- Even the shortest wait could deadlock a writer that has read the table, and now queues behind the caller's own lock.
 create or replace function fencing.drop_retired(tables regclass[]) returns void
 language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '1ms' as $$
 declare
-  statement text;
+  each record;
 begin
-  for statement in
-    select format('drop trigger if exists %I on %s', t.tgname, t.tgrelid::regclass) from pg_trigger t
+  for each in
+    select t.tgname as name, t.tgrelid::regclass as of, c.relkind from pg_trigger t join pg_class c on c.oid = t.tgrelid
     where t.tgrelid = any(tables) and t.tgfoid = 'fencing.retired'::regproc and t.tgparentid = 0
   loop
-    execute statement;
+    -- LOCK TABLE rejects a foreign table.
+    if each.relkind <> 'f' then execute format('lock table %s in access exclusive mode nowait', each.of); end if;
+    execute format('drop trigger if exists %I on %s', each.name, each.of);
   end loop;
 exception when lock_not_available or insufficient_privilege then
   null;
@@ -2157,8 +2215,9 @@ $$;
 create or replace function fencing.register(relation regclass) returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-  args text[] := (select t.args from fencing.triggers() t
-    where t.relation = register.relation and not t.is_copy and t.type & 28 <> 0 order by t.name limit 1);
+  -- The TRUNCATE trigger counts only if it is the last one left. A partition's own triggers count, but not its copies.
+  args text[] := (select case when not t.is_copy then t.args end from fencing.triggers() t
+    where t.relation = register.relation order by t.type & 28 = 0, t.is_copy, t.name limit 1);
   generated record;
 begin
   if args is null then return; end if;
@@ -2219,35 +2278,20 @@ begin
 end
 $$;
 
--- Protects a table: a change of a row then requires `advance` in the same transaction. Pass either a fixed `domain`, or
--- the `domain_column` that holds each row's domain. With a column, TRUNCATE is rejected, because it has no domain.
---
--- `operations` limits the protection to some of 'insert', 'update' and 'delete', which includes TRUNCATE. `columns` limits
--- it to the updates that change one of them. A change of the domain column is always covered.
---
--- Mode 'observe' allows all writes, and records in fencing.observed those that 'enforce' would reject. Call the
--- function again to change the settings. The caller must own the table. A call that changes nothing takes no lock. Any
--- other waits up to 500 ms at a time, and fails with 55P03 after about five seconds.
---
--- The triggers fire even if session_replication_role is replica, except on a table that a subscription writes to. Logical
--- replication advances no fence, so they would stop it. The owners of tables have grants for a fixed list of
--- functions, so a new helper of this one must be listed in fencing.set_public_rights.
-create or replace function fencing.protect(
-  relation regclass, domain text default null, domain_column name default null, mode text default null,
-  columns text[] default null, operations text[] default null
-) returns void language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' set jit = off as $$
+-- Validates the arguments of fencing.protect, and returns them as the arguments of the triggers.
+create or replace function fencing.trigger_args(
+  relation regclass, domain text, domain_column name, mode text, columns text[], operations text[]
+) returns text[] language plpgsql stable set search_path = pg_catalog, pg_temp as $$
 declare
   known constant text[] := '{delete,insert,update}';
   args text[];
-  statement text;
-  tables regclass[];
   each record;
 begin
   if mode is null or mode not in ('observe', 'enforce') then
     raise exception 'protect: mode must be ''observe'' or ''enforce''' using errcode = '22023';
-  elsif (protect.domain is null) = (domain_column is null) then
+  elsif (domain is null) = (domain_column is null) then
     raise exception 'protect: give either domain or domain_column' using errcode = '22023';
-  elsif octet_length(protect.domain) not between 1 and 255 then
+  elsif octet_length(domain) not between 1 and 255 then
     raise exception 'protect: domain must have 1 to 255 bytes' using errcode = '22023';
   elsif not exists (select from pg_class c where c.oid = relation and c.relkind in ('r', 'p')) then
     raise exception 'protect: % is not a table', relation using errcode = '42809';
@@ -2278,8 +2322,40 @@ begin
   if operations <> known or columns is not null then
     args := args || operations::text || array(select distinct c collate "C" from unnest(columns) c order by 1)::text;
   end if;
-  tables := array(select fencing.tables_of(relation));
+  return args;
+end
+$$;
 
+-- Whether this transaction blocks the writers of one of the application's tables.
+create or replace function fencing.holds_table_lock() returns boolean language sql set search_path = pg_catalog, pg_temp as $$
+  select exists (
+    select from pg_locks l join pg_class c on c.oid = l.relation
+    where l.pid = pg_backend_pid() and c.relkind in ('r', 'p') and c.relnamespace <> 'fencing'::regnamespace
+      and l.mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock'))
+$$;
+
+-- Protects a table: a change of a row then requires `advance` in the same transaction. Pass either a fixed `domain`, or
+-- the `domain_column` that holds each row's domain. With a column, TRUNCATE is rejected, because it has no domain.
+--
+-- `operations` limits the protection to some of 'insert', 'update' and 'delete', which includes TRUNCATE. `columns` limits
+-- it to the updates that change one of them. A change of the domain column is always covered.
+--
+-- Mode 'observe' allows all writes, and records in fencing.observed those that 'enforce' would reject. Call the
+-- function again to change the settings. The caller must own the table. A call that changes nothing takes no lock. Any
+-- other waits up to 500 ms at a time, and fails with 55P03 after about five seconds.
+--
+-- The triggers fire even if session_replication_role is replica, except on a table that a subscription writes to. Logical
+-- replication advances no fence, so they would stop it. The owners of tables have grants for a fixed list of
+-- functions, so a new helper of this one must be listed in fencing.set_public_rights.
+create or replace function fencing.protect(
+  relation regclass, domain text default null, domain_column name default null, mode text default null,
+  columns text[] default null, operations text[] default null
+) returns void language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' set jit = off as $$
+declare
+  args text[] := fencing.trigger_args(relation, domain, domain_column, mode, columns, operations);
+  tables regclass[] := array(select fencing.tables_of(relation));
+  statement text;
+begin
   loop
     begin
       perform fencing.register(relation);
@@ -2302,11 +2378,7 @@ begin
       return;
     exception when lock_not_available then
       -- Further attempts would also prolong the locks that this transaction has on other tables.
-      if clock_timestamp() > statement_timestamp() + interval '4s' or exists (
-        select from pg_locks l join pg_class c on c.oid = l.relation
-        where l.pid = pg_backend_pid() and c.relkind in ('r', 'p') and c.relnamespace <> 'fencing'::regnamespace
-          and l.mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
-      ) then
+      if clock_timestamp() > statement_timestamp() + interval '4s' or fencing.holds_table_lock() then
         raise lock_not_available using message = format('protect: open transactions use %s, and a change of its triggers '
           'waits only 500 ms at a time. Its protection is unchanged. Find them in pg_stat_activity, and try again', relation);
       end if;
@@ -2318,9 +2390,12 @@ $$;
 
 -- Enforces the protection of several tables, or fails and changes nothing. `tables` is a JSON array of objects with
 -- `table` and the other arguments of fencing.protect. The caller's search path resolves the names.
+--
+-- A table that already has its settings is left to fencing.upgrade_sql, which locks one table at a time.
 create or replace function fencing.protect_all(tables text) returns void language plpgsql as $$
 declare
   each record;
+  args text[];
   busy text;
 begin
   loop
@@ -2330,9 +2405,14 @@ begin
           as t("table" text, domain text, domain_column name, columns text[], operations text[])
         order by t.table is distinct from busy
       loop
-        perform fencing.protect(each.table::regclass, each.domain, each.domain_column, 'enforce', each.columns, each.operations);
+        args := fencing.trigger_args(each.table::regclass, each.domain, each.domain_column, 'enforce', each.columns, each.operations);
+        if fencing.awaits_only_upgrade(each.table::regclass, args) then
+          perform fencing.register(each.table::regclass);
+        else
+          perform fencing.protect(each.table::regclass, each.domain, each.domain_column, 'enforce', each.columns, each.operations);
+        end if;
       end loop;
-      -- A migration ends with this function, and no wait for a table follows.
+      -- This transaction of a migration ends with this function, and no wait for a table follows.
       perform fencing.drop_old_constraints();
       return;
     exception when lock_not_available then
@@ -2347,48 +2427,130 @@ $$;
 
 -- Part 4: the upgrade
 
--- Lists the tables that were protected by name, and not through a parent.
-create or replace function fencing.protected_roots() returns table (relation regclass, args text[], is_outdated boolean)
+-- Whether a table's own write triggers are those of an earlier version.
+create or replace function fencing.has_old_triggers(relation regclass) returns boolean
 language sql stable set search_path = pg_catalog, pg_temp set jit = off as $$
-  select t.relation, t.args,
-    bool_or(t.type & 1 = 0 or c.relkind = 'p' and t.name = 'fencing_rows'
-      or t.function::text <> 'fencing.' || coalesce((fencing.row_check(t.relation, t.args)).name, 'check_row'))
+  select coalesce(bool_or(t.type & 1 = 0 or c.relkind = 'p' and t.name = 'fencing_rows'
+    or t.function::text <> 'fencing.' || coalesce((fencing.row_check(t.relation, t.args)).name, 'check_row')
+    or fencing.has_random_value(t.relation, t.name, t.args)), false)
   from fencing.triggers() t join pg_class c on c.oid = t.relation
-  where t.type & 28 <> 0 and not t.is_copy and c.relpersistence <> 't' and not exists (
-    select from pg_inherits i join fencing.triggers() p on p.relation = i.inhparent where i.inhrelid = c.oid and p.args = t.args)
-  group by t.relation, t.args
+  where t.relation = has_old_triggers.relation and t.type & 28 <> 0 and not t.is_copy
 $$;
 
--- Records every protected table, and replaces the triggers of older versions. Those still protect, so a table keeps them
--- if it is busy, belongs to another role or has a fault. `fence doctor` then names it.
---
--- The writers of each upgraded table wait until the commit. So the replacements end after two seconds, or at the first
--- busy table, and the next run continues them.
-create or replace function fencing.upgrade_tables() returns void
-language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = '500ms' set jit = off as $$
+-- Whether a table and its partitions have working triggers for `args`, of which some are old or retired.
+create or replace function fencing.awaits_only_upgrade(relation regclass, args text[]) returns boolean
+language plpgsql stable set search_path = pg_catalog, pg_temp set jit = off as $$
+#variable_conflict use_variable
 declare
-  each record;
+  tables regclass[] := array(select fencing.tables_of(relation));
+begin
+  if not fencing.has_old_triggers(relation)
+    and not exists (select from pg_trigger t where t.tgrelid = any(tables) and t.tgfoid = 'fencing.retired'::regproc) then
+    return false;
+  end if;
+  return not exists (select from pg_subscription_rel s where s.srrelid = any(tables)) and cardinality(tables) = (
+    select count(*) from (
+      select from fencing.triggers() t where t.relation = any(tables) group by t.relation
+      having bool_and(t.args = args and t.enabled = 'A') and bool_or(t.type & 1 = 1) and bool_or(t.type & 32 <> 0)
+    ) complete);
+end
+$$;
+
+-- Lists the tables that were protected by name, and not through a parent.
+--
+-- A dump without this schema cannot create a row trigger whose generated function is missing. The TRUNCATE trigger then
+-- still has all the settings. A detached partition has only that trigger too, but was never recorded, and stays free.
+create or replace function fencing.protected_roots() returns table (relation regclass, args text[], is_outdated boolean)
+language sql stable set search_path = pg_catalog, pg_temp set jit = off as $$
+  with triggers as materialized (select * from fencing.triggers())
+  select t.relation, t.args, fencing.has_old_triggers(t.relation)
+  from triggers t join pg_class c on c.oid = t.relation join pg_namespace n on n.oid = c.relnamespace
+  where not t.is_copy and c.relpersistence <> 't' and not exists (
+    select from pg_inherits i join triggers p on p.relation = i.inhparent where i.inhrelid = c.oid and p.args = t.args)
+  group by t.relation, t.args, n.nspname, c.relname
+  having bool_or(t.type & 28 <> 0) or not exists (select from triggers w where w.relation = t.relation and w.type & 28 <> 0) and (
+    exists (select from fencing.protection p where (p.table_schema, p.table_name) = (n.nspname::text, c.relname::text))
+    or exists (select from fencing.row_check(t.relation, t.args) g where g.name is not null and to_regproc('fencing.' || g.name) is null))
+$$;
+
+-- Gives one table today's triggers for the settings that it has. The table keeps its triggers if it is busy, belongs to
+-- another role or has a fault. The function then returns the reason, and otherwise null.
+--
+-- A writer that waits for this transaction may hold the next lock that it needs. PostgreSQL rolls such a writer back
+-- once it has waited for deadlock_timeout. So all waits for a table and its partitions end before that, and a transaction
+-- that has locked another table does not wait at all.
+create or replace function fencing.upgrade_table(relation regclass) returns text
+language plpgsql set search_path = pg_catalog, pg_temp set lock_timeout = 0 set jit = off as $$
+declare
+  settings text[];
   tables regclass[];
+  member regclass;
   give_up timestamptz;
 begin
-  for each in select * from fencing.protected_roots() r order by r.is_outdated, r.relation loop
-    tables := array(select fencing.tables_of(each.relation));
-    perform fencing.register(each.relation), fencing.drop_retired(tables);
-    continue when not each.is_outdated or clock_timestamp() > give_up;
+  perform pg_advisory_xact_lock(1718969203, 0);
+  settings := (select t.args from fencing.triggers() t
+    where t.relation = upgrade_table.relation order by t.type & 28 = 0, t.is_copy limit 1);
+  -- The table was dropped or unprotected meanwhile.
+  if settings is null then return null; end if;
+  tables := array(select fencing.tables_of(relation));
+  if not exists (select from fencing.trigger_changes(relation, tables, settings)) then return null; end if;
+  begin
     -- fencing.protect would also undo what an operator has chosen: a disabled trigger, or a partition's own settings.
-    continue when exists (select from fencing.triggers() t
-      where t.relation = any(tables) and (t.enabled in ('D', 'R') or t.args <> each.args));
+    if exists (select from fencing.triggers() t where t.relation = any(tables) and (t.enabled in ('D', 'R') or t.args <> settings)) then
+      raise exception 'a trigger is disabled or has other settings: call fencing.protect';
+    end if;
+    if fencing.holds_table_lock() then
+      execute format('lock table %s in share row exclusive mode nowait', relation);
+    else
+      -- Autovacuum yields only to a longer wait. No reader or writer queues behind this lock.
+      set local lock_timeout = '1500ms';
+      execute format('lock table %s in share update exclusive mode', relation);
+      give_up := clock_timestamp() + least(interval '500ms', current_setting('deadlock_timeout')::interval / 2);
+      -- A writer locks a parent before its partitions.
+      for member in select c.oid from unnest(tables) with ordinality t (oid, at) join pg_class c on c.oid = t.oid
+        where c.relkind <> 'f' order by t.at
+      loop
+        perform set_config('lock_timeout', greatest(ceil(extract(epoch from give_up - clock_timestamp()) * 1000), 1)::text, true);
+        execute format('lock table only %s in share row exclusive mode', member);
+      end loop;
+    end if;
+    perform fencing.protect(relation,
+      domain => case settings[1] when 'domain' then settings[2] end,
+      domain_column => case settings[1] when 'column' then settings[2] end,
+      mode => settings[0], columns => nullif(settings[4], '{}')::text[], operations => settings[3]::text[]);
+    return null;
+  exception when others then
+    raise warning 'fencing could not update the triggers of %: %', relation, sqlerrm;
+    return format('%s: %s', relation, case sqlstate when '55P03' then 'open transactions use it: try again' else sqlerrm end);
+  end;
+end
+$$;
+
+-- Returns the statements that finish an upgrade, or repair the tables of a dump. Run each in a transaction of its own.
+-- Each locks one table, and can be repeated. It returns null, or a text that names a table and what kept it unchanged.
+create or replace function fencing.upgrade_sql() returns setof text
+language sql stable set search_path = pg_catalog, pg_temp set jit = off as $$
+  select s.statement from (
+    select 1, r.relation::oid, format('select fencing.upgrade_table(%s::oid);', r.relation::oid)
+    from fencing.protected_roots() r
+    where r.is_outdated or r.relation not in (select t.relation from fencing.triggers() t where t.type & 28 <> 0)
+    union
+    select 2, t.tgrelid, format('select nullif(fencing.drop_retired(array[%s::oid])::text, %L);', t.tgrelid, '')
+    from pg_trigger t where t.tgfoid = 'fencing.retired'::regproc and t.tgparentid = 0
+  ) s (stage, relation, statement) order by s.stage, s.relation
+$$;
+
+-- Runs those statements in the caller's transaction, for a tool that has only one. The writers of each upgraded table
+-- wait until the commit. So the steps end after two seconds, and the next run continues them.
+create or replace function fencing.upgrade_tables() returns void language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  statement text;
+  give_up timestamptz;
+begin
+  for statement in select fencing.upgrade_sql() loop
     give_up := coalesce(give_up, clock_timestamp() + interval '2s');
-    begin
-      execute format('lock table %s in share row exclusive mode', each.relation);
-      perform fencing.protect(each.relation,
-        domain => case each.args[1] when 'domain' then each.args[2] end,
-        domain_column => case each.args[1] when 'column' then each.args[2] end,
-        mode => each.args[0], columns => nullif(each.args[4], '{}')::text[], operations => each.args[3]::text[]);
-    exception when others then
-      raise warning 'fencing keeps the older triggers of %: %', each.relation, sqlerrm;
-      if sqlstate = '55P03' then give_up := '-infinity'; end if;
-    end;
+    exit when clock_timestamp() > give_up;
+    execute statement;
   end loop;
 end
 $$;
@@ -2396,11 +2558,6 @@ $$;
 -- These statements would take their locks even with nothing to change.
 do $$
 begin
-  if not exists (select from pg_catalog.pg_trigger t where t.tgfoid = 'fencing.add_tally'::regproc) then
-    create constraint trigger add_tally after insert on fencing.tally deferrable initially deferred
-      for each row when (new.position = 16) execute function fencing.add_tally();
-    alter table fencing.tally enable always trigger add_tally;
-  end if;
   if pg_catalog.to_regclass('fencing.own_protection') is null or pg_catalog.to_regclass('fencing.observed') is null
     or pg_catalog.to_regclass('fencing.protected') is null then
     -- `domain` is empty if the counted writes have several domains, or none.
@@ -2430,7 +2587,8 @@ begin
   perform fencing.own_like('fencing.judge', false, 'tally', 'add_observations', 'add_tally', 'observe', 'in_maintenance',
     'missing_column', 'admit', 'domain_sql', 'covered_sql', 'writer_owns', 'is_restoring', 'admit_row', 'row_check',
     'protection', 'own_protection', 'triggers', 'trigger_changes', 'retired', 'drop_retired', 'register',
-    'protected_roots', 'upgrade_tables');
+    'protected_roots', 'upgrade_tables', 'has_random_value', 'trigger_args', 'holds_table_lock', 'has_old_triggers',
+    'awaits_only_upgrade', 'upgrade_table', 'upgrade_sql');
   if pg_catalog.to_regproc('fencing.protect_5') is not null then
     perform fencing.own_like('fencing.protect_5', true, 'protect', 'protect_all');
     drop function fencing.protect_5;
@@ -2438,7 +2596,7 @@ begin
 end
 $$;
 
-perform fencing.upgrade_tables();
+perform fencing.register(r.relation) from fencing.protected_roots() r;
 -- An application needs no privileges on these objects to write to protected tables.
 perform fencing.set_public_rights();
 
@@ -2456,11 +2614,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 9 then
-  if fencing.compatible_from(installed) <= 9 then return; end if;
+if installed > 10 then
+  if fencing.compatible_from(installed) <= 10 then return; end if;
 end if;
-if installed is distinct from 9 then
-  raise exception 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 10 then
+  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- Validates a call, and waits for any other. fencing.try_advance relies on the update of the settings.

@@ -75,6 +75,17 @@ export async function diagnoseFloors(connection: MysqlConnection): Promise<reado
   );
 }
 
+/** Reports procedures of an earlier version that MySQL has kept, and whose owner may write to a read-only server. */
+export async function diagnoseReadOnly(connection: MysqlConnection): Promise<readonly Finding[]> {
+  return (await connection.query('select owner from fencing_read_only_unchecked')).map(({ owner }) =>
+    note(
+      'read-only-unchecked',
+      owner,
+      'owns procedures of an earlier version and is privileged, so a call that reaches a replica stores a fence there, which stops the replication: turn on super_read_only on the replicas, or protect a table and run fencepost fence migrate as this account',
+    ),
+  );
+}
+
 /** Reports a MySQL server on which the triggers cannot tell whether an advance belongs to the current transaction. */
 export async function diagnoseClaims(connection: MysqlConnection): Promise<readonly Finding[]> {
   if ((await connection.query(PROTECTED)).length === 0) return [];

@@ -1,18 +1,24 @@
 /** The steps of `migrate` on MySQL and MariaDB. The Python, Go and Java clients take the same ones. */
 import { ResourceError } from '../../admin/resource-error.js';
-import { migrationOf, sqlFilesOf } from '../../admin/schema.js';
-import type { Protection } from '../../admin/store.js';
+import { migrationOf, replacedBy, sqlFilesOf } from '../../admin/schema.js';
+import type { Migrated, Protection } from '../../admin/store.js';
 import { literal } from '../transaction.js';
 import { isContention, type MysqlConnection } from './connection.js';
 import { grantCheckSql, grantSql } from './grant.js';
+import { recordedProtection } from './protect-advice.js';
 import { statementsOf } from './script.js';
 
 /** The oldest version that this schema serves. Up to that one, the column `version` held the schema's own version. */
 export const OLDEST_SERVED = 5;
 
-/** Finds procedures that plan the triggers of version 5. On MariaDB, the files of that version bring them back. */
+/**
+ * Finds procedures of an earlier version that today's files replace. On MariaDB, the files of that version bring some of
+ * them back. MySQL never replaces the two that the guards call.
+ */
 export const REVERTED_PROCEDURES = `select routine_name as name from information_schema.routines
-  where routine_schema = database() and routine_name in ('fencing_plan_triggers', 'fencing_plan_locks') and routine_comment = ''`;
+  where routine_schema = database() and routine_comment in ('', 'planner') and routine_name in (
+    /*M! 'fencing_try_advance', 'fencing_enter', */
+    'fencing_plan_triggers', 'fencing_plan_locks', 'fencing_write_trigger', 'fencing_plan_upgrade')`;
 
 const UNLOCK = 'unlock tables; drop view if exists fencing_locked';
 
@@ -60,7 +66,7 @@ export async function migrate(
   connection: MysqlConnection,
   grantee: string | undefined,
   protections: readonly Protection[],
-): Promise<void> {
+): Promise<Omit<Migrated, 'before'>> {
   const run = async (script: string): Promise<void> => {
     for (const statement of statementsOf(script)) await connection.queryWithRetries(statement);
   };
@@ -82,12 +88,17 @@ export async function migrate(
       ...rest,
       [by === 'domain' ? 'domain' : 'domain_column']: value,
     }));
-    await connection.runReturned(`call fencing_protect_all_sql(${literal(JSON.stringify(tables))})`);
-    await connection.runReturned('call fencing_upgrade_sql()').catch(async (error: unknown) => {
+    const protect = () => connection.runReturned(`call fencing_protect_all_sql(${literal(JSON.stringify(tables))})`);
+    const replaced = await replacedBy(protect, () => recordsOf(connection, protections));
+    try {
+      await connection.runReturned('call fencing_upgrade_sql()');
+      return { replaced };
+    } catch (error) {
       // These tables stay protected, and the caller has not asked to change them. `doctor` names them.
       if (!isContention(error)) throw error;
       await run(`${UNLOCK}; set session lock_wait_timeout = @fencing_ddl_wait`);
-    });
+      return { replaced, skipped: ['the tables that fence doctor names: open transactions use them: try again'] };
+    }
   } catch (error) {
     await run(UNLOCK).catch(() => undefined);
     throw error;
@@ -95,4 +106,17 @@ export async function migrate(
     // A lost connection has released the lock.
     await run("do release_lock('fencing_migrate')").catch(() => undefined);
   }
+}
+
+/** Returns the recorded protections of the named tables. */
+async function recordsOf(connection: MysqlConnection, protections: readonly Protection[]): Promise<Protection[]> {
+  const records: Protection[] = [];
+  for (const { table } of protections) {
+    const name = literal(table);
+    const [row] = await connection.query(`select definition from fencing_protection
+      where hex(relation) = hex(if(@@lower_case_table_names > 0, lower(${name}), ${name}))`);
+    const record = recordedProtection(table, row?.['definition']);
+    if (record !== undefined) records.push(record);
+  }
+  return records;
 }

@@ -1,4 +1,5 @@
-/** Turns a recorded protection of a MySQL or MariaDB table into the command that restores it. */
+/** Reads a recorded protection of a MySQL or MariaDB table, and gives the command that restores it. */
+import type { Protection } from '../../admin/store.js';
 
 /** The column `definition` of `fencing_protection`. */
 interface Definition {
@@ -16,9 +17,9 @@ export function columnsIn(sql: string): readonly string[] {
   return [...quotedNames].map((name) => name.slice(1, -1).replaceAll('``', '`'));
 }
 
-/** Returns the end of a finding's message. A table whose triggers were never complete has no definition. */
-export function protectAdvice(table: string, recorded: unknown): string {
-  if (typeof recorded !== 'string') return 'protect the table again';
+/** Reads the column `definition`. A table whose triggers were never complete has none. */
+export function recordedProtection(table: string, recorded: unknown): Protection | undefined {
+  if (typeof recorded !== 'string') return undefined;
   const definition = JSON.parse(recorded) as Definition;
   const [domainColumn] = columnsIn(definition.old);
   const compared = columnsIn(definition.exempt);
@@ -29,12 +30,24 @@ export function protectAdvice(table: string, recorded: unknown): string {
     ...(definition.exempt === 'true' ? [] : ['update']),
     ...(definition.delete === 1 ? ['delete'] : []),
   ];
+  return {
+    table,
+    by: domainColumn === undefined ? 'domain' : 'column',
+    value: domainColumn ?? definition.old.slice(1, -1),
+    ...(columns.length > 0 ? { columns } : {}),
+    ...(operations.length < 3 ? { operations } : {}),
+  };
+}
+
+/** Returns the end of a finding's message. */
+export function protectAdvice(table: string, recorded: unknown): string {
+  const protection = recordedProtection(table, recorded);
+  if (protection === undefined) return 'protect the table again';
+  const { by, value: domain, columns, operations } = protection;
   const flag = (name: string, value: string): string => `--${name} ${shellWord(`${table}=${value}`)}`;
-  const flags = [
-    domainColumn === undefined ? flag('protect', definition.old.slice(1, -1)) : flag('protect-column', domainColumn),
-  ];
-  if (operations.length < 3) flags.push(flag('only-operations', operations.join(',')));
-  if (columns.length > 0) flags.push(flag('only-columns', columns.join(',')));
+  const flags = [flag(by === 'domain' ? 'protect' : 'protect-column', domain)];
+  if (operations !== undefined) flags.push(flag('only-operations', operations.join(',')));
+  if (columns !== undefined) flags.push(flag('only-columns', columns.join(',')));
   return `protect the table again with fencepost fence migrate ${flags.join(' ')}`;
 }
 

@@ -16,7 +16,7 @@ import type {
 import { literal } from '../transaction.js';
 import { diagnoseAccounts } from './check-accounts.js';
 import { diagnoseServer } from './check-server.js';
-import { diagnoseClaims, diagnoseFloors, diagnoseTables } from './check-tables.js';
+import { diagnoseClaims, diagnoseFloors, diagnoseReadOnly, diagnoseTables } from './check-tables.js';
 import { diagnoseTriggers } from './check-triggers.js';
 import { MysqlConnection, type Row } from './connection.js';
 import { grantSql, quoted } from './grant.js';
@@ -86,8 +86,7 @@ class MysqlStore implements FenceStore {
       const list = [by === 'column' ? quoted(value) : '1', ...columns.map(quoted)].join(', ');
       await this.#connection.query(`select ${list} from ${quoted(table)} limit 0`);
     }
-    await migrate(this.#connection, grantee, protections);
-    return before?.version;
+    return { before: before?.version, ...(await migrate(this.#connection, grantee, protections)) };
   }
 
   async *fences(): AsyncGenerator<StoredFence> {
@@ -154,7 +153,7 @@ class MysqlStore implements FenceStore {
     findings.push(...(await diagnoseTables(this.#connection)));
     if (missing.length === 0) findings.push(...(await diagnoseFloors(this.#connection)));
     if (this.#server.product === 'MySQL' && missing.length === 0)
-      findings.push(...(await diagnoseClaims(this.#connection)));
+      findings.push(...(await diagnoseClaims(this.#connection)), ...(await diagnoseReadOnly(this.#connection)));
     findings.push(...(await diagnoseAccounts(this.#connection, this.#server)));
     findings.push(...(await diagnoseServer(this.#connection, this.#server)));
     return { findings, readable: !missing.some((name) => name.startsWith('fencing_fence')) };
@@ -177,8 +176,9 @@ class MysqlStore implements FenceStore {
 
   async #requireFloors(): Promise<void> {
     await this.#requireSchema();
-    // Floors need only fencing.sql, so they also work on the schema of version 5.
-    const [name] = await this.#missing(sqlFilesOf('mysql').slice(0, 1));
+    // Floors need only the objects that fencing.sql had in version 5, so they also work on that schema.
+    const missing = await this.#missing(sqlFilesOf('mysql').slice(0, 1));
+    const name = missing.find((each) => each !== 'fencing_require_writable');
     if (name !== undefined)
       throw new ResourceError(
         'NOT_MIGRATED',

@@ -20,7 +20,8 @@ create or replace sql security invoker view fencing_programs as
   from information_schema.routines r where r.routine_schema = database() and left(r.routine_name, 8) <> 'fencing_'
   union all select false, lower(convert(t.action_statement using utf8mb4)) collate utf8mb4_bin
   from information_schema.triggers t
-  where t.trigger_schema = database() and left(t.trigger_name, 8) <> 'fencing_' and t.trigger_name <> 'fencepost_floors' //
+  where t.trigger_schema = database() and left(t.trigger_name, 8) <> 'fencing_'
+    and t.trigger_name not in ('fencepost_floors', 'fencepost_read_only') //
 
 -- The programs that can run inside a statement. The server does not undo their failed statements one by one.
 create or replace sql security invoker view fencing_nested_programs as

@@ -2,13 +2,16 @@
 
 -- Writes the statement of one trigger, such as that for `before insert`, or null if the table needs none. `p_handled`
 -- says that the table is in fencing_handled. A zero byte, which no name contains, stands for each semicolon.
+--
+-- MySQL must not keep the planner of version 6. No guard calls this one, and its callers need no grant on it.
+drop procedure if exists fencing_write_trigger //
 create /*!999999 " */ procedure if not exists
 fencing_write_trigger(
   p_event varchar(13), p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4,
   p_new text character set utf8mb4, p_exempt mediumtext character set utf8mb4, p_handled boolean,
   out o_body longtext character set utf8mb4
 )
-comment 'planner'
+comment 'since version 7'
 begin
   declare v_by_column boolean default hex(p_old) <> hex(p_new);
   declare v_is_after boolean default p_event like 'after%';
@@ -24,6 +27,8 @@ begin
   -- The keyword IGNORE follows INSERT, a priority, a comment or a line break. Elsewhere the word is the application's data.
   declare v_may_skip text character set utf8mb4 default concat('p.info like ''%load%infile%'' or p.info like ''%ignore%''',
     ' and p.info regexp ''(insert|priority|delayed|[*]/|[*]m*![0-9]*|[^ -~]) *ignore[^a-z]''');
+  declare v_defer text character set utf8mb4 default 'set @fencing_deferred = concat(now(6), sysdate(1))';
+  declare v_on_rejection text character set utf8mb4;
 
   if p_event = 'before insert' then
     if v_by_column then
@@ -36,9 +41,15 @@ begin
     -- A statement that may skip the insert is left to the AFTER trigger. Only a condition in the trigger itself sees
     -- the statement's text, because CALL and SET replace it.
     set v_condition = concat(v_condition, ' and (cast(@fencing_deferred as binary) = concat(now(6), sysdate(1))) is not true');
-    set v_action = concat('begin declare exit handler for sqlstate ''FT001'', sqlstate ''FT002''',
-      ' if exists (select 1 from information_schema.processlist p where p.id = connection_id() and (', v_may_skip, '))',
-      ' then set @fencing_deferred = concat(now(6), sysdate(1))\0 else resignal\0 end if\0 ', v_action, '\0 end');
+    set v_on_rejection = concat('if exists (select 1 from information_schema.processlist p where p.id = connection_id() and (',
+      v_may_skip, ')) then ', v_defer, '\0 else resignal\0 end if');
+    -- MySQL cannot list the sessions while any visible statement contains an emoji or binary data. This one may then
+    -- be of either kind.
+    /*!80029
+    set v_on_rejection = concat('begin declare exit handler for 1300, 1366, 3854 ', v_defer, '\0 ', v_on_rejection, '\0 end');
+    */
+    set v_action = concat('begin declare exit handler for sqlstate ''FT001'', sqlstate ''FT002'' ', v_on_rejection, '\0 ',
+      v_action, '\0 end');
   elseif p_event = 'after update' then
     -- If all updates are covered, the BEFORE trigger has checked the old domain.
     set v_condition = case

@@ -15,14 +15,47 @@ end //
 call fencing_install() //
 drop procedure fencing_install //
 
--- Plans the current triggers for the protection that a table has. The plan is empty if that protection is unclear or
--- names a missing column, which `fence doctor` reports.
+-- Lists the owner of procedures that would store a fence on a read-only server.
+create or replace sql security invoker view fencing_read_only_unchecked as
+  select r.definer as owner from information_schema.routines r
+  where r.routine_schema = database() and r.routine_name = 'fencing_try_advance' and r.routine_comment = ''
+    and exists (select 1 from information_schema.user_privileges u
+      where u.privilege_type in ('SUPER', 'CONNECTION_ADMIN') and hex(replace(u.grantee, '''', '')) = hex(r.definer))
+    and not exists (select 1 from information_schema.triggers t
+      where t.event_object_schema = database() and t.trigger_name = 'fencepost_read_only') //
+
+-- Plans the trigger that keeps fences off a read-only server, if this database needs it. MySQL keeps the procedures of
+-- earlier versions, which do not call fencing_require_writable. The server itself stops them, unless their owner is
+-- privileged. Every raise begins with an insert.
 create /*!999999 " */ procedure if not exists
-fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
+fencing_plan_read_only(out o_plan longtext character set utf8mb4)
 comment 'planner'
 begin
+  set o_plan = '[]';
+  /*!80029
+  -- The trigger belongs to the account that runs the plan, which must be the owner.
+  if exists (select 1 from fencing_read_only_unchecked) and hex(trim(trailing substring_index(user(), '@', -1) from user()))
+    = hex(trim(trailing substring_index(current_user(), '@', -1) from current_user())) then
+    set o_plan = json_array('set @fencing_ddl_wait = @@session.lock_wait_timeout, session lock_wait_timeout = 1',
+      concat('create trigger if not exists fencepost_read_only before insert on fencing_fence for each row',
+        ' call fencing_require_writable()'),
+      'set session lock_wait_timeout = @fencing_ddl_wait');
+  end if;
+  */
+end /*!999999 " */ //
+
+-- Plans the current triggers for the protection that a table has. The plan is empty if that protection is unclear or
+-- names a missing column, which `fence doctor` reports.
+--
+-- It also plans the trigger above. fencing_upgrade_sql cannot, because replacing it would revoke its grants.
+-- `migrate` takes the comment as proof that the files of this version were applied to their end.
+drop procedure if exists fencing_plan_upgrade //
+create /*!999999 " */ procedure if not exists
+fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
+comment 'since version 7'
+begin
   declare v_count integer;
-  declare v_definition, v_old, v_exempt, v_unchecked, v_column longtext character set utf8mb4;
+  declare v_definition, v_old, v_exempt, v_unchecked, v_column, v_read_only longtext character set utf8mb4;
   declare exit handler for sqlstate '22023' begin end;
   set o_plan = '[]';
   call fencing_read_triggers(p_table, v_count, v_definition);
@@ -37,13 +70,13 @@ begin
     call fencing_plan_table(p_table, v_old, json_unquote(json_extract(v_definition, '$.new')),
       json_contains(v_definition, '1', '$.insert'), v_exempt, json_contains(v_definition, '1', '$.delete'), o_plan);
     call fencing_plan_locks(p_table, o_plan);
+    call fencing_plan_read_only(v_read_only);
+    set o_plan = json_merge_preserve(o_plan, v_read_only);
   end if;
 end /*!999999 " */ //
 
 -- Returns the statements that bring the triggers of all protected tables up to date. It returns none if the binary log
 -- forbids the owner to create triggers, so that a migration that names no table still passes.
---
--- `migrate` skips the files if all their objects exist, so the last one must be new in this version.
 create /*!999999 " */ procedure if not exists
 fencing_upgrade_sql()
 comment 'planner'

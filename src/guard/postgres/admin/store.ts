@@ -1,7 +1,7 @@
 /** Implements `fencepost fence` for the `fencing` schema of a PostgreSQL database. */
 import { fault } from '../../admin/findings.js';
 import { ResourceError } from '../../admin/resource-error.js';
-import { compatibleVersionNote, fenceOf, migrationOf, sqlFilesOf, versionFinding } from '../../admin/schema.js';
+import { compatibleVersionNote, fenceOf, versionFinding } from '../../admin/schema.js';
 import type {
   Diagnosis,
   FenceStore,
@@ -15,15 +15,14 @@ import type {
   SchemaKind,
   StoredFence,
 } from '../../admin/store.js';
-import { literal } from '../transaction.js';
 import { diagnoseRecord } from './check-record.js';
 import { diagnoseRoles } from './check-roles.js';
 import { diagnoseServer } from './check-server.js';
 import { diagnoseTables } from './check-tables.js';
 import { PostgresConnection } from './connection.js';
+import { grantStatement, installedVersion, migrate, printedMigration, protectStatement } from './migrate.js';
 import { diagnoseOutbox } from './outbox.js';
 
-const MAX_ROLE_BYTES = 63;
 /** The number of fences read per query. */
 const PAGE = 1_000;
 const SELECT = `select f.domain, f.token::text as token, f.issuer, f.incarnation, ${iso('f.raised_at')} as raised_at from fencing.fence f`;
@@ -32,7 +31,7 @@ const SELECT = `select f.domain, f.token::text as token, f.issuer, f.incarnation
 export const postgres: SchemaKind = {
   schemes: ['postgres', 'postgresql'],
   addressFormat: 'postgres://USER@HOST:PORT/DATABASE',
-  migration: () => migrationOf(sqlFilesOf('postgres')),
+  migration: printedMigration,
   grant: grantStatement,
   protect: protectStatement,
   addressError: (address) => (URL.canParse(address) ? undefined : 'is not a URL; write special characters as %XX'),
@@ -41,25 +40,6 @@ export const postgres: SchemaKind = {
     return new PostgresStore(connection, await connection.open());
   },
 };
-
-function grantStatement(role: string): string {
-  // The server would silently truncate a longer name, which may be the name of another role.
-  if (role === '' || Buffer.byteLength(role) > MAX_ROLE_BYTES)
-    throw new TypeError(`must be the name of a role, of 1 to ${MAX_ROLE_BYTES} bytes`);
-  return `select fencing.grant_access(${literal(role)});`;
-}
-
-function protectStatement(protections: readonly Protection[]): string {
-  const tables = protections.map(({ by, value, ...rest }) => ({
-    ...rest,
-    [by === 'domain' ? 'domain' : 'domain_column']: value,
-  }));
-  // People review the printed statement, and JSON's punctuation needs no escape.
-  const json = literal(JSON.stringify(tables)).replace(/\\x(22|2c|3a|5b|5d|7b|7d)/g, (_, hex: string) =>
-    Buffer.from(hex, 'hex').toString(),
-  );
-  return `select fencing.protect_all(${json});`;
-}
 
 /** Returns an SQL expression that formats a timestamp column as ISO 8601 in UTC. */
 function iso(column: string): string {
@@ -76,15 +56,7 @@ class PostgresStore implements FenceStore {
   }
 
   async migrate(grantee?: string, protections: readonly Protection[] = []) {
-    return await this.#connection.transaction(async () => {
-      const before = await this.#version();
-      await this.#connection.query(postgres.migration().sql);
-      if (grantee !== undefined) await this.#connection.query(grantStatement(grantee));
-      // The operator names tables as in any other session.
-      await this.#connection.query('set local search_path to default');
-      await this.#connection.query(protectStatement(protections));
-      return before;
-    });
+    return await migrate(this.#connection, grantee, protections);
   }
 
   async *fences(): AsyncGenerator<StoredFence> {
@@ -165,7 +137,7 @@ class PostgresStore implements FenceStore {
   }
 
   async diagnose(): Promise<Diagnosis> {
-    const installed = await this.#version();
+    const installed = await installedVersion(this.#connection);
     const { version: shipped } = postgres.migration();
     if (installed === undefined) return { findings: [NOT_MIGRATED], readable: false };
     const findings: Finding[] = installed === shipped ? [] : [await this.#versionFinding(installed, shipped)];
@@ -186,12 +158,6 @@ class PostgresStore implements FenceStore {
     return row === undefined ? undefined : fenceOf(row);
   }
 
-  async #version(): Promise<number | undefined> {
-    if (!(await this.#connection.has('fencing.settings'))) return undefined;
-    const [row] = await this.#connection.query('select version from fencing.settings');
-    return row === undefined ? undefined : Number(row['version']);
-  }
-
   async #versionFinding(installed: number, shipped: number): Promise<Finding> {
     if (installed > shipped) {
       const sql = 'select fencing.compatible_from($1) <= $2 as compatible';
@@ -202,7 +168,7 @@ class PostgresStore implements FenceStore {
   }
 
   async #requireSchema(): Promise<void> {
-    if ((await this.#version()) === undefined)
+    if ((await installedVersion(this.#connection)) === undefined)
       throw new ResourceError('NOT_MIGRATED', `${this.#connection.displayAddress}: ${NOT_MIGRATED.message}`);
   }
 }

@@ -79,7 +79,7 @@ class RedisStore implements FenceStore {
   }
 
   migrate() {
-    return Promise.resolve(undefined);
+    return Promise.resolve({ before: undefined });
   }
 
   async *fences(): AsyncGenerator<StoredFence> {

@@ -92,7 +92,7 @@ class SqliteStore implements FenceStore {
         const before = this.#shape() === 'none' ? undefined : VERSION;
         if (before !== undefined) this.#requireFenceTable();
         this.#db.exec(sqlite.migration().sql);
-        return before;
+        return { before };
       }),
     );
   }

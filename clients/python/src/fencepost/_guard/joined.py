@@ -29,6 +29,11 @@ class Joined(Driver):
         self._boundaries = boundaries
         self._begun = False
 
+    @property
+    def is_nested(self) -> bool:
+        """Whether `commit` leaves the caller's transaction open."""
+        return self._boundaries is not TRANSACTION
+
     async def run(self, steps: Coroutine[Any, Any, T]) -> T:
         return await self._inner.run(steps)
 

@@ -48,8 +48,9 @@ def migrate(
 ) -> None:
     """Creates or upgrades the fencing objects, like `fencepost fence migrate`. It is safe to repeat.
 
-    On PostgreSQL, it is one transaction. If `db` is in a transaction block or holds writes or locks, as under Alembic
-    or in a Django migration, it joins that transaction, which the caller then commits.
+    On PostgreSQL, the schema, the grant and the protections are one transaction. Tables with the triggers of an earlier
+    release are then upgraded one at a time. If `db` is in a transaction block or holds writes or locks, as under
+    Alembic or in a Django migration, all steps join that transaction, which the caller then commits.
     On MySQL and MariaDB, the steps before an error stay applied.
 
     Args:
@@ -125,6 +126,7 @@ async def _migrate(driver: Driver, role: str | None, tables: list[_Protection]) 
         else:
             await _install_postgres(driver, role)
             await _protect_postgres(driver, tables)
+            await _upgrade_postgres(driver)
         await driver.commit()
     except BaseException:
         await driver.abandon()
@@ -201,6 +203,17 @@ async def _protect_postgres(driver: Driver, tables: list[_Protection]) -> None:
             await driver.query(
                 "select fencing.protect_all(cast(%s as text))", json.dumps([each._asdict() for each in tables])
             )
+
+
+async def _upgrade_postgres(driver: Driver) -> None:
+    """Commits after each table, so that it never holds the locks of two, unless the commit is the caller's."""
+    if isinstance(driver, Joined) and driver.is_nested:
+        await driver.query("select fencing.upgrade_tables()")
+        return
+    for statement in await driver.query("select fencing.upgrade_sql()"):
+        await driver.commit()
+        await driver.begin()
+        await driver.query(statement)
 
 
 async def _migrate_mysql(driver: Driver, account: str | None, tables: list[_Protection]) -> None:

@@ -177,7 +177,8 @@ public final class Fence {
 
   /**
    * Installs or upgrades the guard's schema, grants access, and protects tables. It may run again. Connect as the owner
-   * of the tables. On PostgreSQL it is one transaction. On MySQL and MariaDB, a failure keeps the earlier steps.
+   * of the tables. On PostgreSQL these steps are one transaction, and tables with the triggers of an earlier release are
+   * then upgraded one at a time. On MySQL and MariaDB, a failure keeps the earlier steps.
    *
    * @throws IllegalStateException if the connection has an open transaction
    */

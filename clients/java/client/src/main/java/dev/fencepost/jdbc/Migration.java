@@ -110,6 +110,11 @@ public final class Migration {
     Sql.execute(connection, Guards.file("postgres.sql"));
     for (String role : roles) Sql.column(connection, "select fencing.grant_access(?::name)", role);
     Sql.column(connection, "select fencing.protect_all(?)", tablesJson());
+    // Each table gets a transaction of its own, so that the locks of two are never held together.
+    for (String statement : Sql.column(connection, "select fencing.upgrade_sql()")) {
+      connection.commit();
+      Sql.execute(connection, statement);
+    }
   }
 
   private String tablesJson() {
