@@ -39,6 +39,16 @@ class Counter(orm.declarative_base()):
     n = sqlalchemy.Column(sqlalchemy.Integer)
 
 
+class Account(Node.__base__):
+    __tablename__ = "accounts"
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+    balance = sqlalchemy.Column(sqlalchemy.Integer)
+    version = sqlalchemy.Column(sqlalchemy.Integer)
+    owner_id = sqlalchemy.Column(sqlalchemy.Integer)
+    owner = orm.relationship(Node, primaryjoin=orm.foreign(owner_id) == Node.id, lazy="joined")
+    __mapper_args__ = {"version_id_col": version}  # noqa: RUF012
+
+
 # The tracker captures Django's own `refresh_from_db`, because no test has run yet.
 class Tracked(model()):
     tracker = FieldTracker(["n"])
@@ -144,6 +154,18 @@ def test_a_later_call_keeps_a_change_in_place(block, session, lease, warned):
     with block(session, lease):
         assert (edited.data, updated.data) == ([1], [4])
     assert warned("Node.data differs")
+
+
+def test_a_later_call_keeps_the_optimistic_lock(session, lease, warned):
+    elsewhere("delete from accounts; insert into accounts values (1, 100, 1, 1)")
+    with fencepost.fenced(session, lease):
+        account = session.get(Account, 1)
+    elsewhere("update accounts set balance = 600, version = 2, owner_id = 2")
+    with fencepost.fenced(session, lease):
+        assert (account.balance, account.version, account.owner.id) == (100, 1, 1)
+    with pytest.raises(orm.exc.StaleDataError), fencepost.fenced(session, lease):
+        account.balance = 110
+    assert (account.balance, warned("changed the version")) == (600, 1)
 
 
 def test_a_later_fence_keeps_pending_changes(session, lease):

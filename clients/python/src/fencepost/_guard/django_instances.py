@@ -103,7 +103,12 @@ def _check(instance: Any, using: str, **_: object) -> None:
     if state.adding or instance.pk is None:
         _mark(instance)
     elif covers("fencepost_tokens"):
-        return
+        # Each block has its own set of tokens.
+        if state.fencepost_tokens[using] is not tokens:
+            warn_once(
+                f"An instance of {instance._meta.label} was loaded in an earlier block of fenced, so saving it undoes "
+                "any other write to its row since then. If there can be one, call refresh_from_db() in this block."
+            )
     elif covers("fencepost_built"):
         # Release 0.4.0 accepts this save, which is correct if it depends on no value that was read.
         warn_once(

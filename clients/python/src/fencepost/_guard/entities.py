@@ -58,6 +58,7 @@ def reload(session: Any, entities: list[Loaded], *, warns: bool = True) -> None:
             note_stored(each.state, each.values)
             if warns:
                 _warn_of_the_rest(each)
+                _warn_of_new_version(each)
         else:
             # The flag makes `get` ask the database.
             each.state.expired = True
@@ -88,6 +89,14 @@ def try_reload(session: Any, connection: Any, entities: list[Loaded], *, warns: 
                 state.expired_attributes.update(unread)
     savepoint.commit()
     return True
+
+
+def has_new_version(loaded: Loaded) -> bool:
+    """Whether a reload has changed the column with which SQLAlchemy detects another writer."""
+    _, state, before = loaded
+    column = state.mapper.version_id_col
+    names = [each.key for each in state.mapper.column_attrs if any(column is mapped for mapped in each.columns)]
+    return any(name in before and before[name] != state.dict.get(name) for name in names)
 
 
 def _load(session: Any, option: Any, attributes: list[tuple[Loaded, list[str]]]) -> None:
@@ -144,4 +153,12 @@ def _warn_of_the_rest(loaded: Loaded) -> None:
         warn_once(
             f"{each} was loaded or changed before the fence, and cannot be reloaded exactly, so it may miss a write of "
             "the previous holder. Query it after the fence, with populate_existing, or expire it before."
+        )
+
+
+def _warn_of_new_version(loaded: Loaded) -> None:
+    if has_new_version(loaded):
+        warn_once(
+            f"fenced has reloaded a {loaded.state.class_.__name__} with a newer version, so its version column cannot "
+            "reject a value that was computed before the fence. Compute new values inside the block."
         )

@@ -2,12 +2,15 @@
 
 These entities are usually current, and the program may rely on them. So this reload keeps a value that it cannot read
 again, and replaces only a value that has changed.
+
+An entity whose row has another version keeps all its values. The program may have computed new ones from them, and relies
+on the flush to report the conflict.
 """
 
 import sys
 from typing import Any
 
-from .entities import Loaded, loaded_entities, try_reload
+from .entities import Loaded, has_new_version, loaded_entities, try_reload
 from .mutable_values import equal, may_be_changed, watch
 from .support import warn_once
 
@@ -33,6 +36,7 @@ def reload_again(session: Any, connection: Any, entities: list[Loaded]) -> None:
             "Keep the session small, or pass reload_once=True if their rows change only through these entities."
         )
     unsaved = {(state, name) for _, state, values in entities for name in values if may_be_changed(state, name)}
+    references = [_references_of(each.state) for each in entities]
     reloaded = try_reload(session, connection, entities, warns=False)
     if not reloaded or any(each.state.expired for each in entities):
         warn_once(
@@ -40,7 +44,17 @@ def reload_again(session: Any, connection: Any, entities: list[Loaded]) -> None:
             "deleted, expunge it. If its row needs a role, schema or tenant, set that in an after_begin listener."
         )
     put_back = sys.modules["sqlalchemy.orm.attributes"].set_committed_value
-    for entity, state, values in entities:
+    for loaded, old_references in zip(entities, references, strict=True):
+        entity, state, values = loaded
+        # A separate query for the version could miss a write that the reload then sees.
+        if has_new_version(loaded):
+            for name, old in (values | old_references).items():
+                put_back(entity, name, old)
+            warn_once(
+                f"Another writer has changed the version of a {state.class_.__name__}. The guard has not reloaded it, "
+                "so a change raises StaleDataError. To work with its current values, call session.refresh in the block."
+            )
+            continue
         for name, old in values.items():
             if old is state.dict[name]:
                 continue
@@ -53,3 +67,9 @@ def reload_again(session: Any, connection: Any, entities: list[Loaded]) -> None:
                     f"{state.mapper.attrs[name]} differs from its row, but may have an unsaved change, so the guard "
                     "has kept it. Call session.refresh after the fence, and change it there."
                 )
+
+
+def _references_of(state: Any) -> dict[str, Any]:
+    """Returns the loaded and unchanged references, which a reload may point to other rows."""
+    names = [each.key for each in state.mapper.relationships if not each.uselist and each.key in state.dict]
+    return {name: state.dict[name] for name in state.unmodified_intersection(names)}

@@ -13,12 +13,14 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
+import org.hibernate.CacheMode;
 import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
@@ -47,6 +49,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 final class LoadedEntities {
   /** With this many entities, the refresh takes far longer than the rest of a short call. */
   private static final int COSTLY_ENTITIES = 100;
+  private static final int BATCH = 500;
 
   private final SessionImplementor session;
   private final List<Loaded> entities = new ArrayList<>();
@@ -84,6 +87,10 @@ final class LoadedEntities {
       if (!session.contains(each.entity)) continue;
       each.warnOfCollections();
       each.refresh(LockModeType.NONE);
+      if (each.hasOtherVersionThan(each.entity)) {
+        Guards.warnOnce("SpringFence has refreshed a " + each.persister.getEntityName() + " with a newer version, so "
+            + "@Version cannot reject a value that was computed before the fence. Compute new values inside the work.");
+      }
     }
   }
 
@@ -101,6 +108,7 @@ final class LoadedEntities {
     warnIfCostly(chosen);
     var savepoint = connection.setSavepoint();
     try (var other = openReader(connection)) {
+      preload(other, chosen);
       for (var each : chosen) each.copyChangesFrom(other);
     } catch (RuntimeException | LinkageError error) {
       // On MySQL, a deadlock ends the whole transaction.
@@ -111,6 +119,13 @@ final class LoadedEntities {
           + "), so they may miss a write under this lease. Call EntityManager.refresh after the fence.");
     }
     connection.releaseSavepoint(savepoint);
+  }
+
+  /** Loads the rows in batches, so that the reader then finds each entity without a query. */
+  private static void preload(Session reader, List<Loaded> chosen) {
+    var idsByType = new LinkedHashMap<String, List<Object>>();
+    for (var each : chosen) idsByType.computeIfAbsent(each.persister.getEntityName(), type -> new ArrayList<>()).add(each.id);
+    idsByType.forEach((type, ids) -> reader.byMultipleIds(type).with(CacheMode.IGNORE).withBatchSize(BATCH).multiLoad(ids));
   }
 
   /** This session shares the tenant and the connection, but its errors do not mark the transaction for rollback. */
@@ -204,6 +219,8 @@ final class LoadedEntities {
     final EntityEntry entry;
     final Object id;
     final EntityPersister persister;
+    /** The version that the session had for the row, or null if the entity has none. */
+    final Object version;
     /** It is false while an insert or a delete is pending. */
     final boolean stored;
     final Object[] values;
@@ -216,6 +233,7 @@ final class LoadedEntities {
       this.entry = entry;
       id = entry.getId();
       persister = entry.getPersister();
+      version = entry.getVersion();
       stored = entry.isExistsInDatabase() && (entry.getStatus() == Status.MANAGED || entry.getStatus() == Status.READ_ONLY);
       values = persister.getValues(entity);
       original = entry.getLoadedState() == null ? values : entry.getLoadedState().clone();
@@ -231,6 +249,11 @@ final class LoadedEntities {
       if (!persister.getPropertyCheckability()[at] || value == original[at] || value == UNFETCHED_PROPERTY) return false;
       var type = persister.getPropertyTypes()[at];
       return original[at] == UNFETCHED_PROPERTY || type.isCollectionType() || !type.isSame(original[at], value);
+    }
+
+    boolean hasOtherVersionThan(Object reloaded) {
+      return persister.isVersioned()
+          && !persister.getVersionType().isEqual(version, persister.getVersion(Hibernate.unproxy(reloaded)));
     }
 
     Object[] row() {
@@ -303,6 +326,10 @@ final class LoadedEntities {
         // Row-level security may only hide the row. If the entity were detached, its later changes would be lost.
         Guards.warnOnce("An open view holds a " + persister.getEntityName() + " whose row is deleted or hidden, so it "
             + "was not refreshed. Detach it, or call EntityManager.refresh after the fence.");
+      } else if (hasOtherVersionThan(copy)) {
+        // The program may have computed new values from the old ones, and relies on the flush to report the conflict.
+        Guards.warnOnce("Another writer has changed the version of a " + persister.getEntityName() + ". It was not "
+            + "refreshed, so a change fails the optimistic lock. For its current values, call EntityManager.refresh in the work.");
       } else if (copyColumns(copy, edited)) {
         runPostLoad();
       }

@@ -200,7 +200,7 @@ final class EntitiesTest {
       var held = jpa.entities().find(Customer.class, "c");
       var address = held.address;
       var lazyParts = jpa.entities().find(Kit.class, kit.id).parts;
-      other.update("update customer set n = 50, version = 1");
+      other.update("update customer set n = 50");
       fenced(() -> {
         assertEquals(List.of(100, 1, 2), List.of(held.doubled, held.invoices.size(), lazyParts.size()));
         assertSame(address, held.address);
@@ -210,8 +210,31 @@ final class EntitiesTest {
       other.update("update part set n = 7");
       return fenced(() -> lazyParts.get(1).n++);
     });
-    assertEquals(40, stored("select n from customer where version = 2"));
+    assertEquals(40, stored("select n from customer where version = 1"));
     assertEquals(8, stored("select n from part"));
+  }
+
+  @Test
+  void aLaterCallKeepsTheOptimisticLock() throws Exception {
+    var row = new Versioned();
+    inTransaction(() -> jpa.entities().persist(row));
+    assertThrows(OptimisticLockingFailureException.class, () -> jpa.inView(() -> {
+      int next = fenced(() -> jpa.entities().find(Versioned.class, row.id).n + 1);
+      other.update("update versioned set n = 10, version = version + 1");
+      return fenced(() -> jpa.entities().find(Versioned.class, row.id).n = next);
+    }));
+    assertEquals(10, stored("select n from versioned"));
+  }
+
+  @Test
+  void aLaterCallRefreshesInBatches() throws Exception {
+    var statistics = jpa.factory().unwrap(SessionFactory.class).getStatistics();
+    jpa.inView(() -> {
+      fenced(() -> Stream.generate(Versioned::new).limit(50).peek(jpa.entities()::persist).toList().size());
+      statistics.setStatisticsEnabled(true);
+      return fenced(() -> 0);
+    });
+    assertEquals(1, statistics.getPrepareStatementCount());
   }
 
   @Test
