@@ -1,0 +1,126 @@
+/** An application of an earlier release keeps working through an upgrade of its database, and through the way back. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createRandom, nextInt } from '../../../../src/base/random.js';
+import { doctor } from '../../../cli/fence/support.js';
+import { lease } from '../../../guard/lease.js';
+import { describeEach } from '../../../support/matrix.js';
+import { MARIADB, MYSQL } from '../../../support/third-party/mariadb.js';
+import { POSTGRES } from '../../../support/third-party/postgres.js';
+import { until } from '../../../support/until.js';
+import { type Build, CURRENT } from '../build.js';
+import { buildRelease } from '../history.js';
+import { RELEASES, runOfRelease } from '../releases.js';
+import { Application, migrate } from './application.js';
+import { type Database, type Product, PROTECTED } from './database.js';
+import { startMysql } from './mysql.js';
+import { startPostgres } from './postgres.js';
+import { PASSED, SHOP_LEASE } from './worker.js';
+
+const [FIRST = 1, LAST = FIRST] = (process.env['FENCEPOST_APPLICATION_SEEDS'] ?? '1').split('-').map(Number);
+const SEEDS = Array.from({ length: LAST - FIRST + 1 }, (_, at) => FIRST + at);
+const PRODUCTS = [
+  ...POSTGRES.map((kind) => ({ ...kind, isMissing: kind.bin === undefined, start: () => startPostgres(kind) })),
+  ...[...MARIADB, MYSQL].map((kind) => ({ ...kind, isMissing: !kind.program, start: () => startMysql(kind) })),
+];
+/** In these stages the schema is today's, so the faults of the earlier release excuse no failure. */
+const UPGRADED = ['mixed', 'upgraded', 'upgraded again'];
+/** These faults of earlier releases depend on what other workers do at that moment, so the oracle need not repeat them. */
+const UNSTEADY_FAULTS = /read\/write dependencies|for column 'INFO'/;
+
+/** Repeats the deploy's migration while a busy table keeps its older triggers. */
+async function upgrade(database: Database): Promise<void> {
+  await until('current triggers on every table', async () => {
+    await migrate(CURRENT, database).success();
+    const { faults, notes } = await doctor(database.address);
+    return ![...faults, ...notes].some((finding) => /^(trigger|version)-/.test(finding));
+  });
+}
+
+async function interruptUpgrade(database: Database, afterMs: number): Promise<void> {
+  await using command = migrate(CURRENT, database);
+  await until('the migration to begin', async () => !command.running || (await database.hasCommand()));
+  await sleep(afterMs);
+}
+
+/** The copy must reject unfenced writes after a plain `migrate`, and accept the tokens of two holders. */
+async function checkCopy(product: Product, from: string, dump: string): Promise<void> {
+  await using copy = await product.create(`${from}_copy`);
+  const repair = () => migrate(CURRENT, copy, ['--grant', 'app']).success();
+  await product.load(dump, from, `${from}_copy`, repair);
+  await repair();
+  for (const [at, table] of PROTECTED.entries()) {
+    await copy.asOwner(`grant insert on ${table} to app`);
+    const insert = `insert into ${table} (id, domain) values (-2, 'copy')`;
+    await expect(copy.query(insert), `${table} from a dump of ${dump}`).rejects.toThrow('protected');
+    await copy.guardOf(CURRENT).fenced([SHOP_LEASE, lease(at + 1, { domain: 'copy' })], (query) => query(insert));
+  }
+}
+
+/** A call reaches the replica, as in a switchover. A fence that it left there would stop the replication. */
+async function checkReplica(product: Product, name: string, primary: Database, build: Build, domain: string) {
+  const call = (database: Database) =>
+    database
+      .guardOf(build)
+      .fenced([lease(5, { domain })], (query) => query(`insert into account (id, domain) values (-1, '${domain}')`));
+  await using replica = await product.replicaOf(name);
+  await expect(call(replica)).rejects.toThrow();
+  const fences = replica.address.startsWith('postgres') ? 'fencing.fence' : 'fencing_fence';
+  expect((await replica.asOwner(`select token from ${fences} where domain = '${domain}'`)).rows).toEqual([]);
+  await call(primary);
+  await (await product.replicaOf(name))[Symbol.asyncDispose]();
+}
+
+describeEach(PRODUCTS)('$name', ({ isMissing, start }) => {
+  describe.skipIf(isMissing)('an application', () => {
+    let product: Product;
+    beforeAll(async () => {
+      product = await start();
+    });
+    afterAll(() => product[Symbol.asyncDispose]());
+
+    for (const release of RELEASES.slice(-2)) {
+      const options = { ...runOfRelease(release), timeout: 600_000 };
+      it.for(SEEDS)(`of ${release.version} survives the upgrade, with seed %i`, options, async (seed, context) => {
+        const old = await buildRelease(release, context);
+        const name = `shop_${release.version.replaceAll('.', '_')}_${seed}`;
+        await using application = await Application.install(product, name, old, seed);
+        const { database } = application;
+
+        application.start();
+        await application.enter('before', [old]);
+        await interruptUpgrade(database, nextInt(createRandom(seed), 0, 400));
+        await upgrade(database);
+        await application.enter('mixed', [old, CURRENT]);
+        await checkReplica(product, name, database, seed % 2 === 0 ? old : CURRENT, 'switchover');
+        await checkCopy(product, name, product.dumps[(seed - 1) % product.dumps.length] ?? '');
+        await application.enter('upgraded', [CURRENT]);
+        await application.enter('rolling back', [old]);
+        const revertsSchema = await product.prepareRollback(database, release.version);
+        await migrate(old, database).success();
+        await application.enter('rolled back', [old]);
+        await upgrade(database);
+        await application.enter('upgraded again', [CURRENT]);
+        await application.stop();
+
+        await using oracle = await Application.install(product, `${name}_oracle`, old, seed);
+        await oracle.repeat(application);
+        const harmed = application.steps.flatMap((steps, worker) =>
+          steps.filter(({ outcome, stage }, at) => {
+            const isOldFault = oracle.steps[worker]?.[at]?.outcome !== PASSED || UNSTEADY_FAULTS.test(outcome);
+            const failsAnyway = isOldFault && !UPGRADED.includes(stage);
+            // The functions of 0.5.0 cannot read the claims of a transaction that is open when they return.
+            const metOldFunctions = stage === 'rolling back' && revertsSchema && outcome.includes('is protected');
+            return outcome !== PASSED && !failsAnyway && !metOldFunctions;
+          }),
+        );
+        const kindsOfHarm = new Set(
+          harmed.map(({ stage, operation, outcome }) => `${stage}, ${operation}: ${outcome}`),
+        );
+        expect([...kindsOfHarm]).toEqual([]);
+        const { stored, expected } = await application.totals();
+        expect(stored).toEqual(expected);
+      });
+    }
+  });
+});
