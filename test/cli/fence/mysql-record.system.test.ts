@@ -11,6 +11,7 @@ import { describeEach } from '../../support/matrix.js';
 
 /** The last release without the record. */
 const VERSION_5 = RELEASES[4];
+const VERSION_6 = RELEASES[5];
 const NARROW = '--protect-column stock=domain --only-operations stock=insert,update --only-columns stock=qty';
 const NARROW_JSON = { table: 'stock', domain_column: 'domain', operations: ['insert', 'update'], columns: ['qty'] };
 const STOCK = 'create table stock (domain varchar(9), qty int)';
@@ -120,6 +121,23 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       await migrate();
       expect(await findings()).toEqual([]);
       expect(server.apply(`call fencing_protect_all_sql('${JSON.stringify([NARROW_JSON])}')`)).toBe('');
+    });
+
+    it('are upgraded from version 6, whose procedures then store no fence on a read-only server', async (context) => {
+      await requireRelease(VERSION_6, context);
+      const files = await releasedFiles(VERSION_6, 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
+      server.apply([...files.values()].join(''));
+      runReturned("fencing_protect_sql('stock', 'a')");
+      const notes = async () => (await doctor(at())).notes.filter((each) => /^(trigger|read-only)-/.test(each));
+      server.apply(MIGRATION);
+      // MariaDB has replaced the procedures, and its triggers need no change.
+      const outdated = ['read-only-unchecked root@localhost', 'trigger-outdated stock'];
+      expect(await notes()).toEqual(kind.product === 'MySQL' ? outdated : []);
+      await migrate();
+      expect(await notes()).toEqual([]);
+      const raise = "set global read_only = on; begin; call fencing_advance('a', 5, null, null); commit";
+      context.onTestFinished(() => void server.apply('set global read_only = off'));
+      expect(() => server.apply(raise)).toThrow(/1290/);
     });
 
     it.for(['a renamed column', 'an interrupted change', 'a missing privilege'])(

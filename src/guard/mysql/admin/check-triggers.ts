@@ -5,6 +5,7 @@ import { PROTECTED } from './check-tables.js';
 import type { MysqlConnection, Row } from './connection.js';
 import { quoted } from './grant.js';
 import { columnsIn, protectAdvice } from './protect-advice.js';
+import type { Server } from './server.js';
 
 interface Trigger {
   readonly relation: string;
@@ -21,7 +22,7 @@ const TABLES = `select table_name as name, if(@@lower_case_table_names > 0, lowe
   from information_schema.tables where table_schema = database() order by 1`;
 
 /** Reports tables whose triggers are missing, broken or outdated, and recorded tables that are gone. */
-export async function diagnoseTriggers(connection: MysqlConnection): Promise<readonly Finding[]> {
+export async function diagnoseTriggers(connection: MysqlConnection, { product }: Server): Promise<readonly Finding[]> {
   const tables = await connection.query(TABLES);
   const rowsIfInstalled = async (table: string): Promise<readonly Row[]> =>
     tables.some(({ name }) => name === table) ? await connection.query(`select * from ${table}`) : [];
@@ -41,6 +42,7 @@ export async function diagnoseTriggers(connection: MysqlConnection): Promise<rea
       ...missingTriggers(table, triggers, repair),
       ...(await missingColumns(connection, table, triggers)),
       ...outdatedTriggers(table, triggers, handled.has(table), repair),
+      ...(product === 'MySQL' ? fragileInsertTrigger(table, triggers, repair) : []),
       ...uncheckedReplace(table, triggers),
     );
   }
@@ -100,6 +102,14 @@ function outdatedTriggers(
   }
   if (!triggers.some(({ body }) => isOfEarlierVersion(body))) return [];
   const problem = 'has triggers of an earlier version, which are slower and check a row only after it is written';
+  return [note('trigger-outdated', table, `${problem}: ${repair}`)];
+}
+
+/** The trigger of version 6 reads the process list without a handler for the error of that read. */
+function fragileInsertTrigger(table: string, triggers: readonly Trigger[], repair: string): readonly Finding[] {
+  if (!triggers.some(({ body }) => body.includes('processlist') && !body.includes('handler for 1300'))) return [];
+  const problem =
+    'has a trigger of an earlier version, which can fail an allowed insert that contains an emoji or binary data';
   return [note('trigger-outdated', table, `${problem}: ${repair}`)];
 }
 

@@ -97,7 +97,10 @@ export async function migrate(
       // These tables stay protected, and the caller has not asked to change them. `doctor` names them.
       if (!isContention(error)) throw error;
       await run(`${UNLOCK}; set session lock_wait_timeout = @fencing_ddl_wait`);
-      return { replaced, skipped: ['the tables that fence doctor names: open transactions use them: try again'] };
+      return {
+        replaced,
+        skipped: ['some tables, because open transactions use them. Try again; fence doctor names them'],
+      };
     }
   } catch (error) {
     await run(UNLOCK).catch(() => undefined);

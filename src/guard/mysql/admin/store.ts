@@ -149,7 +149,7 @@ class MysqlStore implements FenceStore {
     const findings = await this.#diagnoseVersion(installed);
     const missing = await this.#missing();
     findings.push(...missing.map(missingPart));
-    findings.push(...(await diagnoseTriggers(this.#connection)));
+    findings.push(...(await diagnoseTriggers(this.#connection, this.#server)));
     findings.push(...(await diagnoseTables(this.#connection)));
     if (missing.length === 0) findings.push(...(await diagnoseFloors(this.#connection)));
     if (this.#server.product === 'MySQL' && missing.length === 0)

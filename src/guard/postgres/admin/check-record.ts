@@ -43,7 +43,7 @@ export async function diagnoseRecord(connection: PostgresConnection): Promise<re
         note(
           'trigger-outdated',
           table,
-          'is protected by the slower triggers of an older version: run fencepost fence migrate again, or call fencing.protect as the owner of the table',
+          'is protected by the triggers of an older version: run fencepost fence migrate again, or call fencing.protect as the owner of the table',
         ),
       );
   }
