@@ -1,12 +1,13 @@
+import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.jdbc.Fence;
+import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.SpringFence;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.MappedSuperclass;
 import jakarta.persistence.Version;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Logger;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -54,14 +55,14 @@ public class Programs {
       String writer = program[2];
       other.execute("truncate fencing.fence, " + table + "; insert into " + table + " values (1, 100, 1)");
       var lease = new Grant("account/" + at, 5, "fencepost:test", "first");
-      var limit = new dev.fencepost.jdbc.FenceOptions().withLimit(Duration.ofMinutes(1));
+      var limit = new FenceOptions().withLimit(Duration.ofMinutes(1));
       Class<? extends Account> type = table.equals("plain") ? Plain.class : Versioned.class;
       warnings.set(0);
       String error = "";
       try (var view = factory.createEntityManager()) {
         TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(view));
         Account account = program[1].equals("first call")
-            ? SpringFence.fenced(manager, List.of(lease), limit, () -> view.find(type, 1)) : view.find(type, 1);
+            ? SpringFence.fenced(manager, FencedLease.of(lease), limit, () -> view.find(type, 1)) : view.find(type, 1);
         int withInterest = account.balance + 10;
         try (var connection = source.getConnection(); var statement = connection.createStatement()) {
           connection.setAutoCommit(false);
@@ -71,7 +72,7 @@ public class Programs {
           connection.commit();
         }
         try {
-          SpringFence.fenced(manager, List.of(lease), limit,
+          SpringFence.fenced(manager, FencedLease.of(lease), limit,
               () -> account.balance = program[3].equals("outside") ? withInterest : account.balance + 10);
         } catch (RuntimeException caught) {
           error = caught.getClass().getSimpleName();
