@@ -7,6 +7,8 @@ import type { DomainInfo, WaiterInfo } from '../../client/views.js';
 /** The delay before the first read, in milliseconds. A lease that is granted at once needs no read. */
 const FIRST_READ_MS = 200;
 const READ_INTERVAL_MS = 1_000;
+/** How far the leader's clock may be behind this host's without confusing two requests of one name. */
+const CLOCK_SLACK_MS = 250;
 
 /** Calls `say` with a line whenever the holder or the position changes, until `signal` aborts. */
 export async function showWaiting(
@@ -15,7 +17,8 @@ export async function showWaiting(
   say: (text: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  let own: WaiterInfo | undefined;
+  const earliest = Date.now() - CLOCK_SLACK_MS;
+  let ownQueuedAt: number | undefined;
   let shown = '';
   for (let ms = FIRST_READ_MS; await pause(ms, true, { signal }).catch(() => false); ms = READ_INTERVAL_MS) {
     const info = await client.get(domain).catch((error: unknown) => {
@@ -24,9 +27,11 @@ export async function showWaiting(
       throw error;
     });
     if (info === undefined || info.queueLength === 0 || signal.aborted) continue;
-    // Waiters have no public id, and may share a name. This request was the newest of its name at the first read.
+    // Waiters have no public id, and may share a name. This request is the newest of its name when it first appears.
     const namesakes = info.waiters.filter((waiter) => waiter.holder === holder);
-    own = namesakes.find(({ queuedAt }) => queuedAt.getTime() === own?.queuedAt.getTime()) ?? namesakes.at(-1);
+    const own = namesakes.find(({ queuedAt }) => queuedAt.getTime() === ownQueuedAt) ?? namesakes.at(-1);
+    // On a busy host, a read can overtake the request, and show only an earlier one.
+    if (own !== undefined && own.queuedAt.getTime() >= earliest) ownQueuedAt = own.queuedAt.getTime();
     const text = describe(domain, info, own);
     if (text !== shown) say(text);
     shown = text;
