@@ -3,8 +3,8 @@
 These entities are usually current, and the program may rely on them. So this reload keeps a value that it cannot read
 again, and replaces only a value that has changed.
 
-An entity whose row has another version keeps all its values. The program may have computed new ones from them, and relies
-on the flush to report the conflict.
+An entity whose row has another version keeps all its values. The program may have computed new ones from them, and
+relies on the flush to report the conflict.
 """
 
 import sys
