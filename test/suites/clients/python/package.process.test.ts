@@ -25,7 +25,8 @@ for (const marks of ['not full', 'full'])
 describe('the source', () => {
   const BENCH = '../../scripts/bench/load';
   const DRILL = '../../test/cli/drill/mistakes';
-  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../examples/python', BENCH, DRILL];
+  const ORMS = '../../test/suites/compat/orms';
+  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../examples/python', BENCH, DRILL, ORMS];
 
   it.for([
     { tool: 'ruff check', args: ALL, says: 'All checks passed' },
