@@ -115,6 +115,14 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       await app.query(`insert ${OLD_ROW} ${' '.repeat(70_000)} on duplicate key update note = 2`);
     });
 
+    it.each(['\u{1F642}', Buffer.from([0xff, 0xd8])])('judges an upsert that contains %j', async (data) => {
+      protect(NARROW);
+      const upsert = (column: string) => `insert ${OLD_ROW} on duplicate key update ${column} = length(?)`;
+      await app.query(upsert('note'), [data]);
+      await app.execute(upsert('note'), [data]);
+      await expect(app.execute(upsert('qty'), [data])).rejects.toMatchObject({ sqlState: 'FT002' });
+    });
+
     it('judges an insert by its final domain', async () => {
       const insert = 'insert into account (qty) values (1)';
       const underLease = (domain: string, ...statements: string[]) =>
