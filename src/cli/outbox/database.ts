@@ -2,6 +2,7 @@
 import { loadDriver } from '../../guard/admin/driver.js';
 import { type QueueStatus, type Stall, stallsOf, statusOf } from '../../guard/postgres/admin/outbox.js';
 import { destroy } from '../../guard/postgres/attempt.js';
+import { takeConnection } from '../../guard/postgres/borrow.js';
 import type { PostgresPool } from '../../guard/postgres/outbox.js';
 import { SILENCE_MS } from '../../guard/postgres/outbox/dispatcher.js';
 import { withSetupAdvice } from '../../guard/postgres/transaction.js';
@@ -37,7 +38,7 @@ export async function checkSchema(pool: Pool): Promise<boolean> {
 }
 
 export async function readQueue(pool: Pool, queue: string): Promise<QueueReading> {
-  const connection = await pool.connect();
+  const connection = await takeConnection(pool);
   connection.on('error', ignore);
   const reader = { query: async (sql: string, values?: unknown[]) => (await connection.query(sql, values)).rows };
   let reusable = false;

@@ -1,4 +1,5 @@
 /** Takes a connection for a transaction of the guard. PostgreSQL ignores a second BEGIN, but not the COMMIT after it. */
+import { EventEmitter } from 'node:events';
 import type { PostgresConnection, PostgresPool } from './transaction.js';
 
 /** Returns a row in a transaction with writes or locks. The two times are equal only in a transaction's first query. */
@@ -8,9 +9,24 @@ const HOLDS_ANYTHING = `select where statement_timestamp() <> transaction_timest
 
 const ignore = (): undefined => undefined;
 
+function ignoreErrorsOf(connection: unknown): void {
+  if (connection instanceof EventEmitter && !connection.listeners('error').includes(ignore))
+    connection.on('error', ignore);
+}
+
+/**
+ * Takes a connection whose loss cannot end the process. A `pg` pool removes its own listener before its promise resolves,
+ * and the same packet can already hold the server's shutdown message. The connection's next statement then fails.
+ */
+export function takeConnection(pool: PostgresPool): Promise<PostgresConnection> {
+  if (pool instanceof EventEmitter && !pool.listeners('acquire').includes(ignoreErrorsOf))
+    pool.on('acquire', ignoreErrorsOf);
+  return pool.connect();
+}
+
 /** Throws a TypeError if the connection is in a transaction with writes or locks, and leaves that transaction open. */
 export async function borrow(pool: PostgresPool): Promise<PostgresConnection> {
-  const connection: PostgresConnection & { getTransactionStatus?(): unknown } = await pool.connect();
+  const connection: PostgresConnection & { getTransactionStatus?(): unknown } = await takeConnection(pool);
   // An older `pg` has no status, but its own pool lends a connection to one user at a time.
   const isPoolOfPg = 'idleCount' in pool;
   const isIdle = connection.getTransactionStatus ? connection.getTransactionStatus() === 'I' : isPoolOfPg;

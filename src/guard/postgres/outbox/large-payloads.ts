@@ -1,6 +1,7 @@
 /** Reads the payloads that a claim has left out. Inside the claim, their transfer would hold up every other domain. */
 import { withTimeout } from '../../core/timeout.js';
 import { destroy } from '../attempt.js';
+import { takeConnection } from '../borrow.js';
 import { literal, type PostgresPool, type PostgresResult } from '../transaction.js';
 import { setOptions } from './exchange.js';
 import { untilAborted } from './stopping.js';
@@ -33,7 +34,7 @@ const ignore = (): undefined => undefined;
 async function read(pool: PostgresPool, queue: string, id: string, signal: AbortSignal): Promise<string> {
   const sql = `${setOptions({ payload_of: id })};
     select payload::text as json from fencing.outbox_claim(${literal(queue)}, 0, 0)`;
-  const connection = await pool.connect();
+  const connection = await takeConnection(pool);
   connection.on('error', ignore);
   try {
     // The driver returns an array of results for a multi-statement query.
