@@ -129,7 +129,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         await refused(client.query(`select fencing.try_advance('${D}', 4); update parts set qty = 1`), 'FT001');
       });
 
-      it('counts only the first writes of a transaction', async () => {
+      it('counts many writes of a transaction in few updates', async () => {
         await protect('', 'observe');
         const client = await open(`begin; set constraints all immediate;
           do $$ begin for n in 1..200 loop update parts set qty = n where id = 1; end loop; end $$`);
@@ -138,7 +138,8 @@ describeEach(POSTGRES)('$name', (kind) => {
         );
         expect(rows).toEqual([{ few: true }]);
         await client.query('commit');
-        expect(await db.one('select count from fencing.observed')).toBe('15');
+        expect(await db.one('select count from fencing.observed')).toBe('200');
+        expect(await db.one('select count(*) from fencing.tally')).toBe('0');
       });
 
       it('changes its mode beside a reader, and migrates again beside a writer', async () => {
@@ -223,9 +224,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
       const observed = async () => (await run('select domain, count from fencing.observed')).rows as unknown;
       await run("insert into stock select n, 'order/0' from generate_series(1, 40) n");
-      expect(await observed()).toEqual([{ domain: 'order/0', count: '15' }]);
+      expect(await observed()).toEqual([{ domain: 'order/0', count: '40' }]);
       for (const order of [1, 2, 2]) await open(`insert into stock values (0, 'order/${order}')`);
-      expect(await observed()).toEqual([{ domain: '', count: '18' }]);
+      expect(await observed()).toEqual([{ domain: '', count: '43' }]);
       expect(await db.one('select count(*) from fencing.observation')).toBe('1');
     });
 
@@ -238,10 +239,19 @@ describeEach(POSTGRES)('$name', (kind) => {
         `${insert}; savepoint s; delete from stock; rollback to s; delete from stock; ${insert}; commit`,
       );
       expect(await db.one('select json_object_agg(operation, count) from fencing.observed')).toEqual({
-        INSERT: 30,
-        // The first deleted row, and the first one of a second domain.
-        DELETE: 2,
+        INSERT: 60,
+        DELETE: 22,
       });
+    });
+
+    it('counts the bulk writes of serializable transactions that overlap, and fails none', async () => {
+      await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe'); analyze fencing.tally`);
+      const insert = "insert into stock select n, 'order/' || n from generate_series(1, 40) n";
+      const writers = [];
+      for (let count = 0; count < 3; count++) writers.push(await open(`begin isolation level serializable; ${insert}`));
+      for (const writer of writers) await writer.query('commit');
+      expect(await db.one('select count from fencing.observed')).toBe('120');
+      expect(await db.one('select count(*) from fencing.tally')).toBe('0');
     });
 
     it('observes a second domain and a second table late in a transaction', async () => {
@@ -276,7 +286,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       await update(500);
       await run(`select fencing.protect('stock', ${BY_COLUMN}, mode => 'observe')`);
       await update(50);
-      expect(await db.one("select count(*) || ' ' || sum(count) from fencing.observed")).toBe('1 15');
+      expect(await db.one("select count(*) || ' ' || sum(count) from fencing.observed")).toBe('1 450');
     });
 
     it('lets writers pass while a migration waits for a busy table, and changes nothing if it gives up', async () => {

@@ -1695,7 +1695,10 @@ create table if not exists fencing.observation (
   primary key (relation, operation, code, domain, role, application, pid)
 );
 
--- This table gives fencing.add_observations its type. Only the functions before version 10 wrote to it.
+-- The later observations of open transactions. Each update of a row passes all the versions that its transaction has
+-- made, so counting in fencing.observation alone would take quadratic time. A row stands for a series of equal
+-- observations. `position` counts the transaction's observed writes, up to the first of that series. The key `previous`
+-- in the detail is the ctid of the series before it.
 create unlogged table if not exists fencing.tally (
   relation text, operation text, code text, domain text, count bigint, detail text, position bigint
 );
@@ -1729,52 +1732,73 @@ begin
 end
 $$;
 
--- Before version 10, this trigger function counted a transaction's later writes at the commit. Its scan of the shared table
--- failed serializable transactions. It now serves only a transaction that was open during the upgrade.
+-- Runs at the commit. No row of the tally is ever committed, so a transaction sees only its own. It finds them by their
+-- ctid, because a scan of the shared table would make serializable transactions fail each other.
 create or replace function fencing.add_tally() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
   next_position bigint := concat(0, current_setting('fencing.observations', true))::bigint + 1;
+  place tid := nullif(current_setting('fencing.last_series', true), '');
+  one fencing.tally;
+  own fencing.tally[] := '{}';
 begin
+  while place is not null loop
+    delete from fencing.tally t where t.ctid = place returning t.* into one;
+    exit when not found;
+    own := own || one;
+    place := nullif(one.detail::jsonb ->> 'previous', '');
+  end loop;
+  -- The links are missing after RESET ALL, and in a transaction that was open during the upgrade to version 10.
+  if one.position is distinct from new.position then
+    for one in delete from fencing.tally where true returning * loop
+      own := own || one;
+    end loop;
+  end if;
+
   perform fencing.add_observations(array(
     with series as (
-      select t.*, lead(t.position, 1, next_position) over (order by t.position) - t.position as writes from fencing.tally t
+      select t.*, lead(t.position, 1, next_position) over (order by t.position) - t.position as writes from unnest(own) t
     )
-    select (s.relation, s.operation, s.code, '', sum(s.writes), max(s.detail)::jsonb
+    select (s.relation, s.operation, s.code, '', sum(s.writes), max(s.detail)::jsonb - 'previous'
       || case when min(s.domain) <> max(s.domain) then '{"other_domains": true}' else '{}' end::jsonb, null)::fencing.tally
     from series s group by s.relation, s.operation, s.code));
-  delete from fencing.tally where true;
-  perform set_config('fencing.observations', '', true), set_config('fencing.series', '', true);
+  perform set_config('fencing.observations', '', true), set_config('fencing.series', '', true),
+    set_config('fencing.last_series', '', true);
   return null;
 end
 $$;
 
--- Records writes that enforce mode would have rejected. Each update of a row passes all the versions that its transaction
--- has made, so counting every write would take quadratic time. After its first 15 calls, a transaction therefore records
--- only what is new: a table, operation or code, or a second domain for one of those.
+-- Records writes that enforce mode would have rejected. A transaction's first 15 calls are stored at once.
 create or replace function fencing.observe(relation text, operation text, domain text, count bigint) returns void
 language plpgsql as $$
 declare
   earlier bigint := concat(0, current_setting('fencing.observations', true));
-  -- The kinds of writes that are recorded, each between two line breaks.
-  recorded text := current_setting('fencing.recorded', true);
+  series text := current_setting('fencing.series', true);
   claim jsonb := case when current_setting('fencing.claims', true) <> '' then fencing.claim_of(domain) end;
   code text := fencing.error_code(claim ->> 'status');
-  kind text := concat(chr(10), code, ' ', operation, ' ', relation);
-  this_domain text := concat(kind, ' of ', domain, chr(10));
-  several_domains text := kind || chr(10);
+  any_domain text := concat(code, ' ', operation, ' ', relation);
+  this_domain text := concat(any_domain, ' of ', domain);
+  seen fencing.tally;
+  place tid;
   was text;
 begin
-  if strpos(recorded, several_domains) > 0 or strpos(recorded, this_domain) > 0 then
-    -- Most rows of a bulk update end here.
-    if earlier >= 15 then return; end if;
-  else
-    was := set_config('fencing.recorded',
-      concat(recorded, case when strpos(recorded, kind || ' of ') > 0 then several_domains else this_domain end), true);
+  was := set_config('fencing.observations', (earlier + case when earlier < 15 then 1 else count end)::text, true);
+  -- Most rows of a bulk update end here.
+  if series in (this_domain, any_domain) then return; end if;
+
+  seen := (relation, operation, code, coalesce(domain, ''), count,
+    jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'), earlier + 1);
+  if earlier < 15 then
+    perform fencing.add_observations(array[seen]);
+    return;
+  elsif earlier = 15 then
+    set constraints fencing.add_tally deferred;
   end if;
-  was := set_config('fencing.observations', (earlier + 1)::text, true);
-  perform fencing.add_observations(array[(relation, operation, code, '', count,
-    jsonb_build_object('domain', domain, 'presented', claim -> 'presented', 'highest', claim -> 'highest'), null)::fencing.tally]);
+  seen.detail := seen.detail::jsonb || jsonb_build_object('previous', current_setting('fencing.last_series', true));
+  insert into fencing.tally select seen.* returning ctid into place;
+  was := set_config('fencing.last_series', place::text, true);
+  -- Once a second domain has appeared, further ones add nothing to the record.
+  was := set_config('fencing.series', case when starts_with(series, any_domain || ' of ') then any_domain else this_domain end, true);
 end
 $$;
 
@@ -2559,6 +2583,11 @@ $$;
 -- These statements would take their locks even with nothing to change.
 do $$
 begin
+  if not exists (select from pg_catalog.pg_trigger t where t.tgfoid = 'fencing.add_tally'::regproc) then
+    create constraint trigger add_tally after insert on fencing.tally deferrable initially deferred
+      for each row when (new.position = 16) execute function fencing.add_tally();
+    alter table fencing.tally enable always trigger add_tally;
+  end if;
   if pg_catalog.to_regclass('fencing.own_protection') is null or pg_catalog.to_regclass('fencing.observed') is null
     or pg_catalog.to_regclass('fencing.protected') is null then
     -- `domain` is empty if the counted writes have several domains, or none.
