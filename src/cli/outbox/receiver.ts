@@ -9,6 +9,8 @@ import { headersOf, type Webhook } from './webhook.js';
 export interface Receiver {
   readonly webhook: Webhook;
   readonly connections: Dispatcher;
+  /** The timeout of one delivery attempt, which the caller enforces. */
+  readonly timeoutMs: number;
   readonly proxyNote: string | undefined;
   /** Without it, no response pauses the queue. */
   readonly throttle: Throttle | undefined;
@@ -17,6 +19,7 @@ export interface Receiver {
 /** Throws unless the response has a status of 2xx. */
 export async function post(receiver: Receiver, message: StoredMessage, signal: AbortSignal): Promise<void> {
   const { webhook, connections, proxyNote, throttle } = receiver;
+  const endsAtMs = performance.now() + receiver.timeoutMs;
   const { origin, pathname, search } = new URL(webhook.url);
   const request = connections.request({
     origin,
@@ -31,7 +34,7 @@ export async function post(receiver: Receiver, message: StoredMessage, signal: A
     throw proxyNote === undefined ? cause : new Error(`the receiver gave no response (${proxyNote})`, { cause });
   });
   const isAccepted = statusCode >= 200 && statusCode < 300;
-  const start = await readStart(body, { isWanted: !isAccepted });
+  const start = await readStart(body, { isWanted: !isAccepted, leftMs: endsAtMs - performance.now() });
   const retryAfterMs = retryAfterMsOf(headers);
   const pauseMs = throttle?.pauseAfter(message.domain, statusCode, retryAfterMs) ?? 0;
   if (isAccepted) return;

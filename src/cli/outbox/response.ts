@@ -14,7 +14,10 @@ const EXCERPT_MARK = '; the response starts with: ';
 const MIN_SECRET_LENGTH = 8;
 
 /** Reads the body within its limits. Returns what has arrived, or an empty string if it is not wanted. Never rejects. */
-export async function readStart(body: Readable, { isWanted }: { readonly isWanted: boolean }): Promise<string> {
+export async function readStart(
+  body: Readable,
+  { isWanted, leftMs }: { readonly isWanted: boolean; readonly leftMs: number },
+): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   body.on('data', (chunk: Buffer) => {
@@ -26,7 +29,9 @@ export async function readStart(body: Readable, { isWanted }: { readonly isWante
   const read = finished(body).finally(() => {
     clearTimeout(timer);
   });
-  await (isWanted ? read : withTimeout(read, BODY_WAIT_MS, Error)).catch(() => undefined);
+  // If the attempt timed out during this wait, the response's status and its Retry-After would be lost.
+  const waitMs = isWanted ? Math.max(BODY_WAIT_MS, leftMs / 2) : BODY_WAIT_MS;
+  await withTimeout(read, waitMs, Error).catch(() => undefined);
   return Buffer.concat(chunks).toString();
 }
 

@@ -127,6 +127,7 @@ export async function run(
   const receiver = {
     webhook,
     connections: await openRoute(route),
+    timeoutMs: settings.delivery.workTimeoutMs,
     proxyNote: proxyNote(route),
     throttle: pausesQueue ? new Throttle() : undefined,
   };
