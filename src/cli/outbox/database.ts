@@ -1,8 +1,7 @@
 /** What `outbox run` asks its database, apart from the dispatcher's transactions. */
 import { loadDriver } from '../../guard/admin/driver.js';
 import { type QueueStatus, type Stall, stallsOf, statusOf } from '../../guard/postgres/admin/outbox.js';
-import { destroy } from '../../guard/postgres/attempt.js';
-import { takeConnection } from '../../guard/postgres/borrow.js';
+import { takeConnection, watchUntilGivenBack } from '../../guard/postgres/borrow.js';
 import type { PostgresPool } from '../../guard/postgres/outbox.js';
 import { SILENCE_MS } from '../../guard/postgres/outbox/dispatcher.js';
 import { withSetupAdvice } from '../../guard/postgres/transaction.js';
@@ -39,7 +38,7 @@ export async function checkSchema(pool: Pool): Promise<boolean> {
 
 export async function readQueue(pool: Pool, queue: string): Promise<QueueReading> {
   const connection = await takeConnection(pool);
-  connection.on('error', ignore);
+  const giveBack = watchUntilGivenBack(connection);
   const reader = { query: async (sql: string, values?: unknown[]) => (await connection.query(sql, values)).rows };
   let reusable = false;
   try {
@@ -49,10 +48,7 @@ export async function readQueue(pool: Pool, queue: string): Promise<QueueReading
     reusable = !stalls.some(({ cause }) => cause === 'read_only');
     return { status, stalls };
   } finally {
-    if (reusable) {
-      connection.removeListener('error', ignore);
-      connection.release(false);
-    } else destroy(connection);
+    giveBack({ reusable });
   }
 }
 

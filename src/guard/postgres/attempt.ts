@@ -5,13 +5,12 @@ import type { Attempt } from '../core/retry.js';
 import { NoRowMatchedError, runWork, workTimeout } from '../core/sql.js';
 import { WorkTimeoutError } from '../core/timeout.js';
 import type { FencedLease } from '../core/types.js';
-import { borrow } from './borrow.js';
+import { borrow, watchUntilGivenBack } from './borrow.js';
 import { checkFound, earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
 import {
   codeOf,
   isRetryable,
   MultiStatementError,
-  type PostgresConnection,
   type PostgresPool,
   type PostgresResult,
   type PostgresWork,
@@ -55,8 +54,8 @@ export async function runAttempt<T>(pool: PostgresPool, request: Request, work: 
   // The driver reports the server's reason only once. Later statements fail without a code.
   const timedOut = (error: unknown): boolean =>
     [error, loss, handle.failure].some((each) => TRANSACTION_TIMEOUTS.includes(codeOf(each) ?? ''));
-  connection.on('error', lost);
-  // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.
+  const giveBack = watchUntilGivenBack(connection, lost);
+  // Unless the connection is known to be clean, it is destroyed.
   let reusable = false;
   let begun = false;
   let workMs = limitMs;
@@ -114,19 +113,6 @@ export async function runAttempt<T>(pool: PostgresPool, request: Request, work: 
     throw error;
   } finally {
     handle.close();
-    if (reusable) {
-      connection.removeListener('error', lost);
-      connection.release(false);
-    } else destroy(connection);
+    giveBack({ reusable });
   }
-}
-
-/**
- * Destroys a connection and ignores its later errors. The server's own timeout may still be on its way. `pg` would emit
- * that error on the pool, where it ends the process unless the application listens for it.
- */
-export function destroy(connection: PostgresConnection): void {
-  connection.release(true);
-  connection.removeAllListeners?.('error');
-  connection.on('error', () => undefined);
 }

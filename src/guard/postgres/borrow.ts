@@ -42,3 +42,26 @@ export async function borrow(pool: PostgresPool): Promise<PostgresConnection> {
       'End that transaction first, or move its statements into the work',
   );
 }
+
+/** Ends the use of a connection. One that is not reusable is destroyed, which rolls back whatever it is doing. */
+type GiveBack = (state: { readonly reusable: boolean }) => void;
+
+/** Calls `lost` if the connection fails before the returned function gives it back to its pool. */
+export function watchUntilGivenBack(
+  connection: PostgresConnection,
+  lost: (error: Error) => void = () => undefined,
+): GiveBack {
+  connection.on('error', lost);
+  return ({ reusable }) => {
+    if (reusable) {
+      connection.removeListener('error', lost);
+      connection.release(false);
+      return;
+    }
+    connection.release(true);
+    // The server's own timeout may still be on its way. `pg` would emit that error on the pool, where it ends the
+    // process unless the application listens for it.
+    connection.removeAllListeners?.('error');
+    connection.on('error', ignore);
+  };
+}

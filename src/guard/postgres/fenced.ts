@@ -4,8 +4,7 @@ import type { TransactionAdapter } from '../core/adapter.js';
 import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { showsReadOnly, showsStandby } from '../core/read-only.js';
-import { destroy } from './attempt.js';
-import { borrow } from './borrow.js';
+import { borrow, watchUntilGivenBack } from './borrow.js';
 import { LOCK_TIMEOUT } from './enter.js';
 import {
   CONTENTION,
@@ -60,7 +59,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
       const lost = (error: Error): void => {
         handle.failure ??= error;
       };
-      connection.on('error', lost);
+      const giveBack = watchUntilGivenBack(connection, lost);
       const state = { reusable: true, mustFlush: false, started: false };
       try {
         await body({
@@ -101,10 +100,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
         if (state.started ? workFoundReadOnly : showsStandby(error)) state.reusable = false;
         throw error;
       } finally {
-        if (state.reusable) {
-          connection.removeListener('error', lost);
-          connection.release(false);
-        } else destroy(connection);
+        giveBack(state);
       }
     },
   };

@@ -3,9 +3,8 @@ import type { FencedCall } from '../core/fenced.js';
 import { leasesJson, limitError, raiseJson } from '../core/fenced-sql.js';
 import { showsStandby } from '../core/read-only.js';
 import type { Applied } from '../core/types.js';
-import { destroy } from './attempt.js';
 import { sendBatch } from './batch.js';
-import { borrow } from './borrow.js';
+import { borrow, watchUntilGivenBack } from './borrow.js';
 import { LOCK_TIMEOUT } from './enter.js';
 import { flush, reportOf } from './fenced.js';
 import { codeOf, CONTENTION, type PostgresPool, type PostgresResult, type PostgresStatement } from './transaction.js';
@@ -70,7 +69,7 @@ export async function writeBatch(
   const lost = (): void => {
     state.reusable = false;
   };
-  connection.on('error', lost);
+  const giveBack = watchUntilGivenBack(connection, lost);
   const sent = performance.now();
   try {
     const results = await sendBatch(connection, [...before, ...statements, ...after]);
@@ -86,9 +85,6 @@ export async function writeBatch(
     if (showsStandby(cause)) state.reusable = false;
     throw late && TIMEOUTS.includes(code) ? limitError(limitMs, { cause }) : cause;
   } finally {
-    if (state.reusable) {
-      connection.removeListener('error', lost);
-      connection.release(false);
-    } else destroy(connection);
+    giveBack(state);
   }
 }

@@ -1,7 +1,6 @@
 /** Reads the payloads that a claim has left out. Inside the claim, their transfer would hold up every other domain. */
 import { withTimeout } from '../../core/timeout.js';
-import { destroy } from '../attempt.js';
-import { takeConnection } from '../borrow.js';
+import { takeConnection, watchUntilGivenBack } from '../borrow.js';
 import { literal, type PostgresPool, type PostgresResult } from '../transaction.js';
 import { setOptions } from './exchange.js';
 import { untilAborted } from './stopping.js';
@@ -35,18 +34,17 @@ async function read(pool: PostgresPool, queue: string, id: string, signal: Abort
   const sql = `${setOptions({ payload_of: id })};
     select payload::text as json from fencing.outbox_claim(${literal(queue)}, 0, 0)`;
   const connection = await takeConnection(pool);
-  connection.on('error', ignore);
+  const giveBack = watchUntilGivenBack(connection);
   try {
     // The driver returns an array of results for a multi-statement query.
     const results = (await untilAborted(connection.query(sql), signal)) as unknown as readonly PostgresResult[];
     const json = results.at(-1)?.rows[0]?.['json'];
     if (typeof json !== 'string') throw new Error('the database has no such pending message');
-    connection.removeListener('error', ignore);
-    connection.release(false);
+    giveBack({ reusable: true });
     return json;
   } catch (error) {
     // The transfer may still be running, or the connection leads to a standby that lags.
-    destroy(connection);
+    giveBack({ reusable: false });
     throw error;
   }
 }
