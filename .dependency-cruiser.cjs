@@ -86,12 +86,17 @@ module.exports = {
       from: { path: '^src/(?!grpc-internals/|client/lease/events[.]ts)' },
       to: { path: '^(node:)?diagnostics_channel$' },
     },
-    only('log', '^src/log/', '^src/(log|replica|raft|base)/', 'Every service of a node may write to the log.'),
+    only(
+      'log',
+      '^src/log/',
+      '^src/(log|replica|raft|base)/',
+      'Every service of a node may write to the log, and add metrics.',
+    ),
     only('config', '^src/config/', '^src/(config|log|replica|lease|base)/', 'Reading the settings starts nothing.'),
     only(
       'services',
       '^src/(backup|credentials|history)/',
-      `^src/(($1|${BELOW_SERVICES})/|monitoring/metrics/scraped[.]ts)`,
+      `^src/($1|${BELOW_SERVICES})/`,
       'These services do not import each other. Each declares its own metrics.',
     ),
     only(

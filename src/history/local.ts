@@ -8,7 +8,7 @@ import type { Applied } from '../lease/types.js';
 import type { Context } from '../replica/state.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log/log.js';
-import { scraped } from '../monitoring/metrics/scraped.js';
+import { scraped } from '../log/scraped.js';
 import type { Source } from './page.js';
 import { Recorder } from './recorder.js';
 import { HistoryStore } from './store.js';

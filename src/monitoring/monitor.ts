@@ -22,7 +22,7 @@ import { addGauges } from './metrics/gauges.js';
 import { addHistogram } from './metrics/histogram.js';
 import { createMeter } from './metrics/meter.js';
 import { addProcessMetrics } from './metrics/process.js';
-import { scraped } from './metrics/scraped.js';
+import { scraped } from '../log/scraped.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
 import { MonitoredDomains } from './monitored-domains.js';
 import { PeerStatuses } from './peer-status.js';

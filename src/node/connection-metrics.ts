@@ -1,7 +1,7 @@
 import { Counter, type Registry } from 'prom-client';
 import type { BacklogBytes } from '../server/admission/backlog.js';
 import { type Connections, PORT_NAMES } from './connections.js';
-import { scraped } from '../monitoring/metrics/scraped.js';
+import { scraped } from '../log/scraped.js';
 
 /** Registers the metrics for connections and their buffers. */
 export function addConnectionMetrics(registry: Registry, { pools, dropped }: Connections, backlog: BacklogBytes): void {

@@ -5,7 +5,7 @@ import { AccessControl } from '../../server/access/access-control.js';
 import { keepPolling } from '../../config/polled-files.js';
 import type { NodeConfig } from '../../config/types.js';
 import type { Log } from '../../log/log.js';
-import { scraped } from '../../monitoring/metrics/scraped.js';
+import { scraped } from '../../log/scraped.js';
 import { AccessFile } from './access-file.js';
 
 /** A timer for the moment of an expiry would miss a step of the wall clock, and a poll can hang on its volume. */

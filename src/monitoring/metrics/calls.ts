@@ -3,7 +3,7 @@ import { Counter, type Registry } from 'prom-client';
 import type { CallError, CallMeter, MethodMeter } from '../../server/admission/meter.js';
 import type { Log } from '../../log/log.js';
 import { addLabelledHistogram, type Durations, type Labels } from './histogram.js';
-import { scraped } from './scraped.js';
+import { scraped } from '../../log/scraped.js';
 
 /** A request id is a bearer secret, and some error messages quote one. */
 const REQUEST_ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;

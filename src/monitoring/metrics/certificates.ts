@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { Gauge, type Registry } from 'prom-client';
 import type { Certificates } from '../../credentials/tls/certificates.js';
-import { scraped } from './scraped.js';
+import { scraped } from '../../log/scraped.js';
 
 export type PortCertificates = Pick<Certificates, 'port' | 'material' | 'expiries' | 'reloadFailing'>;
 

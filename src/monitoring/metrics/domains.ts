@@ -1,6 +1,6 @@
 import { Gauge, type Registry } from 'prom-client';
 import type { LimitCheck, Measure, MonitoredDomains } from '../monitored-domains.js';
-import { scraped } from './scraped.js';
+import { scraped } from '../../log/scraped.js';
 
 /** Adds the gauges of the monitored domains. */
 export function addDomainGauges(registry: Registry, domains: MonitoredDomains): void {

@@ -6,7 +6,7 @@ import { currentConfiguration } from '../../replica/membership/current.js';
 import { revisionHeadroomUs } from '../../replica/revisions/headroom.js';
 import type { Context } from '../../replica/state.js';
 import { applyLag } from '../readiness.js';
-import { scraped } from './scraped.js';
+import { scraped } from '../../log/scraped.js';
 
 const ROLES = ['leader', 'candidate', 'follower'] as const;
 

@@ -2,7 +2,7 @@
 import type { Registry } from 'prom-client';
 import type { Meter } from '../../replica/metrics.js';
 import { addHistogram } from './histogram.js';
-import { scraped } from './scraped.js';
+import { scraped } from '../../log/scraped.js';
 
 /** These series start at 0, because `increase()` misses an event that creates its series. */
 const END_REASONS = ['expired', 'force_released', 'released', 'withdrawn', 'left_queue'] as const;

@@ -6,7 +6,7 @@ import { readdir } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
 import { descriptorLimit } from '../descriptor-limit.js';
-import { scraped } from './scraped.js';
+import { scraped } from '../../log/scraped.js';
 
 /** Registers the metrics. `version` is the version of Fencepost. */
 export function addProcessMetrics(registry: Registry, version: string): void {
