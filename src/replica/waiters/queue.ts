@@ -2,7 +2,7 @@
  * Handles queued acquires at the leader. A waiter's call is a long poll with a bounded duration. The state machine
  * decides which waiter is granted, but only the leader knows which waiters would learn of a grant:
  *  - A waiter is disconnected once this leader has seen its last call end, or while its EndWait is in flight.
- *  - An inherited waiter that has not called yet counts as connected until its grace period ends.
+ *  - An inherited waiter that has not called yet counts as connected until its grace period ends, unless it has slack.
  *  - While a waiter's EndWait is in flight (see `tick.ts`), its calls get no response, because the EndWait revokes
  *    any grant made in the meantime.
  */

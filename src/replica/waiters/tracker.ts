@@ -5,7 +5,7 @@ import type { Waiter } from '../../lease/types.js';
 import type { LeaderRequest } from '../leader/state.js';
 import type { Context, Leadership } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
-import { graceMs, pollEnd } from './slack.js';
+import { graceMs, pollEnd, slackMs } from './slack.js';
 import type { TrackedWaiter } from './state.js';
 
 /** Starts tracking a waiter that was just queued. */
@@ -65,10 +65,14 @@ export function removeLongPoll(context: Context, leadership: Leadership, request
   reschedule(context, leadership, trackedWaiter);
 }
 
-/** Whether the waiter would not learn of a grant. An inherited waiter counts as connected during its grace period. */
+/**
+ * Whether the waiter would not learn of a grant. An inherited waiter counts as connected during its grace period, because
+ * it is about to call. One with slack does not, because it may stay away for a whole TTL.
+ */
 export function isDisconnected(context: Context, { waiter, calls, seen, silentSince, ending }: TrackedWaiter): boolean {
   if (ending !== undefined) return true;
-  return calls.size === 0 && (seen || context.time.nowMs - silentSince >= graceMs(context, waiter));
+  if (calls.size > 0) return false;
+  return seen || slackMs(context, waiter) > 0 || context.time.nowMs - silentSince >= graceMs(context, waiter);
 }
 
 /** Schedules the waiter's next timeout. Must be called after each change to its record. */

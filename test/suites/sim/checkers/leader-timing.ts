@@ -138,7 +138,8 @@ function begin({ context: { lease, options } }: Step, leadership: Leadership, ea
   };
 }
 
-function trackWaits(step: Step, { leadership, early, waits }: TermState, inherited: boolean, fail: Fail): void {
+function trackWaits(step: Step, term: TermState, inherited: boolean, fail: Fail): void {
+  const { leadership, early, waits } = term;
   const { time, events, context } = step;
   const { nowMs } = time;
   const { lease, raft } = context;
@@ -170,11 +171,11 @@ function trackWaits(step: Step, { leadership, early, waits }: TermState, inherit
   for (const wait of waits.values()) {
     if (lease.requests.open.get(wait.waiter.requestId) === wait.waiter) continue;
     waits.delete(wait.waiter.requestId);
-    checkLeaving(step, wait, waits.values(), fail);
+    checkLeaving(step, wait, term, fail);
   }
 }
 
-function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait>, fail: Fail): void {
+function checkLeaving({ time, context }: Step, wait: Wait, term: TermState, fail: Fail): void {
   const { lease, genesis, raft, codec, options } = context;
   const { requestId, domain, queuedAt, waitMs } = wait.waiter;
   const graceMs = options.waiterGraceMs - ROUNDING_MS;
@@ -192,7 +193,9 @@ function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   const entry = entryAt(raft.log, index);
   // This is not a handoff: the waiter's own call took a free domain.
   if (entry === undefined || codec.decode(entry.payload).type === 'acquire') return;
-  for (const { waiter, called, from } of others) {
+  // An inherited waiter with slack may stay away for long, and is skipped until it calls.
+  if (longestSlackMs(context, term) > 0) return;
+  for (const { waiter, called, from } of term.waits.values()) {
     const before =
       waiter.domain === domain && waiter.queuedAt < queuedAt && lease.requests.open.get(waiter.requestId) === waiter;
     if (before && called === undefined && time.nowMs - from < graceMs) {
@@ -201,10 +204,15 @@ function checkLeaving({ time, context }: Step, wait: Wait, others: Iterable<Wait
   }
 }
 
-function checkOverdue({ time, context }: Step, { leadership, waits, mostWaiters }: TermState, fail: Fail): void {
-  const { waiterGraceMs, pollsPerSecond } = context.options;
-  // A timer that was set among many waiters keeps its slack after they have left.
-  const slackMs = Math.max(0, (1_000 * mostWaiters) / pollsPerSecond / POLL_SHARE - POLL_TIMEOUT_MS);
+/** A timer that was set among many waiters keeps its slack after they have left. */
+function longestSlackMs({ options }: Step['context'], { mostWaiters }: TermState): number {
+  return Math.max(0, (1_000 * mostWaiters) / options.pollsPerSecond / POLL_SHARE - POLL_TIMEOUT_MS);
+}
+
+function checkOverdue({ time, context }: Step, term: TermState, fail: Fail): void {
+  const { leadership, waits } = term;
+  const { waiterGraceMs } = context.options;
+  const slackMs = longestSlackMs(context, term);
   const nowMs = time.nowMs - LATE_MS;
   for (const { waiter, from, open, called } of waits.values()) {
     if (open && nowMs > from + waiter.waitMs) fail('WAIT', `${waiter.requestId} waits beyond its ${waiter.waitMs} ms`);
