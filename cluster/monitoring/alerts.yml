@@ -135,14 +135,18 @@ groups:
         annotations:
           summary: 'More than 1% of the log writes of {{ $labels.instance }} take over 250 ms.'
           description: 'Give the node a faster disk, or a disk that no other program uses.'
-      # A node's event loop, the single thread that serves its calls, is busy more than 90% of the time.
+      # A node's event loop, the single thread that serves its calls, is busy more than 90% of the time. With 250 or more
+      # client connections, the limit is 30%, because the node must also take over the clients of a node that restarts.
       - alert: FencepostSaturated
-        expr: rate(fencepost_event_loop_busy_seconds_total[5m]) > 0.9
+        expr: |
+          rate(fencepost_event_loop_busy_seconds_total[5m]) > 0.9
+          or rate(fencepost_event_loop_busy_seconds_total[5m]) > 0.3
+            and ignoring (port) fencepost_connections{port="client"} >= 250
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: 'The event loop of {{ $labels.instance }} is busy more than 90% of the time.'
+          summary: 'The event loop of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time.'
           description: 'Give the node a faster core, or spread the domains over several clusters.'
       # The free space on a node's data disk is less than twice the free-disk limit (the setting diskFloorBytes), or
       # will fall to that limit within 4 hours at the rate of the last hour.

@@ -307,7 +307,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: fencepost, instance: a }
             exp_annotations:
-              summary: 'The event loop of a is busy more than 90% of the time.'
+              summary: 'The event loop of a is busy 98.33% of the time.'
+              description: 'Give the node a faster core, or spread the domains over several clusters.'
+  - name: FencepostSaturated in a large fleet
+    interval: 1m
+    input_series:
+      - series: 'fencepost_event_loop_busy_seconds_total{job="fencepost", instance="a"}'
+        values: 0+21x20
+      - series: 'fencepost_connections{job="fencepost", instance="a", port="client"}'
+        values: 250x20
+      - series: 'fencepost_event_loop_busy_seconds_total{job="fencepost", instance="few-clients"}'
+        values: 0+21x20
+      - series: 'fencepost_connections{job="fencepost", instance="few-clients", port="client"}'
+        values: 249x20
+      - series: 'fencepost_event_loop_busy_seconds_total{job="fencepost", instance="little-load"}'
+        values: 0+15x20
+      - series: 'fencepost_connections{job="fencepost", instance="little-load", port="client"}'
+        values: 250x20
+    alert_rule_test:
+      - alertname: FencepostSaturated
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a }
+            exp_annotations:
+              summary: 'The event loop of a is busy 35% of the time.'
               description: 'Give the node a faster core, or spread the domains over several clusters.'
   - name: FencepostDiskFillingUp
     interval: 1m
