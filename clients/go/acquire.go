@@ -65,8 +65,8 @@ func (a *acquisition) timeLeft() time.Duration {
 	return min(a.waitLeft(), times.PollTimeout) + a.transport.callTimeout
 }
 
-func (a *acquisition) timing() timing {
-	return timing{total: a.timeLeft(), attempt: a.transport.attemptTimeout(cmp.Or(a.options.TTL, times.DefaultTTL))}
+func (a *acquisition) limits() callLimits {
+	return callLimits{timeout: a.timeLeft(), attempt: a.transport.attemptTimeout(cmp.Or(a.options.TTL, times.DefaultTTL))}
 }
 
 // waitsAfter reports whether the wait outlasts the error. If so, it has paused.
@@ -117,9 +117,9 @@ func (a *acquisition) run(ctx context.Context) (held *Lease, _ error) {
 // delayed copy of a request that it has forgotten, which it would otherwise grant a second time.
 func (a *acquisition) readRevision(ctx context.Context) error {
 	for first := true; a.transport.endpoints.seenRevision() == 0; first = false {
-		limits := a.timing()
+		limits := a.limits()
 		if first && a.options.OnRetry == nil && a.options.Wait > a.transport.callTimeout+times.FirstWarning {
-			limits.total = min(limits.total, times.FirstWarning)
+			limits.timeout = min(limits.timeout, times.FirstWarning)
 		}
 		_, err := call[pb.GetResponse](ctx, a.transport, probe(a.domain), limits)
 		if err == nil {
@@ -167,9 +167,9 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 	}
 	var poll, slack time.Duration
 	for {
-		limits := a.timing()
-		limits.longPoll, limits.slack = poll, slack
-		limits.tellsDeadline = request.LifelineID != "" && r.lane != polls
+		limits := a.limits()
+		limits.poll, limits.slack = poll, slack
+		r.tellsDeadline = request.LifelineID != "" && r.lane != polls
 		poll = 0
 		got, err := call[pb.AcquireResponse](ctx, a.transport, r, limits)
 		if err != nil {
@@ -293,8 +293,8 @@ func (a *acquisition) confirm(
 	ttl := fromMillis(grant.TTLMs)
 	safeLeft := func() time.Duration { return safeTime(ttl) - (a.transport.now() - sentAt) }
 	for a.transport.now()-sentAt >= min(ttl/3, safeTime(ttl)) {
-		limits := timing{total: min(a.timeLeft(), safeLeft()), attempt: a.transport.attemptTimeout(ttl)}
-		if limits.total <= 0 {
+		limits := callLimits{timeout: min(a.timeLeft(), safeLeft()), attempt: a.transport.attemptTimeout(ttl)}
+		if limits.timeout <= 0 {
 			return 0, false, a.timedOut("the grant arrived too late to be used, and was withdrawn")
 		}
 		got, err := call[pb.RenewResponse](ctx, a.transport, renewalOf(ownRefOf(grant)), limits)
@@ -323,7 +323,7 @@ func (a *acquisition) withdraw(request *pb.AcquireRequest) {
 	go func() {
 		defer a.pending.Done()
 		// If the withdrawal fails, the lease expires or the waiter leaves the queue by itself.
-		limits := timing{total: times.Withdraw, attempt: times.FirstAttempt}
+		limits := callLimits{timeout: times.Withdraw, attempt: times.FirstAttempt}
 		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, limits)
 	}()
 }

@@ -121,6 +121,6 @@ func (c *Client) begin(parent context.Context) (ctx context.Context, finish func
 
 // cleanUp makes a Release or Withdraw call. It outlives the caller's context, because the next holder is blocked
 // until it succeeds.
-func cleanUp[R response](c *Client, method string, request any, limits timing) (reply[R], error) {
+func cleanUp[R response](c *Client, method string, request any, limits callLimits) (reply[R], error) {
 	return call[R](c.connected, c.transport, rpc{method: method, request: request, lane: changes}, limits)
 }

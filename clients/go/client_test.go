@@ -20,9 +20,6 @@ func TestCloseLeavesNothingRunning(t *testing.T) {
 		client.mustAcquire(t, "a", Options{CrashGrace: time.Second, ProgressTimeout: time.Hour})
 		client.Close()
 	})
-	if client.transport.liveness.running {
-		t.Error("the liveness ticks still run")
-	}
 	until(t, "the end of the client's goroutines", func() bool {
 		var profile strings.Builder
 		must(t, pprof.Lookup("goroutine").WriteTo(&profile, 1))

@@ -18,8 +18,6 @@ import (
 
 const (
 	dialTimeout = 10 * time.Second
-	// backlogTimeout outlasts the backlog of a busy node's connections, and leaves a call the time for another one.
-	backlogTimeout = times.CallTimeout / 2
 	// maxIdle lets the calls that take turns within [maxUnary] reuse their connections.
 	maxIdle = 256
 )

@@ -189,7 +189,7 @@ func connectWithTimeouts(t *testing.T, config Config, nodes ...*fakeNode) *testC
 	must(t, err)
 	client := &testClient{}
 	client.Client = newClient(resolved, func() time.Duration { return time.Duration(client.clock.Load()) })
-	client.transport.endpoints.preferred = 0
+	client.transport.endpoints.policy.preferred = 0
 	t.Cleanup(func() { client.Close() })
 	return client
 }

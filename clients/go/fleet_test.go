@@ -80,10 +80,8 @@ func TestALargeFleetRunsNoLivenessTimer(t *testing.T) {
 	first, second := crowdedNodes(t)
 	client := connect(t, Config{}, first, second)
 	client.mustAcquire(t, "a", Options{})
-	checks := &client.transport.liveness
-	_, untrack := checks.track(testContext(t), client.transport.endpoints.all[0], nil)
+	set := client.transport.endpoints
+	_, untrack := set.liveness.track(testContext(t), set.all[0], nil)
 	defer untrack()
-	checks.mu.Lock()
-	defer checks.mu.Unlock()
-	equal(t, checks.running, false)
+	equal(t, ask(set, func(p *connectionPolicy, _ time.Duration) bool { return p.isTicking }), false)
 }

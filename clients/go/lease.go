@@ -260,7 +260,7 @@ func (l *Lease) sendRelease(isLost bool) (reply[pb.ReleaseResponse], error) {
 	case l.workFailed.Load():
 		request.Outcome = "WORK_OUTCOME_FAILED"
 	}
-	limits := timing{total: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
+	limits := callLimits{timeout: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
 	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &request, limits)
 	if request.Outcome != "" && callError(err).Code == "INVALID_REQUEST" {
 		// In JSON, a node before 0.6.0 rejects the outcome as an unknown field.

@@ -58,7 +58,7 @@ func (r *lifelineRun) keepOpen(ctx context.Context) {
 		lifelineRun:   r,
 		ctx:           ctx,
 		request:       pb.LifelineRequest{ID: r.id, Route: fmt.Sprintf("%x", route)},
-		firstEndpoint: r.transport.endpoints.chooseFollower(),
+		firstEndpoint: ask(r.transport.endpoints, (*connectionPolicy).chooseFollower),
 		open:          map[*lifelineAttempt]context.CancelFunc{},
 		events:        make(chan lifelineEvent),
 		startedAt:     time.Now(),
@@ -210,7 +210,7 @@ func (a *lifelineAttempts) close(attempt *lifelineAttempt) {
 }
 
 func (a *lifelineAttempts) spread() time.Duration {
-	return max(a.pace-livenessTick, a.transport.liveness.spread())
+	return max(a.pace-livenessTick, a.transport.endpoints.spread())
 }
 
 // readLifeline calls confirmed at each message of one stream, and returns its end. Any close looks like a death, so the
@@ -222,7 +222,7 @@ func (t *transport) readLifeline(ctx context.Context, to *endpoint, request pb.L
 	own.noTCPKeepAlive = true
 	x.pool = newPool(own, func(ctx context.Context, _, _ string) (net.Conn, error) {
 		rounds := (request.Number - 1) / uint32(len(t.addresses))
-		return own.dialInTurn(ctx, to.address, x.silences+rounds)
+		return own.dialInTurn(ctx, to.address, x.turn+rounds)
 	})
 	defer x.pool.CloseIdleConnections()
 	stream, failure := x.openStream("Lifeline", request)

@@ -121,7 +121,7 @@ func (w *watcher) run(ctx context.Context) error {
 		}
 		// All watches of a node end together. Most of the call timeout is left for the attempts.
 		if worked {
-			sleep(ctx, jitter(min(t.liveness.spread(), times.MaxWatchSpread, t.callTimeout/4)))
+			sleep(ctx, jitter(min(t.endpoints.spread(), times.MaxWatchSpread, t.callTimeout/4)))
 		}
 		if failure.cause != errMoved {
 			pause(ctx, times.WatchPause)

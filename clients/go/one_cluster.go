@@ -53,7 +53,7 @@ type identification struct {
 // Cancelling an HTTP/1.1 request closes its connection, and a large fleet would then dial faster than the nodes accept.
 // Before the first header, any client may belong to one. With one endpoint, only a new connection leaves a frozen node.
 func (t *transport) sharesProbes() bool {
-	mayBeCrowded := t.endpoints.seenRevision() == 0 || t.liveness.isCrowded()
+	mayBeCrowded := t.endpoints.seenRevision() == 0 || t.endpoints.isCrowded()
 	return mayBeCrowded && len(t.addresses) > 1 && !t.inBubble
 }
 
@@ -90,7 +90,7 @@ func (t *transport) sharedProbe(at *endpoint, domain string, timeout time.Durati
 		}
 	}
 	go func() {
-		started.failure = t.sendProbe(t.liveness.connected, at, domain, max(timeout, backlogTimeout))
+		started.failure = t.sendProbe(t.liveness.connected, at, domain, max(timeout, times.CrowdedHandshake))
 		at.identifying.Store(nil)
 		close(started.done)
 	}()

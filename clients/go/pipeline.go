@@ -115,10 +115,21 @@ func (p *pipeline) isUpgrading(l lane) bool {
 	return !p.fallback && slices.ContainsFunc(p.streams, func(s *stream) bool { return s.lane == l && !s.upgraded })
 }
 
+// hasStream needs the mutex.
 func (p *pipeline) hasStream() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	return slices.ContainsFunc(p.streams, func(s *stream) bool { return s.upgraded })
+}
+
+// reportStreams tells the connection policy of a new stream, or of the end of the last one. It needs the mutex.
+func (p *pipeline) reportStreams() {
+	hasStream, at := p.hasStream(), p.endpoint.at
+	p.transport.endpoints.tell(func(policy *connectionPolicy, now time.Duration) {
+		if hasStream {
+			policy.connected(now, at)
+		} else {
+			policy.disconnected(at)
+		}
+	})
 }
 
 func (p *pipeline) hasFallenBack() bool {

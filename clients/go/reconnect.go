@@ -1,54 +1,74 @@
 package fencepost
 
 import (
-	"net/http"
 	"time"
 
 	"fencepost.invalid/fencepost/internal/times"
 )
 
-// This file decides when an endpoint gets new connections. Behind a load balancer, the open ones may lead to a silent or
-// isolated node, and only a new one can reach another. But a handshake costs a slow node or link more than many calls.
+// This file reports the outcomes of attempts to the connection policy, and replaces connections when the policy says so.
 
-// needsNewConnection takes the number of the endpoint's silences in a row.
-func (x *exchange) needsNewConnection(failure *Error, inARow int) bool {
-	// In a large fleet, silence usually means a busy node. Only a renewal cannot afford to wait for it.
-	isPatient := x.lane != renewals && x.liveness.isCrowded()
-	switch failure.Code {
-	case CodeUnreachable:
-		waited, timedOut := failure.cause.(silence)
-		if timedOut && isPatient {
-			return max(time.Duration(waited), x.streamSilence) >= times.CrowdedSilence
-		}
-		return !timedOut || time.Duration(waited) >= times.ConnectionSilence || inARow > 1
-	case codeTimedOut:
-		// An isolated node soon says NO_LEADER instead.
-		if isPatient {
-			return false
-		}
-		fallthrough
-	case "NO_LEADER", "TOO_MANY_HELD_CALLS", "NODE_BEHIND", "NOT_FORMED":
-		// An election or a restart gives these errors to a whole fleet at once.
-		return len(x.addresses) == 1 || x.liveness.spread() == 0
-	case "SHUTTING_DOWN", "KEYS_UNAVAILABLE":
-		return true
+// reasonFor returns the reason of a failure, as the policy names it.
+func reasonFor(failure *Error) string {
+	if failure.Code == CodeUnreachable || isWrongEndpoint(failure) {
+		return noResponse
 	}
-	return false
+	return failure.Code
 }
 
-// awaitsUpgrades reports whether a slow upgrade means a busy node, and not a proxy without WebSockets. Another handshake
-// would then only queue behind it, so even a renewal relies on the other endpoints.
-func (t *transport) awaitsUpgrades() bool {
-	return len(t.addresses) > 1 && t.hasStreamed.Load() && t.liveness.isCrowded()
+// report takes the failure of the exchange, or nil.
+func (x *exchange) report(failure *Error) {
+	attempt, to := sentAttempt{sentAt: x.sentAt, isRenewal: x.lane == renewals}, x.to
+	action := ask(x.endpoints, func(p *connectionPolicy, now time.Duration) reconnect {
+		if failure == nil {
+			p.succeeded(to.at)
+		} else {
+			p.failed(now, to.at, reasonFor(failure))
+		}
+		switch {
+		case to.generation.Load() != x.generation:
+			return keep
+		case x.connected.Load():
+			return to.counted(outcomeAt(p, now, to.at, attempt, failure))
+		// Among few clients, a slow upgrade leads to unary calls instead.
+		case hasTimedOut(failure) && p.awaitsHandshakes():
+			return to.counted(p.stalled(now, to.at, attempt))
+		}
+		return keep
+	})
+	if action == replace {
+		to.turn.CompareAndSwap(x.turn, x.turn+1)
+		x.replaceConnections(to, x.lane)
+	}
 }
 
-// upgradePatience returns how long calls wait for an endpoint's first upgrade before they become unary.
-func (t *transport) upgradePatience() time.Duration {
-	patience := t.minTimeout/2 + t.liveness.spread()
-	if t.liveness.isCrowded() {
-		patience = max(patience, times.CrowdedSilence)
+func outcomeAt(p *connectionPolicy, now time.Duration, at int, attempt sentAttempt, failure *Error) reconnect {
+	if failure == nil {
+		return p.responded(now, at, attempt, "")
 	}
-	return min(patience, t.callTimeout/4)
+	if reasonFor(failure) != noResponse {
+		return p.responded(now, at, attempt, failure.Code)
+	}
+	if hasTimedOut(failure) {
+		return p.timedOut(now, at, attempt)
+	}
+	return p.broke(now, at)
+}
+
+func hasTimedOut(failure *Error) bool {
+	if failure == nil {
+		return false
+	}
+	_, isSilence := failure.cause.(silence)
+	return isSilence
+}
+
+// counted needs the mutex of [endpoints], so that attempts that fail together cause one replacement.
+func (e *endpoint) counted(action reconnect) reconnect {
+	if action == replace {
+		e.generation.Add(1)
+	}
+	return action
 }
 
 // whenOverdue calls then and r.overdue when the attempt is overdue, unless stop is called first.
@@ -56,10 +76,8 @@ func (x *exchange) whenOverdue(r *rpc, then func()) (stop func() bool) {
 	if r.overdue == nil {
 		return func() bool { return false }
 	}
-	sentAt := time.Now()
 	return time.AfterFunc(r.dueAfter, func() {
-		x.to.renewingSince.CompareAndSwap(nil, &sentAt)
-		x.endpoints.failed(x.to, CodeUnreachable)
+		x.endpoints.tell(func(p *connectionPolicy, now time.Duration) { p.overdue(now, x.to.at, x.sentAt) })
 		then()
 		cause := silence(r.dueAfter)
 		message := x.to.address + ": " + cause.Error()
@@ -67,23 +85,35 @@ func (x *exchange) whenOverdue(r *rpc, then func()) (stop func() bool) {
 	}).Stop
 }
 
-// leaveSilentRenewals precedes each renewal, because an overdue one has not timed out.
-func (t *transport) leaveSilentRenewals(at *endpoint) {
-	since := at.renewingSince.Load()
-	if since == nil || (t.awaitsUpgrades() && at.pipeline.isUpgrading(renewals)) {
-		return
-	}
-	if time.Since(*since) >= times.ConnectionSilence && at.renewingSince.CompareAndSwap(since, nil) {
-		at.silences.Add(1)
-		at.pipeline.fallBackUnlessProven()
-		t.reconnect(at, renewals, at.renewalPool.Load())
+// reportRenewal precedes each renewal.
+func (t *transport) reportRenewal(to *endpoint) {
+	isConnecting := to.pipeline.isUpgrading(renewals)
+	action := ask(t.endpoints, func(p *connectionPolicy, now time.Duration) reconnect {
+		return to.counted(p.renewing(now, to.at, isConnecting))
+	})
+	if action == replace {
+		to.turn.Add(1)
+		to.pipeline.fallBackUnlessProven()
+		t.replaceConnections(to, renewals)
 	}
 }
 
-// reconnect does nothing if the pool has been replaced already. The attempts in flight keep their connections.
-func (t *transport) reconnect(at *endpoint, l lane, pool *http.Transport) {
-	if at.poolOf(l).CompareAndSwap(pool, newPool(t.settings, at.dial)) {
-		pool.CloseIdleConnections()
-		at.pipeline.retire()
+// replaceConnections leaves the attempts in flight their connections.
+func (t *transport) replaceConnections(to *endpoint, l lane) {
+	to.poolOf(l).Swap(newPool(t.settings, to.dial)).CloseIdleConnections()
+	to.pipeline.retire()
+}
+
+// awaitsUpgrades reports whether a slow upgrade means a busy node, and not a proxy without WebSockets.
+func (t *transport) awaitsUpgrades() bool {
+	return t.hasStreamed.Load() && ask(t.endpoints, func(p *connectionPolicy, _ time.Duration) bool { return p.awaitsHandshakes() })
+}
+
+// upgradePatience returns how long calls wait for an endpoint's first upgrade before they become unary.
+func (t *transport) upgradePatience() time.Duration {
+	patience := t.minTimeout/2 + t.endpoints.spread()
+	if t.endpoints.isCrowded() {
+		patience = max(patience, times.CrowdedSilence)
 	}
+	return min(patience, t.callTimeout/4)
 }

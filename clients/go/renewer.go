@@ -258,11 +258,9 @@ func (r *renewer) renew(ctx context.Context, batch []*renewal) {
 
 // dueAfter allows for the duration of the last renewal, so that a slow cluster gets no extra calls.
 func (r *renewer) dueAfter(ttl time.Duration) time.Duration {
-	usual := r.transport.attemptTimeout(ttl)
-	// This client keeps no spare connections. In a large fleet, a slow election must not make every holder open one.
-	if r.transport.awaitsUpgrades() {
-		usual = max(usual, min(2*usual, ttl/4))
-	}
+	usual := ask(r.transport.endpoints, func(p *connectionPolicy, _ time.Duration) time.Duration {
+		return p.overdueAfter(r.transport.attemptTimeout(ttl), ttl)
+	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return max(usual, min(r.lastTook*3/2, ttl/3))

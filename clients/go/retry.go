@@ -1,7 +1,6 @@
 package fencepost
 
 import (
-	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -11,32 +10,20 @@ import (
 	"fencepost.invalid/fencepost/internal/times"
 )
 
-// timing holds the time limits of one call.
-type timing struct {
-	// total limits the call with all its attempts.
-	total time.Duration
-	// attempt is the initial timeout of an attempt. It doubles after each round in which the attempts were slow.
-	attempt time.Duration
-	// longPoll replaces the timeout of the first attempt, unless it is 0.
-	longPoll time.Duration
-	// slack comes from a "queued" response. It lengthens each attempt, and spreads the first retry.
-	slack time.Duration
-	// tellsDeadline ends each attempt at the deadline of the context, so that a leader delays no denial beyond it.
-	tellsDeadline bool
-}
-
 // call sends a request until it succeeds, a retry cannot help, or the time is up. Every attempt sends the same
 // request, so it must be safe to repeat. The error is an [Error], unless ctx has ended.
-func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (reply[R], error) {
-	r.deadline = time.Now().Add(limits.total)
+func call[R response](ctx context.Context, t *transport, r rpc, limits callLimits) (reply[R], error) {
+	r.deadline = time.Now().Add(limits.timeout)
+	limits.attempt = max(limits.attempt, t.minTimeout)
+	set := t.endpoints
+	state := set.policy.startCall(set.now(), limits)
 	failures := failedAttempts{latest: map[*endpoint]*Error{}}
-	for count := 1; ctx.Err() == nil; count++ {
-		timeout, started := max(limits.attempt, t.minTimeout), time.Now()
-		if count == 1 {
-			timeout = cmp.Or(limits.longPoll, timeout)
+	for ctx.Err() == nil {
+		var hasTime bool
+		if r.timeout, hasTime = set.policy.nextAttempt(set.now(), &state); !hasTime {
+			return reply[R]{}, t.withNextStep(failures.summary())
 		}
-		r.timeout = timeout + limits.slack
-		if deadline, ok := ctx.Deadline(); ok && limits.tellsDeadline {
+		if deadline, ok := ctx.Deadline(); ok && r.tellsDeadline {
 			r.timeout = min(r.timeout, max(time.Until(deadline), times.MinAttempt))
 		}
 		result, to, failure := attempt[R](ctx, t, &r)
@@ -51,29 +38,14 @@ func call[R response](ctx context.Context, t *transport, r rpc, limits timing) (
 		if (!failure.Retryable && !isWrongEndpoint(failure)) || (r.yieldsToQuota && failure.Code == "QUOTA_EXCEEDED") {
 			return result, failures.withOutcome(failure)
 		}
-		// Longer timeouts keep the retries from adding load to a cluster that is already slow.
-		if timeout == limits.attempt && time.Since(started) >= timeout/2 {
-			limits.attempt = min(2*timeout, times.MaxAttempt)
-		}
-		// A node's retry delay applies to that node, so it is capped until each endpoint could have been tried.
-		delay := min(failure.retryDelay, times.RoundPause)
-		if count >= len(t.endpoints.all) {
-			delay = max(failure.retryDelay, times.RoundPause)
-		}
-		// All waiters of a node fail together. They leave the first half of the slack to the holders.
-		// The delay ends within the poll's own timeout, so the position is kept.
-		var spread time.Duration
-		// In a rolling restart, the next node may stop during the retry.
-		wasDropped := failure.Code == CodeUnreachable || failure.Code == "SHUTTING_DOWN"
-		if count == 1 || (wasDropped && time.Since(started) >= times.FirstAttempt) {
-			pollLeft := r.timeout - time.Since(started)
-			wanted := limits.slack - jitter(limits.slack/2)
-			spread = max(min(wanted, pollLeft, time.Until(r.deadline)/2), 0)
-		}
-		if failures.wrongEndpoints() == len(t.endpoints.all) || time.Until(r.deadline) < delay+times.MinAttempt {
+		var delay time.Duration
+		set.tell(func(p *connectionPolicy, now time.Duration) {
+			delay, hasTime = p.retry(now, &state, reasonFor(failure), failure.retryDelay)
+		})
+		if !hasTime || failures.wrongEndpoints() == len(set.all) {
 			return result, t.withNextStep(failures.summary())
 		}
-		sleep(ctx, spread+delay*3/4+jitter(delay/2))
+		sleep(ctx, delay)
 	}
 	return reply[R]{}, contextError(ctx)
 }

@@ -41,12 +41,10 @@ type outcome struct {
 	err error
 	// connected is false if the operation cannot have reached the node.
 	connected bool
-	// silence is how long the stream had owed a result when the operation timed out.
-	silence time.Duration
 }
 
 // stream is one WebSocket of the Pipeline method. The mutex of its [pipeline] guards it. The methods add, finish,
-// failAll, retire, abandon, expireBy, expire and timeOut need that mutex. The others take it.
+// failAll, retire, abandon, expireBy, expire, timeOut and isNodeBusy need that mutex. The others take it.
 type stream struct {
 	owner  *pipeline
 	bearer string
@@ -145,6 +143,9 @@ func (s *stream) retire() {
 	s.retired = true
 	s.idle.Stop()
 	s.owner.streams = slices.DeleteFunc(s.owner.streams, func(each *stream) bool { return each == s })
+	if s.upgraded && !s.owner.hasStream() {
+		s.owner.reportStreams()
+	}
 	if s.callers == 0 {
 		s.close()
 	}
@@ -184,15 +185,18 @@ func (s *stream) timeOut(op *operation, now time.Time) {
 	if s.silentSince.IsZero() {
 		s.silentSince = op.deadline.Add(-op.timeout)
 	}
-	op.outcome.silence = now.Sub(s.silentSince)
-	t := s.owner.transport
-	isBrief := op.outcome.silence < times.CrowdedSilence
-	isNodeBusy := (isBrief && t.liveness.isCrowded()) || (!s.upgraded && t.awaitsUpgrades())
 	// A proxy may accept the upgrade and then forward nothing.
-	if s.dialed && s.lastResults == 0 && !isNodeBusy {
+	if s.dialed && s.lastResults == 0 && !s.isNodeBusy(now) {
 		s.owner.upgradeFailed()
 	}
 	s.abandon(op, silence(op.timeout))
+}
+
+// isNodeBusy reports whether the size of the fleet explains the stream's silence.
+func (s *stream) isNodeBusy(now time.Time) bool {
+	t := s.owner.transport
+	isBrief := now.Sub(s.silentSince) < times.CrowdedSilence
+	return (isBrief && t.endpoints.isCrowded()) || (!s.upgraded && t.awaitsUpgrades())
 }
 
 // run is the life of the stream.
@@ -209,9 +213,9 @@ func (s *stream) run(ctx context.Context, pool *http.Transport) {
 		s.failAll(err)
 		s.expiry.Stop()
 	})
-	// No call has seen this end. The next renewal of each holder would otherwise dial a node that is stopping.
-	if t := s.owner.transport; wasIdle && t.liveness.isCrowded() {
-		t.endpoints.failed(s.owner.endpoint, CodeUnreachable)
+	// No call has seen this end.
+	t, at := s.owner.transport, s.owner.endpoint.at
+	if wasIdle && ask(t.endpoints, func(p *connectionPolicy, now time.Duration) bool { return p.dismissed(now, at) }) {
 		t.onIdleStreamEnd()
 	}
 }
@@ -235,8 +239,8 @@ func (s *stream) serve(ctx context.Context, pool *http.Transport) error {
 		if s.callers > 0 {
 			s.silentSince = time.Now()
 		}
-		if s.lane == renewals && s.owner.transport.awaitsUpgrades() {
-			s.owner.endpoint.renewingSince.Store(nil)
+		if !s.retired {
+			s.owner.reportStreams()
 		}
 	})
 	go s.write(ctx, socket)
@@ -265,7 +269,7 @@ func (s *stream) upgrade(ctx context.Context, pool *http.Transport) (*websocket.
 		GotConn: func(httptrace.GotConnInfo) {
 			s.locked(func() { s.dialed = true })
 			if t.awaitsUpgrades() {
-				giveUp.Reset(backlogTimeout)
+				giveUp.Reset(times.MaxCrowdedHandshake)
 				return
 			}
 			slow.Reset(t.upgradePatience())

@@ -48,7 +48,7 @@ func newTransport(s settings, now clock) *transport {
 		minTimeout: times.MinLeaseAttempt,
 		surveying:  make(chan struct{}, 1),
 	}
-	t.liveness.transport, t.liveness.pace = t, 1
+	t.liveness.transport = t
 	t.endpoints = newEndpoints(t)
 	return t
 }
@@ -70,6 +70,8 @@ type rpc struct {
 	wasHurried bool
 	// yieldsToQuota makes a full quota end the call.
 	yieldsToQuota bool
+	// tellsDeadline ends each attempt at the deadline of the context, so that a leader delays no denial beyond it.
+	tellsDeadline bool
 	// overdue, if set, is called once the attempt has been in flight for dueAfter. The attempt stays open.
 	overdue  func(*Error)
 	dueAfter time.Duration
@@ -139,7 +141,7 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 		return reply[R]{}, t.identify(ctx, to, get.Domain, r.timeLeft())
 	}
 	if r.lane == renewals {
-		t.leaveSilentRenewals(to)
+		t.reportRenewal(to)
 	}
 	if !t.mayStream(r) {
 		return unary[R](ctx, t, to, r)
@@ -150,7 +152,6 @@ func attemptAt[R response](ctx context.Context, t *transport, to *endpoint, r *r
 	got := to.pipeline.roundTrip(ctx, r, x.pool)
 	stop()
 	x.connected.Store(got.connected)
-	x.streamSilence = got.silence
 	switch got.err {
 	case nil:
 		result.body, _ = got.body.(*R)
@@ -217,7 +218,7 @@ func (s silence) Error() string {
 	return fmt.Sprintf("no response within %v", time.Duration(s).Round(time.Millisecond))
 }
 
-// exchange is one request with its response. It reports each result to [endpoints].
+// exchange is one request with its response. It reports each result to the connection policy.
 type exchange struct {
 	*transport
 	ctx       context.Context
@@ -225,19 +226,29 @@ type exchange struct {
 	lane      lane
 	pool      *http.Transport
 	connected atomic.Bool
-	// streamSilence is how long the stream had owed a result when this request timed out on it.
-	streamSilence time.Duration
 	// hurried is true for the first shortened long poll of a call.
 	hurried bool
 	// keepsEndpoint is true for a liveness check and a lifeline, whose failures must not move other calls.
 	keepsEndpoint bool
-	// silences is the endpoint's count at the start, so that calls that fail together count once.
-	silences   uint32
-	sentBearer string
+	// sentAt is a time of the policy.
+	sentAt time.Duration
+	// turn and generation are the endpoint's counts at the start, so that calls that fail together count once.
+	turn, generation uint32
+	sentBearer       string
 }
 
 func (t *transport) newExchange(ctx context.Context, to *endpoint, l lane) *exchange {
-	return &exchange{transport: t, ctx: ctx, to: to, lane: l, pool: to.poolOf(l).Load(), silences: to.silences.Load(), sentBearer: t.bearerToken()}
+	return &exchange{
+		transport:  t,
+		ctx:        ctx,
+		to:         to,
+		lane:       l,
+		sentAt:     t.endpoints.now(),
+		turn:       to.turn.Load(),
+		generation: to.generation.Load(),
+		pool:       to.poolOf(l).Load(),
+		sentBearer: t.bearerToken(),
+	}
 }
 
 // checkHeader validates and records the source of a response. The body is nil if it could not be decoded.
@@ -245,15 +256,9 @@ func checkHeader[R response](x *exchange, body *R) *Error {
 	if body == nil || (*body).GetHeader().NodeID == "" {
 		return x.fail(unexpected("the response is not one of a Fencepost node"))
 	}
-	if x.lane == renewals {
-		x.to.renewingSince.Store(nil)
-	}
-	if (*body).GetHeader().LeaderID != "" {
-		x.to.lackedLeader.Store(false)
-	}
-	failure := x.endpoints.succeeded(x.to, (*body).GetHeader())
-	if failure == nil {
-		x.liveness.heard(x.to, (*body).GetHeader())
+	failure := x.endpoints.learn(x.to, (*body).GetHeader())
+	if failure == nil && !x.keepsEndpoint {
+		x.report(nil)
 	}
 	return failure
 }
@@ -270,21 +275,13 @@ func (x *exchange) fail(failure *Error) *Error {
 		// Settings that have worked are not mistaken. A proxy responds by itself until it has loaded its routes.
 		failure.Code, failure.Retryable = CodeUnreachable, true
 	case failure.Code == CodeUnreachable:
-		x.to.silences.CompareAndSwap(x.silences, x.silences+1)
+		x.to.turn.CompareAndSwap(x.turn, x.turn+1)
 	}
 	// A healthy node can miss a short timeout. If all waiters then reconnected, many would lose their queue positions.
 	if x.hurried && (failure.Code == "NO_LEADER" || failure.Code == codeTimedOut) {
 		return failure
 	}
-	// An election gives this error to a whole fleet, which would dial the other nodes. An isolated node repeats it.
-	if failure.Code == "NO_LEADER" && x.awaitsUpgrades() && !x.to.lackedLeader.Swap(true) {
-		return failure
-	}
-	inARow := x.endpoints.failed(x.to, failure.Code)
-	if x.connected.Load() && x.needsNewConnection(failure, inARow) {
-		x.to.silences.CompareAndSwap(x.silences, x.silences+1)
-		x.reconnect(x.to, x.lane, x.pool)
-	}
+	x.report(failure)
 	return failure
 }
 
@@ -295,10 +292,6 @@ func (x *exchange) operationFailed(err error) *Error {
 		return x.broken(err)
 	}
 	failure := *shared
-	// The operations of a burst can time out before they start at a healthy node. A renewal does not take that chance.
-	if x.lane != renewals && failure.Code == codeTimedOut && !failure.OutcomeUnknown {
-		return &failure
-	}
 	return x.fail(&failure)
 }
 

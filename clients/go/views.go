@@ -113,6 +113,6 @@ func read[R response](ctx context.Context, c *Client, method string, request any
 	}
 	defer finish()
 	r := rpc{method: method, request: request, lane: reads}
-	got, err := call[R](ctx, c.transport, r, timing{total: c.transport.callTimeout, attempt: times.FirstAttempt})
+	got, err := call[R](ctx, c.transport, r, callLimits{timeout: c.transport.callTimeout, attempt: times.FirstAttempt})
 	return got.body, err
 }

@@ -44,10 +44,6 @@ export const RESPOND_BEFORE_DEADLINE_MS = 250;
 export const MAX_LONG_POLL_MS = 20_000;
 /** A poll that will be repeated ends after this share of its timeout, so that a slow node or link does not fail it. */
 export const POLL_SHARE = 3 / 4;
-/** The budget for the polls of all waiters of a cluster. Above it, the polls get longer. */
-export const POLLS_PER_SECOND = 150;
-/** The budget for the liveness checks of all clients of a node. Above it, the node slows them down. */
-export const CHECKS_PER_SECOND = 125;
 /** The token in a liveness check. No lease ever has it. */
 export const CHECK_TOKEN = 1;
 /**

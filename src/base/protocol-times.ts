@@ -43,9 +43,14 @@ export const AVOID_WRONG_CLUSTER_MS = 60_000;
 /** A client replaces a connection after this long without a response. Until then, the connection is merely slow. */
 export const CONNECTION_SILENCE_MS = 900;
 /** That limit doubles up to this with each replacement, so that a slow link can complete its handshake. */
-export const MAX_CONNECTION_SILENCE_MS = { typescript: 8_000, python: 8_000 } as const;
-/** That limit in a large fleet, where silence usually means a busy node. It also covers a handshake, but no renewal. */
+export const MAX_CONNECTION_SILENCE_MS = 8_000;
+/** A prompt response resets that limit. So does any response once the last replacement is this old. */
+export const SLOW_LINK_MS = 60_000;
+/** That limit in a large fleet, where silence usually means a busy node. It does not apply to a renewal. */
 export const CROWDED_SILENCE_MS = 6_000;
+/** How long a client with several endpoints waits for a handshake in a large fleet. Each such wait doubles it. */
+export const CROWDED_HANDSHAKE_MS = 15_000;
+export const MAX_CROWDED_HANDSHAKE_MS = 60_000;
 /** The interval of a client's HTTP/2 pings. The Go client does not use gRPC. */
 export const KEEPALIVE_MS = { typescript: 20_000, python: 20_000, java: 20_000 } as const;
 /** The timeout of such a ping. The Java client keeps the default of its gRPC library. */
@@ -56,12 +61,26 @@ export const NODE_HTTP_IDLE_MS = 30_000;
 export const HTTP_IDLE_MS = { go: 20_000 } as const;
 
 assert(CONNECTION_SILENCE_MS < FIRST_ATTEMPT_MS, 'the first attempt that times out replaces a silent connection');
+assert(2 * CROWDED_HANDSHAKE_MS <= CALL_TIMEOUT_MS, 'a call has time for a second handshake');
 assert(HTTP_IDLE_MS.go < NODE_HTTP_IDLE_MS, 'a client sends no request on a connection that its node is closing');
+
+// Large fleets
+
+/** From this many clients of one node, a fleet is large. Every threshold of a fleet's size derives from it. */
+export const NODE_LARGE_FLEET = 250;
+/** The interval between one client's liveness checks in a fleet of that size. Clients recognise a large fleet by it. */
+export const CROWDED_PACE_MS = 2_000;
+/** No client makes liveness checks at a shorter interval. A node states no pace for up to an eighth of a large fleet. */
+export const MIN_PACE_MS = CROWDED_PACE_MS / 8;
+/** The budget for the liveness checks of all clients of a node. Above it, the node slows them down. */
+export const NODE_CHECKS_PER_SECOND = (1_000 * NODE_LARGE_FLEET) / CROWDED_PACE_MS;
+/** The budget for the polls of all waiters of a cluster. Above it, the polls get longer. */
+export const NODE_POLLS_PER_SECOND = 0.6 * NODE_LARGE_FLEET;
+/** A leader waits for its quorum for one more election timeout with each of this many open calls. */
+export const NODE_CALLS_PER_QUORUM_TIMEOUT = 4 * NODE_LARGE_FLEET;
 
 // Liveness checks
 
-/** No client makes liveness checks at a shorter interval. */
-export const MIN_PACE_MS = 250;
 /** The timeout of a liveness check. */
 export const LIVENESS_CHECK_MS = 4_000;
 /** A node that gets too many liveness checks delays each by at most this long. */
@@ -166,7 +185,10 @@ export const NODE_SUCCESSOR_DELAY_MS = 6_000;
 /** The leader asks for a retry at least this long before an attempt's long poll would end. */
 export const NODE_SUCCESSOR_RETRY_MS = 350;
 
-assert(MAX_LEASE_ATTEMPT_MS + MAX_RENEW_BACKOFF_MS < NODE_SUCCESSOR_WITNESS_MS, 'a live holder renews in that time');
+assert(
+  MAX_LEASE_ATTEMPT_MS + MAX_RENEW_BACKOFF_MS < NODE_SUCCESSOR_WITNESS_MS,
+  'a live holder tries an endpoint in that time',
+);
 assert(NODE_SUCCESSOR_WITNESS_MS < NODE_SUCCESSOR_DELAY_MS, 'one successor can witness enough of any grace');
 assert(2 * ROUND_PAUSE_MS + MIN_ATTEMPT_MS <= NODE_SUCCESSOR_RETRY_MS, 'a client that is asked to retry still can');
 

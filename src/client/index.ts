@@ -33,7 +33,6 @@ export function connect(options: ConnectOptions = {}): Client {
   const open = transport === 'unary' ? openGrpcChannel : openPipelineChannel;
   return createClient(resolved, runtime, {
     open: (endpoint, dialing) => open(endpoint, security, dialing),
-    canReroute: true,
     openWatch: realTimeStreams(grpcWatches(security)),
     openLifeline: realTimeStreams(grpcLifelines(security)),
     tokens,

@@ -13,7 +13,6 @@ import {
   MAX_UNAPPLIED_ENTRIES,
   MAX_UNCOMMITTED_BYTES,
   MIN_MEMORY_QUOTA_BYTES,
-  POLLS_PER_SECOND,
   SNAPSHOT_AFTER_BYTES,
   SNAPSHOT_AFTER_MS,
   STATE_LIMITS,
@@ -21,7 +20,7 @@ import {
   TIMERS_PER_TICK,
   WATCH_LIMITS,
 } from '../base/limits.js';
-import { WAITER_GRACE_MS } from '../base/protocol-times.js';
+import { NODE_POLLS_PER_SECOND, WAITER_GRACE_MS } from '../base/protocol-times.js';
 import type { StateLimits } from '../lease/types.js';
 import type { ReplicaOptions } from '../replica/types.js';
 import type { NodeConfig } from './types.js';
@@ -55,7 +54,7 @@ export function replicaOptions(config: NodeConfig, directory: DirectoryId): Repl
     logKeepTransferBytes: LOG_KEEP_TRANSFER_BYTES,
     maxHeldCalls: MAX_PARKED_CALLS,
     waiterGraceMs: WAITER_GRACE_MS,
-    pollsPerSecond: POLLS_PER_SECOND,
+    pollsPerSecond: NODE_POLLS_PER_SECOND,
     limits: limitsOf(config),
     auditGrants,
     auditReleases,

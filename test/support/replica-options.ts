@@ -1,6 +1,5 @@
 import { LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import {
-  POLLS_PER_SECOND,
   SNAPSHOT_AFTER_BYTES,
   SNAPSHOT_AFTER_MS,
   DISK_FLOOR_BYTES,
@@ -21,7 +20,7 @@ import {
   TIMERS_PER_TICK,
   WATCH_LIMITS,
 } from '../../src/base/limits.js';
-import { WAITER_GRACE_MS } from '../../src/base/protocol-times.js';
+import { NODE_POLLS_PER_SECOND, WAITER_GRACE_MS } from '../../src/base/protocol-times.js';
 import type { Member } from '../../src/raft/types.js';
 import type { Genesis, ReplicaOptions } from '../../src/replica/types.js';
 
@@ -51,7 +50,7 @@ export function defaultOptions(self: Member, genesis: Genesis): Omit<ReplicaOpti
     logKeepTransferBytes: LOG_KEEP_TRANSFER_BYTES,
     maxHeldCalls: MAX_PARKED_CALLS,
     waiterGraceMs: WAITER_GRACE_MS,
-    pollsPerSecond: POLLS_PER_SECOND,
+    pollsPerSecond: NODE_POLLS_PER_SECOND,
     limits: genesis.limits,
     auditGrants: false,
     auditReleases: false,

@@ -45,9 +45,9 @@ def test_a_waiter_runs_no_timer_until_the_crowd_has_gone(node, pool, monkeypatch
         try:
             until(lambda: node.received["Acquire"] and liveness._ticker is None)
             assert not checks
-            ticks, node.header["pace_ms"] = liveness._ticks, 0
+            node.header["pace_ms"] = 0
             client.get("a")
-            until(lambda: liveness._ticks > ticks)
+            until(lambda: liveness._ticker is not None)
         finally:
             freed.set()
         assert waiter.result().is_held()

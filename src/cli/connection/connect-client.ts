@@ -18,7 +18,6 @@ export function connectClient(connection: ConnectionSettings, holder: string, sa
   const notice = new SilenceNotice(endpoints, say);
   return createClient({ endpoints, callTimeoutMs, tls, ...bearer, holder, logger: SILENT_LOGGER }, systemRuntime(), {
     open: (endpoint, dialing) => notice.watching(endpoint, openPipelineChannel(endpoint, security, dialing)),
-    canReroute: true,
     openWatch: grpcWatches(security),
     openLifeline: grpcLifelines(security),
     tokens,

@@ -38,7 +38,6 @@ export function connect(
     systemRuntime(),
     {
       open: (endpoint, dialing) => notice.watching(endpoint, openGrpcChannel(endpoint, security, dialing)),
-      canReroute: true,
       openWatch: notice.watchingStreams(grpcWatches(security)),
       tokens,
       cluster: new OneCluster(),
@@ -48,7 +47,7 @@ export function connect(
   return {
     endpoints,
     call: (call, queued) =>
-      responseOf(transport.call(call, timeoutMs, queued && POLL_TIMEOUT_MS, false, queued?.slackMs)),
+      responseOf(transport.call(call, timeoutMs, queued && { pollMs: POLL_TIMEOUT_MS, slackMs: queued.slackMs ?? 0 })),
     ask: (endpoint, call) => ask(transport, endpoint, call, timeoutMs),
     observe: (prefix, from) => observe(observePorts, observeSettings(prefix, from === undefined ? {} : { from })),
     close: () => {

@@ -123,7 +123,8 @@ async function acquireWithId(
   for (;;) {
     const leftMs = endsAtMs - ports.timeline.monotonicMs();
     const limitMs = Math.max(1, Math.min(ports.callTimeoutMs, leftMs));
-    const open = ports.transport.call(call, limitMs, queuedNow ? POLL_TIMEOUT_MS : undefined, yieldsToQuota, slackMs);
+    const pollMs = queuedNow ? POLL_TIMEOUT_MS : 0;
+    const open = ports.transport.call(call, limitMs, { pollMs, slackMs, yieldsToQuota });
     const outcome = await abortable(open, abort);
     queuedNow = false;
     if (outcome.type === 'failed') {
@@ -191,10 +192,14 @@ async function acquireWithId(
           throw error;
         }
         giveBack();
-        const endedError = new ClusterError('TIMED_OUT', `${lease.domain}: the lease ended before it could be used.`, {
-          outcome: 'not-done',
-        });
-        return { type: 'again', error: endedError, seen: ZERO_REVISION };
+        const lateError = new ClusterError(
+          'TIMED_OUT',
+          `${lease.domain}: the grant arrived too late to be used, and was withdrawn.`,
+          {
+            outcome: 'not-done',
+          },
+        );
+        return { type: 'again', error: lateError, seen: ZERO_REVISION };
       }
     }
   }
@@ -218,8 +223,8 @@ function isRecentlyConfirmed({ ttlMs }: LeaseView, sentAt: Moment, now: Moment):
 
 /**
  * Returns the moment from which the grant's safe deadline counts. If the granting call took more than a third of the
- * TTL, the lease is renewed before the caller gets it. Throws if that renewal fails or comes too late. Returns
- * undefined if the cluster reports that the lease has already ended.
+ * TTL, the lease is renewed before the caller gets it. Returns undefined if the lease has ended, or if no
+ * renewal succeeds before its safe deadline. Throws if a retry cannot help.
  */
 async function confirmGrant(
   ports: AcquirePorts,
@@ -234,20 +239,12 @@ async function confirmGrant(
     const now = timeline.now();
     if (isRecentlyConfirmed(lease, sentAt, now)) return sentAt;
     const limitMs = Math.min(endsAtMs - now.monotonicMs, leftMs(sentAt, lease.ttlMs, now));
-    if (limitMs <= 0) {
-      throw new ClusterError(
-        'TIMED_OUT',
-        `${lease.domain}: the grant arrived too late to be used, and was withdrawn.`,
-        {
-          outcome: 'not-done',
-        },
-      );
-    }
+    if (limitMs <= 0) return undefined;
     const ref = lease.share ?? { domain: lease.domain, token: lease.token };
     const outcome = await abortable(transport.call({ type: 'renew', leases: [ref] }, limitMs), abort);
-    if (outcome.type === 'failed') throw outcome.error;
-    if (outcome.answer.results[0]?.type !== 'live') return undefined;
-    // A response that arrives after the safe deadline does not extend it. The next iteration then throws.
+    if (outcome.type === 'failed' && !outcome.error.retryable) throw outcome.error;
+    if (outcome.type === 'failed' || outcome.answer.results[0]?.type !== 'live') return undefined;
+    // A response that arrives after the safe deadline does not extend it. The next iteration then gives up.
     if (leftMs(sentAt, lease.ttlMs, timeline.now()) > 0) sentAt = outcome.sentAt;
   }
 }

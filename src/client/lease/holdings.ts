@@ -57,6 +57,7 @@ export class Holdings {
         if (tracked.crashGraceMs > 0) this.#lifeline?.update(tracked);
         reportEvent(settings, type, tracked);
       },
+      overdueAfterMs: (renewal) => transport.overdueAfterMs(renewal),
       renew: (leases, dueMs, done) => {
         const overdue = (): void => {
           done({ type: 'failed' });

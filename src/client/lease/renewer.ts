@@ -40,6 +40,8 @@ export interface RenewerPorts {
    * only by being overdue stays open, and calls `done` again with its late result.
    */
   renew(leases: readonly LeaseRef[], dueMs: number, done: (reply: RenewReply) => void): void;
+  /** Returns after how long a renewal is overdue. That is `usualMs`, unless a retry would be costly. */
+  overdueAfterMs(renewal: { readonly usualMs: number; readonly ttlMs: number }): number;
 }
 
 /** The renewal state of one lease. Only {@link Renewer} writes to it. */
@@ -271,7 +273,7 @@ export class Renewer {
     const slowClusterMs = Math.min(SLOW_FACTOR * this.#lastTookMs, shortestTtlMs / 3);
     this.#ports.renew(
       batch.map((tracked) => tracked.ref),
-      Math.max(usualMs, slowClusterMs),
+      Math.max(this.#ports.overdueAfterMs({ usualMs, ttlMs: shortestTtlMs }), slowClusterMs),
       (reply) => {
         this.#onReply(batch, call, reply);
       },

@@ -74,8 +74,8 @@ export type Send = Channel['send'];
 export interface Dialing {
   /** Each turn starts at the next IP address of the endpoint's name. */
   readonly turn: number;
-  /** Whether a slow handshake probably means a busy node, which another handshake would only make busier. */
-  readonly isPatient?: () => boolean;
+  /** Reports that a call has given up on a handshake. Returns whether the next call waits for the same one. */
+  readonly keepsHandshake?: (waitedMs: number) => boolean;
 }
 
 /** Creates the channel for an endpoint, given as `host:port`. */

@@ -4,7 +4,7 @@
  * watchdog once that is fixed; `test/client/rpc/unary-channel.io.test.ts` fails without it until then.
  */
 import type { ChannelOptions, ClientOptions } from '@grpc/grpc-js';
-import { CROWDED_SILENCE_MS, KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from '../../base/protocol-times.js';
+import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from '../../base/protocol-times.js';
 import { targetInTurn } from '../../grpc-internals/address-turn.js';
 import { furthest, type Phase } from '../../grpc-internals/connect-phase.js';
 import loadGrpc from '../../grpc-internals/load-grpc.cjs';
@@ -43,10 +43,8 @@ export class Connection<L extends Link = Link> {
   readonly loop: EventLoop;
   readonly #endpoint: string;
   readonly #newLink: () => L;
-  readonly #isPatient: Dialing['isPatient'];
+  readonly #keepsHandshake: Dialing['keepsHandshake'];
   #link: L | undefined;
-  /** Set if a call has given up on the current link. It no longer counts once that link has connected. */
-  #stall: { readonly sinceMs: number; readonly hasConnected: () => boolean } | undefined;
   /**
    * The attempts that no call waits for any more, with the functions that cancel their timers. A slow attempt looks the
    * same as a hung one, so each call makes a new attempt until one of these succeeds.
@@ -55,8 +53,8 @@ export class Connection<L extends Link = Link> {
   #closed = false;
 
   /** `endpoint` is `host:port`. Connects with the first call. */
-  constructor(endpoint: string, loop: EventLoop, newLink: () => L, isPatient?: Dialing['isPatient']) {
-    this.#isPatient = isPatient;
+  constructor(endpoint: string, loop: EventLoop, newLink: () => L, keepsHandshake?: Dialing['keepsHandshake']) {
+    this.#keepsHandshake = keepsHandshake;
     this.#endpoint = endpoint;
     this.loop = loop;
     this.#newLink = newLink;
@@ -88,8 +86,8 @@ export class Connection<L extends Link = Link> {
   }
 
   /**
-   * Returns true if `link` is not connected. Call this after cancelling a call. Except in a large fleet, the next call
-   * then does not wait for the same connection attempt.
+   * Returns true if `link` is not connected. Call this after cancelling a call. Unless the policy keeps the
+   * handshake, the next call then starts another.
    */
   dropUnlessReady(link: L): boolean {
     if (this.#closed || link.isReady()) return false;
@@ -107,9 +105,8 @@ export class Connection<L extends Link = Link> {
 
   /** Stops using a link that has not connected. The caller cancels its call, which is therefore never sent. */
   #drop(link: L): void {
-    if (this.#link !== link || this.#keepsWaitingFor(link)) return;
+    if (this.#link !== link || this.#keepsHandshake?.(CONNECT_MS) === true) return;
     this.#link = undefined;
-    this.#stall = undefined;
     if (this.#slow.size >= MAX_SLOW_ATTEMPTS) {
       link.close();
       return;
@@ -118,14 +115,6 @@ export class Connection<L extends Link = Link> {
       this.#endAttempt(link);
     });
     this.#slow.set(link, cancelTimer);
-  }
-
-  /** In a large fleet, the next calls wait for the same handshake, until it has stalled for too long. */
-  #keepsWaitingFor(link: L): boolean {
-    if (this.#isPatient?.() !== true) return false;
-    const nowMs = this.loop.nowMs();
-    if (this.#stall?.hasConnected() !== false) this.#stall = { sinceMs: nowMs, hasConnected: link.mayHaveSent() };
-    return nowMs - this.#stall.sinceMs < CROWDED_SILENCE_MS - CONNECT_MS;
   }
 
   #takeFinishedAttempt(): L | undefined {
@@ -152,6 +141,6 @@ export class GrpcConnection extends Connection<GrpcLink> {
     loadGrpc();
     const all: ClientOptions = { ...CHANNEL_OPTIONS, ...options, interceptors: security.interceptors ?? [] };
     const newLink = (): GrpcLink => new GrpcLink(targetInTurn(endpoint, dialing?.turn ?? 0), security(endpoint), all);
-    super(endpoint, SYSTEM_LOOP, newLink, dialing?.isPatient);
+    super(endpoint, SYSTEM_LOOP, newLink, dialing?.keepsHandshake);
   }
 }

@@ -1,34 +1,13 @@
-/**
- * One address of the cluster: its channel, its single attempts, and the decision that its node is silent.
- *
- * TCP does not report a hung node, or a middlebox that has dropped its state, and gRPC's keepalive takes longer than
- * most TTLs. An endpoint therefore acts on these signs:
- *
- * | Sign                                         | Result                                                          |
- * | -------------------------------------------- | --------------------------------------------------------------- |
- * | An attempt times out.                        | The attempt fails, and its channel becomes `quiet`.             |
- * | A renewal is overdue.                        | The caller retries, and the attempt stays open.                 |
- * | A channel stays `quiet`.                     | A new one replaces it, which a load balancer may route better.  |
- * | The only endpoint's node cannot serve.       | A new channel starts at the name's next IP address.             |
- * | `liveness.ts` finds a better endpoint.       | The open attempts fail, so that their retries go there.         |
- * | `connection.ts` cannot connect for a second. | The attempt fails unsent. The channel stays, and keeps dialing. |
- *
- * In a large fleet, silence usually means a busy node. Only a renewal then replaces a channel within a few seconds.
- */
+/** One address of the cluster: its channels and its single attempts. The connection policy says when a channel is replaced. */
 import type { Call, Header } from '../../base/api.js';
-import type { Reason } from '../../base/errors.js';
-import type { Domain, NodeId } from '../../base/ids.js';
+import type { Domain } from '../../base/ids.js';
 import { CHECK_TOKEN } from '../../base/limits.js';
-import {
-  CONNECTION_SILENCE_MS,
-  CROWDED_SILENCE_MS,
-  LIVENESS_CHECK_MS,
-  MAX_CONNECTION_SILENCE_MS,
-} from '../../base/protocol-times.js';
+import { LIVENESS_CHECK_MS } from '../../base/protocol-times.js';
 import type { Revision } from '../../base/revision.js';
 import { timersAreFaked } from '../real-time.js';
 import type { Timers } from '../runtime.js';
 import { asOutage, type Channel, type OpenChannel, type Reply, timeoutReason } from './channel.js';
+import type { Attempt, ConnectionPolicy, Reconnect } from './connection-policy.js';
 import { realTimeChannel } from './fake-timers.js';
 import { type Liveness, MOVED, subjectOf } from './liveness.js';
 import type { OneCluster } from './one-cluster.js';
@@ -37,8 +16,6 @@ import type { TokenCallback } from './token-callback.js';
 /** How the endpoints of one client reach their nodes. */
 export interface EndpointOptions {
   readonly open: OpenChannel;
-  /** Set if a new channel may reach another node, through a load balancer or another IP address of a name. */
-  readonly canReroute?: boolean;
   /** Set if the bearer tokens come from a callback, for which a call may have to wait. */
   readonly tokens?: TokenCallback | undefined;
   /** Tests that have only one cluster leave this out. */
@@ -52,24 +29,21 @@ interface EndpointPorts extends EndpointOptions {
   readonly nowMs: () => number;
   readonly timers: Timers;
   readonly liveness: Liveness;
+  readonly policy: ConnectionPolicy;
 }
 
 /**
- * The life of a channel. New calls use the one channel that is `responsive` or `quiet`.
+ * The life of a channel.
  *
- *     responsive <-> quiet -> draining -> closed
+ *     current -> draining -> closed
  */
 type State =
-  /** The channel is new, or has had a response since its last renewal and its last timeout. */
-  | { readonly type: 'responsive' }
-  /** The node owes a response. Each field is the send time of the first such call since the last response. */
-  | { readonly type: 'quiet'; timeoutSinceMs?: number; renewalSinceMs?: number }
-  /** The channel is replaced. A quiet one may be merely slow, so its renewals continue. If it responds, all calls do. */
+  /** New calls use the channel. */
+  | { readonly type: 'current' }
+  /** The channel is replaced. A silent one may be merely slow, so its renewals continue. If it responds, all calls do. */
   | { readonly type: 'draining'; readonly awaits: 'openRenewals' | 'openCalls' }
   /** The last of those calls has ended, or the endpoint was closed. */
   | { readonly type: 'closed' };
-
-const RESPONSIVE: State = { type: 'responsive' };
 
 interface TrackedChannel {
   readonly channel: Channel;
@@ -92,52 +66,34 @@ type Wait = (end: (obstacle?: Reply) => void) => () => void;
 
 /** A timer may fire slightly early, in milliseconds. */
 const EARLY_TIMER_MS = 5;
-/** A node that is cut off from its peers keeps responding with these. */
-const CANNOT_SERVE = new Set<Reason>(['NO_LEADER', 'NOT_FORMED', 'NODE_BEHIND']);
 
 /** The timers of a lease or a call keep its endpoints reachable, so only those of an idle client are collected. */
 const dropped = new FinalizationRegistry<ReadonlySet<TrackedChannel>>((channels) => {
   for (const { channel } of channels) channel.close();
 });
 
-/** One configured endpoint. Only `picker.ts` writes its public fields. */
+/** One configured endpoint. */
 export class Endpoint {
   /** `host:port` */
   readonly address: string;
-  /** The node id in the endpoint's last header. It can change, because an address may move to another node. */
-  node: NodeId | undefined;
-  /** Until this time on the monotonic clock, the endpoint is chosen only if all others are being avoided too. */
-  avoidUntilMs = -Infinity;
-  /** The number of consecutive attempts without a response. */
-  failures = 0;
+  /** The endpoint's number in the policy. */
+  readonly at: number;
 
   readonly #ports: EndpointPorts;
   /** The current channel and the draining ones. */
   readonly #channels = new Set<TrackedChannel>();
   #current: TrackedChannel;
-  #lastResponseAtMs = -Infinity;
-  /** How long a channel may be quiet. Each replacement doubles it, so that a slow node is not redialled repeatedly. */
-  #quietLimitMs = CONNECTION_SILENCE_MS;
   #hasSeenFakeTimers = false;
   /** How many channels were replaced. */
   #turn = 0;
-  #replacedAtMs = -Infinity;
 
-  constructor(address: string, ports: EndpointPorts) {
+  constructor(address: string, at: number, ports: EndpointPorts) {
     this.address = address;
+    this.at = at;
     this.#ports = ports;
     this.#current = this.#openChannel();
     ports.cluster?.add(address, this.#transmit.bind(this));
     if (ports.isLibrary === true) dropped.register(this, this.#channels, this);
-  }
-
-  /**
-   * Whether the next call waits for a slow handshake instead of starting another. With only one endpoint, a renewal needs
-   * a new connection to leave a frozen node.
-   */
-  get isPatient(): boolean {
-    const mustReroute = this.#ports.canReroute === true && this.#current.openRenewals > 0;
-    return this.#ports.liveness.isCrowded && !mustReroute;
   }
 
   /** Makes one attempt, which ends early if another endpoint proves to be better. The returned function cancels it. */
@@ -222,19 +178,17 @@ export class Endpoint {
     };
   }
 
-  /** Hands a call to the current channel, whose state then follows the outcome. */
+  /** Hands a call to the current channel, and reports its outcome to the policy. */
   #transmit(call: Call, timeoutMs: number, done: Done): Cancel {
     this.#escapeFakeTimers();
-    const sentAtMs = this.#ports.nowMs();
-    const endRenewal = call.type === 'renew' ? this.#beginRenewal(sentAtMs) : undefined;
+    const attempt = { sentAtMs: this.#ports.nowMs(), isRenewal: call.type === 'renew' };
+    const endRenewal = attempt.isRenewal ? this.#beginRenewal(attempt.sentAtMs) : undefined;
     const tracked = this.#current;
     const endCall = this.#count(tracked, 'openCalls');
     const cancel = tracked.channel.send(call, timeoutMs, (reply) => {
       endRenewal?.();
       endCall();
-      if (reply.type !== 'noResponse') this.#onResponse(tracked, sentAtMs);
-      else if (reply.reached) this.#onNoResponse(tracked, sentAtMs, timeoutMs);
-      if (reply.type === 'failure' && CANNOT_SERVE.has(reply.failure.reason)) this.#leaveNode(tracked);
+      if (tracked.state.type === 'current') this.#report(attempt, timeoutMs, reply);
       const isChecked = reply.type === 'answer' && !isDiagnostic(call);
       const foreign = isChecked ? this.#ports.cluster?.learn(this.address, reply.header?.cluster) : undefined;
       done(foreign ?? reply);
@@ -243,45 +197,43 @@ export class Endpoint {
       const reached = cancel();
       endRenewal?.();
       endCall();
-      if (reached) this.#onNoResponse(tracked, sentAtMs, timeoutMs);
+      if (reached && tracked.state.type === 'current') this.#reportIfTimedOut(attempt, timeoutMs);
       return reached;
     };
   }
 
-  #onResponse(tracked: TrackedChannel, sentAtMs: number): void {
-    if (tracked.state.type === 'draining' || tracked.state.type === 'closed') return;
-    tracked.state = RESPONSIVE;
-    this.#lastResponseAtMs = this.#ports.nowMs();
-    const wasPrompt = this.#lastResponseAtMs - sentAtMs < CONNECTION_SILENCE_MS / 2;
-    if (wasPrompt) this.#quietLimitMs = CONNECTION_SILENCE_MS;
-  }
-
-  #onNoResponse(tracked: TrackedChannel, sentAtMs: number, timeoutMs: number): void {
-    // A node delays its response to a long poll on purpose, but responds before the deadline. Only timeouts count.
-    const hasTimedOut = this.#ports.nowMs() >= sentAtMs + timeoutMs - EARLY_TIMER_MS;
-    if (!hasTimedOut) return;
-    if (tracked.state.type === 'responsive') tracked.state = { type: 'quiet' };
-    if (tracked.state.type !== 'quiet') return;
-    tracked.state.timeoutSinceMs ??= Math.max(sentAtMs, this.#lastResponseAtMs);
-    const silenceMs = this.#ports.nowMs() - tracked.state.timeoutSinceMs;
-    const isNodeBusy = this.#ports.liveness.isCrowded && silenceMs < CROWDED_SILENCE_MS;
-    if (!isNodeBusy) this.#replaceIfQuietSince(tracked.state.timeoutSinceMs);
-  }
-
-  /** An overdue renewal has not timed out, so its retry checks the silence. The returned function records the end. */
-  #beginRenewal(nowMs: number): () => void {
-    const { channel, state } = this.#current;
-    const isConnecting = channel.connectingPhase?.() !== undefined;
-    if (state.type === 'quiet' && state.renewalSinceMs !== undefined) {
-      // The time of a connect is no silence, and has its own limit.
-      if (isConnecting) state.renewalSinceMs = nowMs;
-      else this.#replaceIfQuietSince(state.renewalSinceMs);
+  #report(attempt: Attempt, timeoutMs: number, reply: Reply): void {
+    const { policy, nowMs } = this.#ports;
+    if (reply.type !== 'noResponse') {
+      const code = reply.type === 'failure' ? reply.failure.reason : '';
+      this.#carryOut(policy.responded(nowMs(), this.at, attempt, code), 'openCalls');
+      return;
     }
+    const hasTimedOut = reply.reached && this.#reportIfTimedOut(attempt, timeoutMs);
+    if (!hasTimedOut) this.#carryOut(policy.broke(nowMs(), this.at), 'openRenewals');
+  }
 
-    const tracked = this.#current;
-    if (tracked.state.type === 'responsive') tracked.state = { type: 'quiet' };
-    if (tracked.state.type === 'quiet') tracked.state.renewalSinceMs ??= nowMs;
-    return this.#count(tracked, 'openRenewals');
+  /** A node delays its response to a long poll on purpose, but responds before the deadline. Only timeouts count. */
+  #reportIfTimedOut(attempt: Attempt, timeoutMs: number): boolean {
+    const nowMs = this.#ports.nowMs();
+    const hasTimedOut = nowMs >= attempt.sentAtMs + timeoutMs - EARLY_TIMER_MS;
+    if (hasTimedOut) this.#carryOut(this.#ports.policy.timedOut(nowMs, this.at, attempt), 'openRenewals');
+    return hasTimedOut;
+  }
+
+  /** The returned function records the end of the renewal. */
+  #beginRenewal(nowMs: number): () => void {
+    const isConnecting = this.#current.channel.connectingPhase?.() !== undefined;
+    this.#carryOut(this.#ports.policy.renewing(nowMs, this.at, { isConnecting }), 'openRenewals');
+    return this.#count(this.#current, 'openRenewals');
+  }
+
+  /** Answers `Dialing.keepsHandshake` for the channel of that turn. */
+  #keepsHandshake(turn: number, waitedMs: number): boolean {
+    if (turn !== this.#turn) return false;
+    const nowMs = this.#ports.nowMs();
+    const attempt = { sentAtMs: nowMs - waitedMs, isRenewal: this.#current.openRenewals > 0 };
+    return this.#ports.policy.stalled(nowMs, this.at, attempt) === 'keep';
   }
 
   /** Counts a call until the returned function records its end. */
@@ -296,24 +248,11 @@ export class Endpoint {
     };
   }
 
-  #replaceIfQuietSince(sinceMs: number): void {
-    if (this.#ports.nowMs() - sinceMs < this.#quietLimitMs) return;
-    this.#quietLimitMs = Math.min(2 * this.#quietLimitMs, MAX_CONNECTION_SILENCE_MS.typescript);
-    this.#replace('openRenewals');
-  }
-
-  /** An election fails the calls of a whole fleet, so the handshakes are spaced out. */
-  #leaveNode(tracked: TrackedChannel): void {
-    const isInUse = tracked === this.#current && tracked.state.type !== 'closed';
-    const isDue = this.#ports.nowMs() - this.#replacedAtMs >= CONNECTION_SILENCE_MS;
-    if (this.#ports.canReroute === true && isInUse && isDue) this.#replace('openCalls');
-  }
-
-  #replace(awaits: 'openRenewals' | 'openCalls'): void {
+  #carryOut(action: Reconnect, awaits: 'openRenewals' | 'openCalls'): void {
+    if (action !== 'replace') return;
     const old = this.#current;
     old.state = { type: 'draining', awaits };
     this.#turn++;
-    this.#replacedAtMs = this.#ports.nowMs();
     this.#current = this.#openChannel();
     this.#closeIfDrained(old);
   }
@@ -326,14 +265,23 @@ export class Endpoint {
   }
 
   #openChannel(): TrackedChannel {
-    // An open socket keeps its channel reachable, which must not keep the endpoint of a dropped client alive.
-    const self = new WeakRef(this);
-    const isPatient = (): boolean => self.deref()?.isPatient === true;
-    const opened = this.#ports.open(this.address, { turn: this.#turn, isPatient });
+    const turn = this.#turn;
+    const opened = this.#ports.open(this.address, {
+      turn,
+      keepsHandshake: Endpoint.#handshakeRule(new WeakRef(this), turn),
+    });
     const channel = this.#hasSeenFakeTimers ? realTimeChannel(opened) : opened;
-    const tracked = { channel, state: RESPONSIVE, openRenewals: 0, openCalls: 0 };
+    const tracked: TrackedChannel = { channel, state: { type: 'current' }, openRenewals: 0, openCalls: 0 };
     this.#channels.add(tracked);
     return tracked;
+  }
+
+  /** An open socket keeps its channel reachable, which must not keep the endpoint of a dropped client alive. */
+  static #handshakeRule(weak: WeakRef<Endpoint>, turn: number): (waitedMs: number) => boolean {
+    return (waitedMs) => {
+      const endpoint = weak.deref();
+      return endpoint !== undefined && endpoint.#keepsHandshake(turn, waitedMs);
+    };
   }
 
   /** Marks all channels as closed before the caller closes them, so that their failing calls replace none. */
@@ -350,7 +298,6 @@ export class Endpoint {
     this.#hasSeenFakeTimers = true;
     const unscoped = this.#takeChannels();
     this.#current = this.#openChannel();
-    this.#quietLimitMs = CONNECTION_SILENCE_MS;
     for (const channel of unscoped) realTimeChannel(channel).close();
   }
 }

@@ -1,174 +1,117 @@
-/**
- * Moves the calls and watches of an endpoint that is frozen or partitioned. Silence is only a suspicion: nothing moves
- * until another endpoint proves to be better. Time is counted in ticks, so a pause of the client is not a silence.
- * The nodes set the pace of the checks, because only they know how many clients they have.
- * `docs/other-languages.md` states the rule for all clients.
- */
+/** Makes the liveness checks that the connection policy asks for, and moves the calls and watches that it names. */
 import type { Call, Header } from '../../base/api.js';
-import type { Domain, NodeId } from '../../base/ids.js';
+import type { Domain } from '../../base/ids.js';
 import { MIN_PACE_MS as TICK_MS } from '../../base/protocol-times.js';
 import type { Timers } from '../runtime.js';
-
-/** After this many quiet ticks, and at least one pace, the endpoint is checked. Each further pace checks the next one. */
-const CHECK_TICKS = 2;
-/** After this many times as long, an endpoint that responds promptly is better even if it names the same leader. */
-const SILENT_FACTOR = 3;
-/** Each tick that the other endpoint took adds this many, because the client's own link may be slow. */
-const SLOW_FACTOR = 4;
-/**
- * From this pace on, a client makes no checks, which would be no faster than its timeouts. It also stays at a
- * follower, because a fleet that followed each new leader would flood it with handshakes.
- */
-const CROWDED_PACE = 8;
+import type { ConnectionPolicy } from './connection-policy.js';
 
 /** Why a moved attempt or watch has failed. */
 export const MOVED = 'the node is silent or has no leader, and another node has one';
 
 /** Checks one endpoint. `done` gets the header of a valid response. The returned function cancels the check. */
-type Check = (address: string, domain: Domain, done: (header: Header | undefined) => void) => () => void;
+type SendCheck = (at: number, domain: Domain, done: (header: Header | undefined) => void) => () => void;
 
-interface Health {
-  readonly address: string;
-  readonly open: Set<{ readonly subject: string; readonly move: () => void }>;
-  /** The ticks with open calls since the endpoint last named a leader. */
-  quiet: number;
-  /** The index of the endpoint that this one's silence checks next. */
-  turn: number;
-  /** The last header that named a leader. */
-  header?: Header;
-  cancelCheck?: (() => void) | undefined;
+/** A call or watch on the domain or prefix `subject`. */
+interface Waiting {
+  readonly subject: string;
+  readonly move: () => void;
 }
 
 /** The liveness checks of one client. */
 export class Liveness {
-  readonly #health: ReadonlyMap<string, Health>;
+  readonly #addresses: readonly string[];
+  readonly #policy: ConnectionPolicy;
   readonly #timers: Timers;
-  readonly #send: Check;
-  #ticks = 0;
-  /** The ticks between two checks. */
-  #pace = 1;
+  readonly #send: SendCheck;
+  /** The calls and watches of each endpoint. */
+  readonly #waiting: readonly Set<Waiting>[];
+  /** Cancels the check in flight at each endpoint. */
+  readonly #checks = new Map<number, () => void>();
   #cancelTick: (() => void) | undefined;
-  #hasMetNode = false;
 
-  constructor(addresses: readonly string[], timers: Timers, send: Check) {
-    this.#health = new Map(addresses.map((address) => [address, { address, open: new Set(), quiet: 0, turn: 0 }]));
+  constructor(addresses: readonly string[], policy: ConnectionPolicy, timers: Timers, send: SendCheck) {
+    this.#addresses = addresses;
+    this.#policy = policy;
     this.#timers = timers;
     this.#send = send;
+    this.#waiting = addresses.map(() => new Set());
   }
 
-  /** Whether any node has responded. A response that is not a node's then means a restarting proxy, not a mistake. */
+  /** See {@link ConnectionPolicy.hasMetNode}. */
   get hasMetNode(): boolean {
-    return this.#hasMetNode;
+    return this.#policy.hasMetNode();
   }
 
-  /** The time over which the clients of a node spread their reconnections, in milliseconds. It is 0 if they are few. */
+  /** See {@link ConnectionPolicy.spreadMs}. */
   get spreadMs(): number {
-    return (this.#pace - 1) * TICK_MS;
-  }
-
-  /** Whether the nodes have too many clients for all to follow the leader. */
-  get isCrowded(): boolean {
-    return this.#pace >= CROWDED_PACE;
+    return this.#policy.spreadMs();
   }
 
   /** Registers a call or watch on the domain or prefix `subject`, until the returned function is called. */
   track(address: string, subject: string | undefined, move: () => void): () => void {
-    const open = this.#health.get(address)?.open;
-    if (open === undefined || subject === undefined || this.#health.size === 1) return () => undefined;
+    const at = this.#addresses.indexOf(address);
+    const waiting = this.#waiting[at];
+    if (waiting === undefined || subject === undefined) return () => undefined;
     const entry = { subject, move };
-    open.add(entry);
-    this.#startTicking();
+    waiting.add(entry);
+    if (this.#policy.beganWaiting(at)) this.#scheduleTick();
     return () => {
-      open.delete(entry);
+      if (!waiting.delete(entry)) return;
+      this.#policy.endedWaiting(at);
       // A pending check outlasts the gap before a retry, because its timeout replaces a dead connection.
-      if (open.size === 0 && [...this.#health.values()].every(isIdle)) this.stop();
+      const isIdle = this.#checks.size === 0 && this.#waiting.every(({ size }) => size === 0);
+      if (!isIdle || this.#cancelTick === undefined) return;
+      // The last tick comes early, because its timer would keep the process alive.
+      this.#cancelTick();
+      this.#tick();
     };
   }
 
   /** Records the header of a response or of a watch message. */
-  heard(address: string, header: Header): void {
-    this.#hasMetNode = true;
-    const health = this.#health.get(address);
-    if (health === undefined || header.leader === undefined) return;
-    health.quiet = 0;
-    health.header = header;
-    const statedPace = Math.ceil((header.paceMs ?? 0) / TICK_MS);
-    const wasCrowded = this.isCrowded;
-    // The pace falls gradually, because a node that has few clients may be about to get all of them.
-    this.#pace = Math.max(statedPace, Math.ceil(this.#pace / 2));
-    if (wasCrowded && this.#hasOpenCalls()) this.#startTicking();
+  heard(address: string, { node, leader, paceMs = 0 }: Header): void {
+    const startsTicks = this.#policy.heard(this.#addresses.indexOf(address), { node, leader: leader ?? '', paceMs });
+    if (startsTicks) this.#scheduleTick();
   }
 
   /** Cancels the timer and the checks, which would keep the process alive. */
   stop(): void {
     this.#cancelTick?.();
     this.#cancelTick = undefined;
-    for (const health of this.#health.values()) {
-      health.quiet = 0;
-      health.cancelCheck?.();
-      health.cancelCheck = undefined;
+    for (const [at, cancel] of this.#checks) {
+      cancel();
+      this.#policy.checked(at, '');
     }
+    this.#checks.clear();
   }
 
-  #hasOpenCalls(): boolean {
-    return [...this.#health.values()].some(({ open }) => open.size > 0);
-  }
-
-  #startTicking(): void {
-    if (!this.isCrowded) this.#cancelTick ??= this.#timers.set(TICK_MS, this.#tick);
+  #scheduleTick(): void {
+    this.#cancelTick = this.#timers.set(TICK_MS, this.#tick);
   }
 
   readonly #tick = (): void => {
-    if (this.isCrowded || !this.#hasOpenCalls()) {
+    this.#cancelTick = undefined;
+    const checks = this.#policy.tick();
+    if (checks === undefined) {
       this.stop();
       return;
     }
-    this.#ticks++;
-    const all = [...this.#health.values()];
-    for (const [index, health] of all.entries()) {
-      const [oldest] = health.open;
-      health.quiet = oldest === undefined ? 0 : health.quiet + 1;
-      const ticksSinceFirstCheck = health.quiet - this.#checkTicks;
-      const isCheckDue = ticksSinceFirstCheck >= 0 && ticksSinceFirstCheck % this.#pace === 0;
-      if (oldest === undefined || !isCheckDue) continue;
-      const candidates = ticksSinceFirstCheck === 0 ? [health] : [...all.slice(health.turn), ...all];
-      const next = candidates.find(({ cancelCheck }) => cancelCheck === undefined);
-      health.turn = (next === undefined ? index : all.indexOf(next)) + 1;
-      if (next !== undefined) this.#check(next, oldest.subject);
+    for (const { at, quiet } of checks) {
+      const [oldest] = this.#waiting[quiet] ?? [];
+      this.#check(at, readableDomain(oldest?.subject ?? ''));
     }
-    this.#cancelTick = this.#timers.set(TICK_MS, this.#tick);
+    this.#scheduleTick();
   };
 
-  get #checkTicks(): number {
-    return Math.max(CHECK_TICKS, this.#pace);
-  }
-
-  #check(health: Health, subject: string): void {
-    const { address } = health;
-    const sentAt = this.#ticks;
-    health.cancelCheck = this.#send(address, readableDomain(subject), (header) => {
-      health.cancelCheck = undefined;
-      if (header?.leader === undefined) return;
-      this.heard(address, header);
-      this.#moveSuspects(header.leader, this.#ticks - sentAt);
+  #check(at: number, domain: Domain): void {
+    const cancel = this.#send(at, domain, (header) => {
+      this.#checks.delete(at);
+      // A node without a leader must not erase the known leader.
+      if (header?.leader !== undefined) this.heard(this.#addresses[at] ?? '', header);
+      const moves = this.#policy.checked(at, header?.leader ?? '');
+      for (const { move } of moves.flatMap((from) => [...(this.#waiting[from] ?? [])])) move();
     });
+    this.#checks.set(at, cancel);
   }
-
-  #moveSuspects(leader: NodeId, tookTicks: number): void {
-    for (const health of this.#health.values()) {
-      const { header, quiet, open } = health;
-      const isOutdated = header !== undefined && leader !== header.leader && leader !== header.node;
-      const silentTicks = SILENT_FACTOR * this.#checkTicks + SLOW_FACTOR * tookTicks;
-      const limitTicks = isOutdated ? this.#checkTicks + 1 : silentTicks;
-      if (quiet < limitTicks) continue;
-      health.quiet = 0;
-      for (const { move } of [...open]) move();
-    }
-  }
-}
-
-function isIdle({ open, cancelCheck }: Health): boolean {
-  return open.size === 0 && cancelCheck === undefined;
 }
 
 /** Returns the domain or prefix of a call to the lease service. Every release has those calls, and all may be repeated. */

@@ -1,11 +1,12 @@
 /**
  * Retries a call across endpoints until its deadline, if the error table allows it. Every attempt sends the same call,
- * so a retry keeps its request id. `picker.ts` chooses the endpoint for each attempt, and `endpoint.ts` makes it.
+ * so a retry keeps its request id. `connection-policy.ts` plans each attempt, and `endpoint.ts` makes it.
  */
 import type { Answer, Call, Header } from '../../base/api.js';
+import { assert } from '../../base/assert.js';
 import { LinkedList } from '../../base/collections/linked-list.js';
 import type { Domain } from '../../base/ids.js';
-import { FIRST_ATTEMPT_MS, MAX_ATTEMPT_MS, MIN_ATTEMPT_MS, ROUND_PAUSE_MS } from '../../base/protocol-times.js';
+import { FIRST_ATTEMPT_MS } from '../../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { Moment, Timeline } from '../clock.js';
 import {
@@ -17,11 +18,12 @@ import {
 } from '../errors.js';
 import type { Timers } from '../runtime.js';
 import type { Reply } from './channel.js';
+import { type CallState, ConnectionPolicy, NO_RESPONSE, type Traits, WRONG_CLUSTER } from './connection-policy.js';
 import { Endpoint, type EndpointOptions, isDiagnostic, type Overdue } from './endpoint.js';
 import { FailedAttempts } from './failed-attempts.js';
+import { SeenIncarnation } from './incarnation.js';
 import { Liveness } from './liveness.js';
 import { type CallOutcome, failed, type OpenCall, PendingCall, type ResponseTo, type Succeeded } from './open-call.js';
-import { Picker } from './picker.js';
 
 /** The dependencies of the {@link Transport}. */
 export interface TransportPorts extends EndpointOptions {
@@ -31,20 +33,28 @@ export interface TransportPorts extends EndpointOptions {
   random(): number;
 }
 
-/** The state of one call's attempts. */
+/** The options of {@link Transport.call}. */
+export interface CallOptions {
+  /** The timeout of the first attempt, for the long poll of a queued acquire. */
+  readonly pollMs?: number;
+  /** The slack of the last `queued` response. */
+  readonly slackMs?: number;
+  /** Whether a full quota ends the call. */
+  readonly yieldsToQuota?: boolean;
+}
+
+/** One call with its attempts. */
 interface Run<C extends Call> {
   readonly call: C;
   readonly pending: PendingCall<C>;
-  /** The call's deadline on the monotonic clock. */
-  readonly endsAtMs: number;
+  readonly state: CallState;
   readonly yieldsToQuota: boolean;
-  readonly slackMs: number;
-  attempts: number;
-  /** The timeout of the next retry, in milliseconds. */
-  attemptMs: number;
   /** Undefined until an attempt fails. */
   failures: FailedAttempts | undefined;
 }
+
+/** The traits of a transport over grpc-js. */
+export const GRPC_JS: Traits = { multiplexes: true, redials: true };
 
 /** An overdue attempt stays open until it has taken this many times as long. */
 const LATE_FACTOR = 5;
@@ -53,71 +63,59 @@ const LATE_FACTOR = 5;
 export class Transport {
   readonly liveness: Liveness;
   readonly #ports: TransportPorts;
-  readonly #picker: Picker;
+  readonly #policy: ConnectionPolicy;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #seen = new SeenIncarnation();
   readonly #open = new LinkedList<Pick<OpenCall<Call>, 'cancel'>>();
   #closed = false;
 
   constructor(addresses: readonly string[], ports: TransportPorts) {
     this.#ports = ports;
-    this.liveness = new Liveness(addresses, ports.timers, this.#check.bind(this));
-    // Another endpoint is a cheaper way to another node than a new connection.
-    const canReroute = ports.canReroute === true && addresses.length === 1;
-    const endpointPorts = { ...ports, canReroute, liveness: this.liveness, nowMs: () => this.#nowMs() };
-    const endpoints = addresses.map((address) => new Endpoint(address, endpointPorts));
-    this.#picker = new Picker(endpoints, Math.floor(ports.random() * endpoints.length));
+    const policy = new ConnectionPolicy(addresses.length, GRPC_JS, () => ports.random());
+    this.#policy = policy;
+    this.liveness = new Liveness(addresses, policy, ports.timers, this.#check.bind(this));
+    const endpointPorts = { ...ports, policy, liveness: this.liveness, nowMs: () => this.#nowMs() };
+    this.#endpoints = addresses.map((address, at) => new Endpoint(address, at, endpointPorts));
   }
 
   /** The highest revision in any header so far, or 0 before the first header. */
   get seenRevision(): Revision {
-    return this.#picker.seenRevision;
+    return this.#seen.revision;
   }
 
-  /**
-   * Makes a call, with retries for up to `timeoutMs`. `firstAttemptMs` gives a long poll a longer first attempt. With
-   * `yieldsToQuota`, a full quota ends the call. `slackMs` comes from a `queued` response: it lengthens each attempt,
-   * and spreads the first retry.
-   */
-  call<C extends Call>(
-    call: C,
-    timeoutMs: number,
-    firstAttemptMs = FIRST_ATTEMPT_MS,
-    yieldsToQuota = false,
-    slackMs = 0,
-  ): OpenCall<C> {
+  /** Makes a call, with retries for up to `timeoutMs`. */
+  call<C extends Call>(call: C, timeoutMs: number, options: CallOptions = {}): OpenCall<C> {
     if (this.#closed) return closedCall();
+    const { pollMs = 0, slackMs = 0, yieldsToQuota = false } = options;
     const pending = new PendingCall<C>(this.#open);
     const nowMs = this.#nowMs();
-    const endsAtMs = nowMs + timeoutMs;
-    const run = {
-      call,
-      pending,
-      endsAtMs,
-      yieldsToQuota,
-      slackMs,
-      attempts: 0,
-      attemptMs: FIRST_ATTEMPT_MS,
-      failures: undefined,
-    };
-    this.#attempt(run, firstAttemptMs, nowMs);
+    const state = this.#policy.startCall(nowMs, { timeoutMs, attemptMs: FIRST_ATTEMPT_MS, pollMs, slackMs });
+    this.#attempt({ call, pending, state, yieldsToQuota, failures: undefined }, nowMs);
     return pending;
   }
 
-  /** Returns the address for a lifeline. A follower can still report a holder that dies together with the leader. */
+  /** Returns the address for a lifeline. */
   chooseFollower(): string {
-    return this.#picker.chooseFollower(this.#nowMs(), this.#ports.random()).address;
+    return this.#endpoint(this.#policy.chooseFollower(this.#nowMs())).address;
+  }
+
+  /** See {@link ConnectionPolicy.overdueAfterMs}. */
+  overdueAfterMs(renewal: { readonly usualMs: number; readonly ttlMs: number }): number {
+    return this.#policy.overdueAfterMs(renewal);
   }
 
   /** Makes a single attempt, at `address` if it is given, and otherwise at the preferred endpoint. */
   once<C extends Call>(call: C, timeoutMs: number, address?: string): OpenCall<C> {
-    const named = this.#picker.all.find((candidate) => candidate.address === address);
-    return this.#onceAt(named ?? this.#choose(this.#nowMs()), call, timeoutMs);
+    const named = this.#endpoints.find((candidate) => candidate.address === address);
+    return this.#onceAt(named ?? this.#choose(this.#nowMs(), call), call, timeoutMs);
   }
 
   /** Makes a single attempt. After `dueMs`, it calls `overdue` for a retry elsewhere, but still accepts a response. */
   async hedged<C extends Call>(call: C, dueMs: number, overdue: () => void): Promise<CallOutcome<C>> {
-    const endpoint = this.#choose(this.#nowMs());
+    const sentAtMs = this.#nowMs();
+    const endpoint = this.#choose(sentAtMs, call);
     const notify = (): void => {
-      this.#picker.markUnresponsive(endpoint, this.#nowMs());
+      this.#policy.overdue(this.#nowMs(), endpoint.at, sentAtMs);
       overdue();
     };
     return await this.#onceAt(endpoint, call, LATE_FACTOR * dueMs, { afterMs: dueMs, notify }).result;
@@ -129,7 +127,7 @@ export class Transport {
     this.liveness.stop();
     for (const open of this.#open.values()) open.cancel(closedError());
     this.#ports.tokens?.close();
-    for (const endpoint of this.#picker.all) endpoint.close();
+    for (const endpoint of this.#endpoints) endpoint.close();
   }
 
   #onceAt<C extends Call>(endpoint: Endpoint, call: C, timeoutMs: number, overdue?: Overdue): OpenCall<C> {
@@ -142,64 +140,51 @@ export class Transport {
     return pending;
   }
 
-  #attempt<C extends Call>(run: Run<C>, timeoutMs: number, nowMs: number): void {
-    const leftMs = run.endsAtMs - nowMs;
+  /** Makes the next attempt. If too little time is left for a retry, it fails the call with `lastError`. */
+  #attempt<C extends Call>(run: Run<C>, nowMs: number, lastError?: FencepostError): void {
+    const timeoutMs = this.#policy.nextAttempt(nowMs, run.state);
+    if (timeoutMs === undefined) {
+      assert(lastError !== undefined, 'every call makes a first attempt');
+      run.pending.end(failed(lastError));
+      return;
+    }
+    const leftMs = run.state.endsAtMs - nowMs;
     // A timeout ends a call that is not safe to repeat, so its attempt gets all the time that is left.
-    const limitMs = isSafeToRetry(run.call) ? Math.min(timeoutMs + run.slackMs, leftMs) : leftMs;
-    const endpoint = this.#choose(nowMs);
-    run.attempts++;
+    const limitMs = isSafeToRetry(run.call) ? timeoutMs : leftMs;
+    const endpoint = this.#choose(nowMs, run.call);
     run.pending.stop = this.#send(endpoint, run.call, limitMs, undefined, (reply, sentAt) => {
       const verdict = this.#classify(run.call, endpoint, reply, sentAt);
       if (verdict.type === 'answer') {
         run.pending.end(run.failures?.unknown === true ? { ...verdict, earlierUnknown: true } : verdict);
         return;
       }
-      const failures = (run.failures ??= new FailedAttempts(this.#picker.all.length));
+      const failures = (run.failures ??= new FailedAttempts(this.#endpoints.length));
       const error =
         reply.type === 'noResponse'
-          ? failures.addNoResponse(endpoint, verdict.error, limitMs === leftMs)
+          ? failures.addNoResponse(endpoint, verdict.error, limitMs >= leftMs)
           : failures.addResponse(endpoint, verdict.error);
       const yields = run.yieldsToQuota && error.code === 'QUOTA_EXCEEDED';
       if (verdict.type === 'stop' || failures.allWrong || yields) {
         run.pending.end(failed(failures.withOutcome(error), verdict.revision));
         return;
       }
-      // Lengthen the timeout, so that retries do not add load to a cluster that is already slow.
-      const tookMs = this.#nowMs() - sentAt.monotonicMs;
-      const wasSlow = tookMs >= limitMs / 2;
-      const wasLongPoll = limitMs > run.attemptMs + run.slackMs;
-      if (wasSlow && !wasLongPoll) {
-        run.attemptMs = Math.min(run.attemptMs * 2, MAX_ATTEMPT_MS);
-      }
-      // All waiters of a node fail together. They leave the first half of the slack to the holders.
-      // The delay ends within the poll's own timeout, so the position is kept.
-      const pauseMs = this.#pauseMs(verdict.delayMs, run.attempts);
-      const isSpread = run.attempts === 1 && run.slackMs > 0;
-      const spreadMs = isSpread ? (run.slackMs * (1 + this.#ports.random())) / 2 : 0;
-      const jitterMs = Math.min(spreadMs, Math.max(0, limitMs - tookMs));
-      this.#retry(run, pauseMs + jitterMs, failures.withOutcome(failures.mostInformative(error)));
+      this.#retry(run, reply, failures.withOutcome(failures.mostInformative(error)));
     });
   }
 
-  /** Makes the next attempt after a pause, or fails the call with `error` if too little time is left. */
-  #retry<C extends Call>(run: Run<C>, pauseMs: number, error: FencepostError): void {
-    if (this.#nowMs() + pauseMs > run.endsAtMs - MIN_ATTEMPT_MS) {
+  #retry<C extends Call>(run: Run<C>, reply: Reply, error: FencepostError): void {
+    const failure =
+      reply.type === 'failure'
+        ? { reason: reply.failure.reason, delayMs: reply.retryDelayMs }
+        : { reason: NO_RESPONSE, delayMs: 0 };
+    const pauseMs = this.#policy.retry(this.#nowMs(), run.state, failure);
+    if (pauseMs === undefined) {
       run.pending.end(failed(error));
       return;
     }
     run.pending.stop = this.#ports.timers.set(pauseMs, () => {
-      const nowMs = this.#nowMs();
-      if (run.endsAtMs - nowMs < MIN_ATTEMPT_MS) run.pending.end(failed(error));
-      else this.#attempt(run, run.attemptMs, nowMs);
+      this.#attempt(run, this.#nowMs(), error);
     });
-  }
-
-  /** A node's retry delay applies to that node, so it is capped until each endpoint could have been tried once. */
-  #pauseMs(requestedMs: number, attempts: number): number {
-    const first = attempts < this.#picker.all.length;
-    const delayMs = first ? Math.min(requestedMs, ROUND_PAUSE_MS) : requestedMs;
-    const pauseMs = this.#picker.anyUsable(this.#nowMs()) ? delayMs : Math.max(delayMs, ROUND_PAUSE_MS);
-    return pauseMs * (0.75 + this.#ports.random() / 2);
   }
 
   /** Sends one attempt, and notes the time from which a safe deadline counts. */
@@ -217,25 +202,28 @@ export class Transport {
     return endpoint.attempt(call, timeoutMs, ended, overdue);
   }
 
-  /** A node without a leader must not erase the known leader. */
-  #check(address: string, domain: Domain, done: (header: Header | undefined) => void): () => void {
-    const endpoint = this.#picker.all.find((each) => each.address === address);
-    if (endpoint === undefined || this.#closed) return () => undefined;
+  #check(at: number, domain: Domain, done: (header: Header | undefined) => void): () => void {
+    if (this.#closed) return () => undefined;
+    const endpoint = this.#endpoint(at);
     return endpoint.check(domain, (header) => {
-      const isValid = header?.leader !== undefined && this.#picker.learn(endpoint, header, this.#nowMs()) === undefined;
-      done(isValid ? header : undefined);
+      done(header !== undefined && this.#rejectIfOld(endpoint, header) === undefined ? header : undefined);
     });
   }
 
+  #rejectIfOld(endpoint: Endpoint, header: Header): FencepostError | undefined {
+    const error = this.#seen.learn(endpoint.address, header);
+    if (error !== undefined) this.#policy.failed(this.#nowMs(), endpoint.at, WRONG_CLUSTER);
+    return error;
+  }
+
   #classify<C extends Call>(call: C, endpoint: Endpoint, reply: Reply, sentAt: Moment): AttemptResult<C> {
-    const nowMs = this.#nowMs();
     switch (reply.type) {
       case 'answer': {
         const { header, answer, version } = reply;
         const checkedHeader = isDiagnostic(call) ? undefined : header;
-        const old = checkedHeader === undefined ? undefined : this.#picker.learn(endpoint, checkedHeader, nowMs);
-        if (old !== undefined) return { type: 'retry', error: old, revision: ZERO_REVISION, delayMs: 0 };
-        this.#picker.markHealthy(endpoint);
+        const old = checkedHeader === undefined ? undefined : this.#rejectIfOld(endpoint, checkedHeader);
+        if (old !== undefined) return { type: 'retry', error: old, revision: ZERO_REVISION };
+        this.#policy.succeeded(endpoint.at);
         if (checkedHeader !== undefined) this.liveness.heard(endpoint.address, checkedHeader);
         if (isResponseTo(call, answer)) {
           return { type: 'answer', answer, header, sentAt, version, earlierUnknown: false };
@@ -247,28 +235,33 @@ export class Transport {
         const { failure } = reply;
         const error = errorFromFailure(failure, endpoint.address);
         const revision = (failure.revision ?? 0) as Revision;
-        this.#picker.markFailed(endpoint, failure.reason, nowMs);
+        this.#policy.failed(this.#nowMs(), endpoint.at, failure.reason);
         const repeat = error.retryable && (failure.outcome === 'not-done' || isSafeToRetry(call));
-        if (!repeat) return { type: 'stop', error, revision };
-        return { type: 'retry', error, revision, delayMs: reply.retryDelayMs };
+        return { type: repeat ? 'retry' : 'stop', error, revision };
       }
       case 'noResponse': {
-        this.#picker.markUnresponsive(endpoint, nowMs);
+        this.#policy.failed(this.#nowMs(), endpoint.at, NO_RESPONSE);
         const outcome = reply.reached ? 'unknown' : 'not-done';
         const error = new UnreachableError(`${endpoint.address}: ${reply.why}`, { outcome });
         const repeat = !reply.reached || isSafeToRetry(call);
-        return { type: repeat ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
+        return { type: repeat ? 'retry' : 'stop', error, revision: ZERO_REVISION };
       }
       case 'unexpected': {
-        this.#picker.markUnresponsive(endpoint, nowMs);
+        this.#policy.failed(this.#nowMs(), endpoint.at, NO_RESPONSE);
         const error = new UnexpectedAnswerError(`${endpoint.address}: ${reply.why}.`);
-        return { type: isSafeToRetry(call) ? 'retry' : 'stop', error, revision: ZERO_REVISION, delayMs: 0 };
+        return { type: isSafeToRetry(call) ? 'retry' : 'stop', error, revision: ZERO_REVISION };
       }
     }
   }
 
-  #choose(nowMs: number): Endpoint {
-    return this.#picker.choose(nowMs, this.liveness.isCrowded ? () => this.#ports.random() : undefined);
+  #choose(nowMs: number, { type }: Call): Endpoint {
+    return this.#endpoint(this.#policy.choose(nowMs, { isRenewal: type === 'renew' }));
+  }
+
+  #endpoint(at: number): Endpoint {
+    const endpoint = this.#endpoints[at];
+    assert(endpoint !== undefined, 'the policy names one of the endpoints');
+    return endpoint;
   }
 
   #nowMs(): number {
@@ -278,13 +271,7 @@ export class Transport {
 
 type AttemptResult<C extends Call> =
   | Succeeded<C>
-  | {
-      readonly type: 'retry';
-      readonly error: FencepostError;
-      readonly revision: Revision;
-      readonly delayMs: number;
-    }
-  | { readonly type: 'stop'; readonly error: FencepostError; readonly revision: Revision };
+  | { readonly type: 'retry' | 'stop'; readonly error: FencepostError; readonly revision: Revision };
 
 /** Whether the call may be retried after an unknown outcome. That needs a request id, or an idempotent operation. */
 function isSafeToRetry(call: Call): boolean {

@@ -98,5 +98,7 @@ function describeStatus({ code, details }: StatusObject, timeoutMs: number): str
   if (code === status.DEADLINE_EXCEEDED) return timeoutReason(timeoutMs);
   if (code === status.UNAVAILABLE || code === status.CANCELLED || cause === 'streamReset')
     return 'the connection broke';
+  // A stopping node ends its streams without an error.
+  if (code === status.OK) return 'the node closed the stream';
   return `the call failed (${status[code]}: ${details})`;
 }

@@ -4,6 +4,7 @@
  * its disk is stalled. While elections back off, a write may take longer too, or slow disks would end every campaign.
  * The leader of a large fleet outlasts a longer gap; see {@link quorumTimeouts}.
  */
+import { NODE_CALLS_PER_QUORUM_TIMEOUT } from '../../base/protocol-times.js';
 import { backoff } from '../../raft/backoff.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
@@ -15,8 +16,7 @@ import { clearAlarm, raiseAlarm } from './alarms.js';
 const SLOW_WRITES = 3;
 /** An idle node makes no write that could end the alarm, so it also ends after this time. */
 const SLOW_ALARM_MS = 60_000;
-/** A leader waits for its quorum for one more election timeout with each of this many open calls, up to a limit. */
-const CALLS_PER_QUORUM_TIMEOUT = 1_000;
+/** The open calls of a large fleet lengthen a leader's wait for its quorum to at most this many election timeouts. */
 const MAX_QUORUM_TIMEOUTS = 8;
 
 /**
@@ -28,7 +28,7 @@ export function quorumTimeouts({ leadership, lease }: Context): number {
   if (leadership === undefined) return 1;
   // A new leader has not got the waiters' calls yet.
   const calls = Math.max(countRequests(leadership), lease.counts.waiters);
-  const further = Math.floor(calls / CALLS_PER_QUORUM_TIMEOUT);
+  const further = Math.floor(calls / NODE_CALLS_PER_QUORUM_TIMEOUT);
   return Math.min(1 + further, MAX_QUORUM_TIMEOUTS);
 }
 

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { ConnectionPool } from '../../base/connection-pool.js';
 import { failure, type Failure } from '../../base/errors.js';
-import { CHECKS_PER_SECOND } from '../../base/limits.js';
+import { NODE_CHECKS_PER_SECOND } from '../../base/protocol-times.js';
 import type { Caller } from '../access/identity.js';
 import { type Connection, openConnection } from './account.js';
 import type { Backlog } from './backlog.js';
@@ -47,7 +47,7 @@ export class Admission {
     this.clock = clock;
     this.intake = new Intake(() => clock.nowMs());
     this.scheduler = new StreamScheduler(clock);
-    this.fleetPace = new FleetPace(options.backlog, clock, options.checksPerSecond ?? CHECKS_PER_SECOND);
+    this.fleetPace = new FleetPace(options.backlog, clock, options.checksPerSecond ?? NODE_CHECKS_PER_SECOND);
     this.#context = context;
     this.#options = options;
     this.meter = context.meter;

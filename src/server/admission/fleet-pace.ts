@@ -1,7 +1,7 @@
 /** Keeps the cost of many idle clients within a budget. `docs/internals/fleets.md` has the design. */
 import type { Answer, Call, Header } from '../../base/api.js';
 import { CHECK_TOKEN, MAX_LONG_POLL_MS } from '../../base/limits.js';
-import { MIN_PACE_MS, NODE_CHECK_DELAY_MS } from '../../base/protocol-times.js';
+import { CROWDED_PACE_MS, MIN_PACE_MS, NODE_CHECK_DELAY_MS } from '../../base/protocol-times.js';
 import type { Backlog } from './backlog.js';
 import type { Clock } from './clock.js';
 
@@ -11,9 +11,10 @@ const HEADROOM = 4;
 const BURST_MS = 500;
 /** Delayed checks are served together at this interval, in milliseconds. */
 const BATCH_MS = 20;
-/** From this pace on, the fleet is large. Its renewals wait for each other, because a ReadIndex round costs more than one. */
-const CROWDED_PACE_MS = 2_000;
-/** A renewal waits for at most this share of its timeout, and well below the alert for slow calls. */
+/**
+ * The renewals of a large fleet wait for each other, because a ReadIndex round costs more than a renewal. Each waits for at
+ * most this share of its timeout, and well below the alert for slow calls.
+ */
 const GATHER_SHARE = 1 / 50;
 const MAX_GATHER_MS = 180;
 /** A renewal this soon after its connection's last one never waits. A program may renew many leases one after another. */

@@ -199,8 +199,18 @@ describe('the deadline counts from the send of the call that got the response', 
     // The process is paused past the deadline. It then reads the response before the call's timer fires.
     time.stall(2_000);
     net.last('renew').reply(successReply({ type: 'renew', results: [{ type: 'live', ttlMs: 3_000 }] }));
-    await expect(within(time, 100, acquiring)).rejects.toMatchObject({ code: 'TIMED_OUT' });
-    expect(net.of('withdraw')).toHaveLength(1);
+    net.respond = grantEverything();
+    expect((await within(time, 500, acquiring)).isHeld()).toBe(true);
+    expect(net.of('withdraw').map(({ call }) => call.requestId)).toEqual([requestId(2)]);
+    expect(net.last('acquire').call.requestId).toBe(requestId(3));
+  });
+
+  test('a late grant that no node confirms is withdrawn, and the acquire asks again', async () => {
+    const { time, net, acquiring } = await lateGrant();
+    const grant = grantEverything();
+    net.respond = (arrived) => (arrived.call.type === 'renew' ? undefined : grant(arrived));
+    expect((await within(time, 3_000, acquiring)).isHeld()).toBe(true);
+    expect(net.of('withdraw').map(({ call }) => call.requestId)).toEqual([requestId(2)]);
   });
 
   test('a late grant that has expired is withdrawn, not returned; the next attempt has a new id', async () => {

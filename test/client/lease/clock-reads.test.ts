@@ -47,7 +47,9 @@ describe('a suspend that only the uptime shows', () => {
     await settle();
     time.pause({ uptimeMs: TTL });
     net.last('acquire').reply(grantEverything()(net.last('acquire')));
-    await expect(within(time, 100, acquiring)).rejects.toThrow('the grant arrived too late');
+    net.respond = grantEverything();
+    await within(time, 500, acquiring);
+    expect(net.of('withdraw')).toHaveLength(1);
   });
 });
 

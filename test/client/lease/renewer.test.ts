@@ -30,6 +30,7 @@ function setUp() {
     timeline,
     timers: time.runtime.timers,
     random: () => time.runtime.random(),
+    overdueAfterMs: ({ usualMs }) => usualMs,
     renew(leases, timeoutMs, done) {
       const sentAt = timeline.now();
       sent.push({

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Reply } from '../../../src/client/rpc/channel.js';
+import { ConnectionPolicy } from '../../../src/client/rpc/connection-policy.js';
+import { GRPC_JS } from '../../../src/client/rpc/retry.js';
 import { errorReply } from '../world.js';
 import { loneEndpoint } from './lone-endpoint.js';
 
@@ -20,7 +22,8 @@ function setUp() {
       close: () => (connection.closed = true),
     };
   };
-  const channel = loneEndpoint('a:1', open, () => state.nowMs);
+  const policy = new ConnectionPolicy(1, GRPC_JS, () => 0);
+  const channel = loneEndpoint('a:1', open, () => state.nowMs, policy);
   const send = (timeoutMs: number) => channel.send({ type: 'getStatus' }, timeoutMs, () => undefined);
   const timeOut = (timeoutMs: number): void => {
     const giveUp = send(timeoutMs);
@@ -28,7 +31,7 @@ function setUp() {
     giveUp();
   };
   const renew = () => channel.send({ type: 'renew', leases: [] }, 2_500, () => undefined);
-  return { state, renew, send, timeOut, closed: () => connections.map(({ closed }) => closed) };
+  return { state, policy, renew, send, timeOut, closed: () => connections.map(({ closed }) => closed) };
 }
 
 it('replaces a connection after a second of timeouts, however short each is', () => {
@@ -101,9 +104,10 @@ it('waits longer after each replacement, until a response comes quickly', () => 
 });
 
 it('retries overdue renewals on a new connection, and keeps the old one for their responses', () => {
-  const { state, renew, closed } = setUp();
+  const { state, policy, renew, closed } = setUp();
   const giveUp = renew();
   state.nowMs += 500;
+  policy.overdue(state.nowMs, 0, 0);
   renew();
   const { respond } = state;
   expect(closed()).toEqual([false]);

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
+import { ConnectionPolicy } from '../../../src/client/rpc/connection-policy.js';
 import { Liveness } from '../../../src/client/rpc/liveness.js';
+import { GRPC_JS } from '../../../src/client/rpc/retry.js';
 import { FakeTime, header } from '../world.js';
 
 /** How a node responds to checks. A node without an entry is silent. */
@@ -12,7 +14,9 @@ function waiting(nodes: Nodes, addresses = ['a', 'b'], subject = 'jobs/1', paceM
   const seen = { checks: [] as string[], movedAtMs: undefined as number | undefined };
   const from = (node: string, leader?: string) =>
     header({ node: node as NodeId, leader: leader as NodeId | undefined, paceMs });
-  const liveness = new Liveness(addresses, time.runtime.timers, (address, domain, done) => {
+  const policy = new ConnectionPolicy(addresses.length, GRPC_JS, () => 0);
+  const liveness = new Liveness(addresses, policy, time.runtime.timers, (at, domain, done) => {
+    const address = addresses[at] ?? '';
     seen.checks.push(`${address} ${domain}`);
     const node = nodes[address];
     return time.runtime.timers.set(node === undefined ? 4_000 : (node.delayMs ?? 0), () => {

@@ -341,7 +341,7 @@ describe('in a large fleet', () => {
   ])('a poll that fails after $failsAtMs ms is retried within its slack and its timeout', async (row) => {
     const { time, net, transport } = setUp();
     time.randomValue = 0.5;
-    transport.call(GET, 30_000, 4_000, false, 6_000);
+    transport.call(GET, 30_000, { pollMs: 4_000, slackMs: 6_000 });
     await time.run(row.failsAtMs);
     net.last('get').reply(SILENT);
     await time.run(row.delayMs - 1);

@@ -21,7 +21,7 @@ import type { Parameters } from './parameters.js';
 import { openPeerPort } from './peer-port.js';
 import type { CrashOptions, Disk, Server, SimRuntime } from './ports.js';
 import { CLUSTER, type ExitReason, type ProcessState } from './process.js';
-import { Processor } from './processor.js';
+import { type Cores, type Handshake, Processor } from './processor.js';
 import { between, chance, hexId, type Streams } from './random.js';
 import type { ServerPorts } from './rpc/server.js';
 
@@ -37,11 +37,14 @@ export interface MemberPorts extends Omit<SimRuntime, 'random'> {
   readonly nextRun: (starting: SimMember) => number;
   /** Called when a member is about to store the Genesis record of an incarnation. */
   readonly decided: (incarnation: Incarnation) => void;
+  readonly cores: Cores;
   /** Called when a process exits by itself. */
   readonly ended: (member: SimMember, ending: ExitReason) => void;
 }
 
 const FREE_SPACE_CHECK_MS = 1_000;
+/** The first pause before a client's kernel repeats a SYN that a full backlog has dropped. It doubles. */
+const SYN_RETRY_MS = 1_000;
 const PLENTY_BYTES = 1_000_000;
 
 /**
@@ -92,6 +95,11 @@ export class SimMember implements Server {
     this.streams = ports.streams;
     this.addresses = ports.addresses;
     this.#ports = ports;
+  }
+
+  /** Whether the process has work in progress. */
+  get busy(): boolean {
+    return this.#state?.processor.busy === true;
   }
 
   /** Whether a process exists, in any state. */
@@ -162,7 +170,7 @@ export class SimMember implements Server {
       boot: hexId(this.streams('boot ids')) as BootId,
       run: this.#ports.nextRun(this),
       processor: new Processor((ms, run) => {
-        this.#ports.scheduler.after(ms, () => {
+        this.#ports.scheduler.after(this.#ports.cores.spend(ms), () => {
           this.#whenAwake(state, run);
         });
       }),
@@ -432,6 +440,9 @@ export class SimMember implements Server {
         if (state.processor.busy) coverage.count('client work queued');
         this.#work(state, costMs, task);
       },
+      accept: (handshake) => {
+        this.#accept(state, handshake, SYN_RETRY_MS);
+      },
       report: (error) => {
         this.#exit(state, { type: 'assertion', error: error instanceof Error ? error : new Error(String(error)) });
       },
@@ -499,6 +510,18 @@ export class SimMember implements Server {
       },
       timer,
     );
+  }
+
+  #accept(state: ProcessState, handshake: Handshake, retryMs: number): void {
+    this.#whenAwake(state, () => {
+      if (state.processor.accept(handshake)) {
+        this.trafficMs += handshake.costMs;
+        return;
+      }
+      this.#ports.scheduler.after(retryMs, () => {
+        if (!handshake.isAbandoned()) this.#accept(state, handshake, 2 * retryMs);
+      });
+    });
   }
 
   /** Sets a timer of the process. The returned function cancels it. */

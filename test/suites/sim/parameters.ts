@@ -6,14 +6,8 @@
  * A pair of numbers is a minimum and a maximum. Probabilities are in thousandths.
  */
 import type { Domain } from '../../../src/base/ids.js';
-import {
-  CHECKS_PER_SECOND,
-  MAX_PAGE_BYTES,
-  POLLS_PER_SECOND,
-  STATE_LIMITS,
-  STEP_BUDGET,
-  WATCH_LIMITS,
-} from '../../../src/base/limits.js';
+import { MAX_PAGE_BYTES, STATE_LIMITS, STEP_BUDGET, WATCH_LIMITS } from '../../../src/base/limits.js';
+import { NODE_CHECKS_PER_SECOND, NODE_POLLS_PER_SECOND } from '../../../src/base/protocol-times.js';
 import { nextInt, type Random } from '../../../src/base/random.js';
 import type { StateLimits } from '../../../src/lease/types.js';
 import type { ReplicaOptions } from '../../../src/replica/types.js';
@@ -192,7 +186,7 @@ export function drawParameters(seed: number): Parameters {
       membersEveryMs: 0,
     },
     costs: costsAt(clients.pipeline && chance(of('costs'), 400) ? skewed(of('costs'), 1, 50 * scale) : 0),
-    checksPerSecond: isCrowded ? skewed(of('checksPerSecond'), 1, 20) : CHECKS_PER_SECOND,
+    checksPerSecond: isCrowded ? skewed(of('checksPerSecond'), 1, 20) : NODE_CHECKS_PER_SECOND,
     limits: drawLimits(of),
     freezeMs: chance(of('holdMs'), 100) ? nextInt(of('holdMs'), 100, 2_000) : 0,
     upgrades: chance(of('upgrades'), 120) ? 600 : 1_000,
@@ -295,7 +289,7 @@ function drawReplica(of: Streams, scale: number): Omit<ReplicaParameters, 'watch
     maxHeldCalls: chance(of('maxHeldCalls'), 200) ? skewedInt(of('maxHeldCalls'), 1, 10) : 10_000,
     // From less than an election to about as long as a lease.
     waiterGraceMs: skewedInt(of('waiterGraceMs'), 40, 3 * electionMaxMs),
-    pollsPerSecond: POLLS_PER_SECOND,
+    pollsPerSecond: NODE_POLLS_PER_SECOND,
     auditGrants: chance(of('auditGrants'), 500),
     auditReleases: chance(of('auditReleases'), 500),
   };

@@ -39,6 +39,7 @@ import { Admitted } from './membership.js';
 import { SimNetwork } from './network/network.js';
 import type { Violation, Observer, Process, Step } from './observation.js';
 import type { Parameters } from './parameters.js';
+import { Cores } from './processor.js';
 import type { SimRuntime } from './ports.js';
 import { CLUSTER } from './process.js';
 import { between, split, stream } from './random.js';
@@ -59,6 +60,7 @@ export class World {
   readonly trace = new Trace(() => this.scheduler.now);
   readonly stepTriggers = new StepTriggers(this.scheduler);
   readonly members: readonly SimMember[];
+  readonly cores = new Cores(() => this.members.filter(({ busy }) => busy).length);
   readonly network: SimNetwork;
   readonly clients: Clients;
   /** Lets a fault wait for a rare effect of a member. */
@@ -137,6 +139,7 @@ export class World {
         streams,
         parameters,
         network: this.network,
+        cores: this.cores,
         codec,
         observer: this.#observer(),
         // A spare is configured with the addresses of the initial members and its own.

@@ -129,11 +129,15 @@ class Acquisition:
         queued, slack = False, 0.0
         while True:
             earlier, self._recorded = self._recorded, True
-            first_attempt = _times.POLL_TIMEOUT if queued else _clock.attempt_timeout(self._wanted.ttl)
-            timeout = self._time_for_call()
             try:
                 reply = await self._transport.call(
-                    request, pb.AcquireResponse, timeout, first_attempt, queued, self._wanted.yields_to_quota, slack
+                    request,
+                    pb.AcquireResponse,
+                    self._time_for_call(),
+                    attempt=_clock.attempt_timeout(self._wanted.ttl),
+                    poll=_times.POLL_TIMEOUT if queued else 0,
+                    slack=slack,
+                    yields_to_quota=self._wanted.yields_to_quota,
                 )
             except FencepostError as error:
                 self._recorded = earlier or error.outcome == "unknown"
@@ -188,7 +192,7 @@ class Acquisition:
             if left <= 0:
                 return None
             try:
-                reply = await self._transport.call(request, pb.RenewResponse, left, _clock.attempt_timeout(ttl))
+                reply = await self._transport.call(request, pb.RenewResponse, left, attempt=_clock.attempt_timeout(ttl))
             except FencepostError as error:
                 await self._pause_or_raise(error)
                 continue

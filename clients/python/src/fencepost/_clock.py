@@ -24,6 +24,11 @@ def now() -> float:
     return _real("monotonic") if _BOOTTIME is None else time.clock_gettime(_BOOTTIME)
 
 
+def now_ms() -> float:
+    """Returns `now` in the unit of the connection policy."""
+    return 1000 * now()
+
+
 def monotonic() -> float:
     """Returns seconds on the clock for timers."""
     return _real("monotonic") if _MONOTONIC is None else time.clock_gettime(_MONOTONIC)

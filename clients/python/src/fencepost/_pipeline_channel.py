@@ -36,7 +36,7 @@ class PipelineChannel:
         self._lone_calls_at: list[float] = []
 
     async def send(
-        self, request: Message, kind: type[M], timeout: float, token: str | None, unary: bool
+        self, request: Message, kind: type[M], timeout: float, token: str | None, *, unary: bool
     ) -> M | Failure:
         if not unary and self._has_pipeline and type(request) in FIELDS and not self._take_lone_call():
             stream, name = self._stream_for(token), _name_of(request)

@@ -103,7 +103,8 @@ class Renewer:
                 self._on_error(batch, error)
 
         # The attempt allows for the duration of the last one, so that a slow cluster gets no extra calls.
-        due = max(_clock.attempt_timeout(ttl), min(1.5 * self._last_took, ttl / 3))
+        usual = self._transport.overdue_after(usual=_clock.attempt_timeout(ttl), ttl=ttl)
+        due = max(usual, min(1.5 * self._last_took, ttl / 3))
         try:
             reply = await self._transport.renew(request, due, retry)
         except FencepostError as error:

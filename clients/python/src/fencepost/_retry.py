@@ -1,4 +1,4 @@
-"""Chooses an endpoint for each attempt, and retries calls across the endpoints."""
+"""Retries calls across the endpoints, as the connection policy says."""
 
 import asyncio
 import contextlib
@@ -11,6 +11,7 @@ from typing import Generic, TypeVar
 from google.protobuf.message import Message
 
 from . import _clock, _times
+from ._connection_policy import NO_RESPONSE, WRONG_CLUSTER, CallLimits, CallState, ConnectionPolicy, Traits
 from ._endpoints import Endpoint
 from ._errors import ClusterError, FencepostError, UnexpectedResponseError
 from ._liveness import Liveness
@@ -30,6 +31,7 @@ Response = TypeVar(
     pb.VerifyResponse,
 )
 
+_TRAITS = Traits(multiplexes=True, redials=False)
 # An overdue renewal stays open until it has taken this many times as long.
 _LATE_FACTOR = 5
 # This many attempts of each method are in flight at a time. A larger burst would spend its timeouts in the node's
@@ -74,13 +76,12 @@ class Transport:
         self._windows: defaultdict[type[Message], Window] = defaultdict(lambda: Window(_WINDOW))
         self._windows[pb.WithdrawResponse] = Window(_WITHDRAW_WINDOW)
         bearer_callback = None if settings.token_callback is None else TokenCallback(settings.token_callback)
+        self._policy = ConnectionPolicy(len(settings.addresses), _TRAITS, random.random)
         self._endpoints = [
-            Endpoint(address, settings, bearer_callback, lambda: self.seen_revision > 0, self._is_crowded)
-            for address in settings.addresses
+            Endpoint(address, at, settings, bearer_callback, self._policy)
+            for at, address in enumerate(settings.addresses)
         ]
-        self.liveness = Liveness(self._endpoints, self.learn)
-        self._preferred = random.choice(self._endpoints)
-        self._leader = ""
+        self.liveness = Liveness(self._endpoints, self._policy, self.learn)
         self._incarnation = ""
         self._cluster: str | None = None
         """The name in the first response. A restore keeps it."""
@@ -110,31 +111,34 @@ class Transport:
         request: Message,
         kind: type[Response],
         timeout: float,
-        first_attempt: float = _times.FIRST_ATTEMPT,
-        queued: bool = False,
-        yields_to_quota: bool = False,
+        *,
+        attempt: float = _times.FIRST_ATTEMPT,
+        poll: float = 0,
         slack: float = 0,
+        yields_to_quota: bool = False,
     ) -> Reply[Response]:
-        """Retries for up to `timeout` seconds, unless an error shows that a retry cannot help.
+        """Retries for up to `timeout` seconds, unless an error shows that a retry cannot help. See `CallLimits`.
 
-        The poll of a `queued` acquire does not wait for the window, because the delay could cost it its position.
-        The `slack` of that response lengthens each attempt, and spreads the first retry.
+        The `poll` of a queued acquire does not wait for the window, because the delay could cost it its position.
         """
-        ends_at = _clock.now() + timeout
-        limit, attempts, unknown = first_attempt, 0, False
+        limits = CallLimits(1000 * timeout, attempt_ms=1000 * attempt, poll_ms=1000 * poll, slack_ms=1000 * slack)
+        call, unknown = self._policy.start_call(_clock.now_ms(), limits), False
         wrong: set[Endpoint] = set()
         reported: FencepostError | None = None
         window, loop = self._windows[kind], asyncio.get_running_loop()
         may_wait = isinstance(request, pb.AcquireRequest) and request.wait_ms > 0
         while True:
-            left = ends_at - _clock.now()
-            ticket = None if queued else await window.enter(max(left - limit, left / 2))
+            left_ms = call.ends_at_ms - _clock.now_ms()
+            ticket = None if poll else await window.enter(max(left_ms - call.attempt_ms, left_ms / 2) / 1000)
+            now_ms = _clock.now_ms()
+            allowed_ms = self._policy.next_attempt(now_ms, call)
+            if allowed_ms is None:
+                window.leave(ticket)
+                break
             timer = loop.call_later(_PRESUME_QUEUED, window.leave, ticket) if ticket and may_wait else None
-            endpoint, started_at = self._choose(), _clock.now()
-            attempts += 1
-            allowed = max(min(limit + slack, ends_at - started_at), 0.001)
+            endpoint = self._endpoints[self._policy.choose(now_ms, is_renewal=kind is pb.RenewResponse)]
             try:
-                reply = await self._attempt(endpoint, request, kind, allowed)
+                reply = await self._attempt(endpoint, request, kind, allowed_ms / 1000)
                 reply.earlier_unknown = unknown
                 return reply
             except FencepostError as caught:
@@ -152,24 +156,17 @@ class Transport:
             # A node's own explanation says more than another node's silence.
             if isinstance(error, ClusterError) or not isinstance(reported, ClusterError):
                 reported = error
-            if attempts == 1 and limit > _times.FIRST_ATTEMPT:
-                limit = _times.FIRST_ATTEMPT
-            elif _clock.now() - started_at >= limit / 2:
-                limit = min(2 * limit, _times.MAX_ATTEMPT)
-            delay = self._retry_delay(error, attempts)
-            if not hopeless and _clock.now() + delay + _times.MIN_ATTEMPT < ends_at:
-                if slack and attempts == 1:
-                    # The choice is made now, because the failed endpoint is no longer avoided after the delay.
-                    self._choose()
-                    # All waiters of a node fail together. They leave the first half of the slack to the holders.
-                    # The delay ends within the poll's own timeout, so the position is kept.
-                    poll_left = started_at + allowed - _clock.now()
-                    await asyncio.sleep(min(slack * random.uniform(0.5, 1), poll_left))
-                await pause(delay)
-                if _clock.now() + _times.MIN_ATTEMPT < ends_at:
-                    continue
-            reported.outcome = "unknown" if unknown else "not-done"
-            raise reported
+            pause_ms = None if hopeless else self._plan_retry(call, error)
+            if pause_ms is None:
+                break
+            await asyncio.sleep(pause_ms / 1000)
+        assert reported is not None, "every call makes a first attempt"
+        reported.outcome = "unknown" if unknown else "not-done"
+        raise reported
+
+    def overdue_after(self, *, usual: float, ttl: float) -> float:
+        """Returns the seconds after which a renewal is overdue. That is `usual`, unless a retry would be costly."""
+        return self._policy.overdue_after_ms(usual_ms=1000 * usual, ttl_ms=1000 * ttl) / 1000
 
     async def renew(
         self, request: pb.RenewRequest, due: float, overdue: Callable[[FencepostError], object]
@@ -178,8 +175,9 @@ class Transport:
 
         The request is a batch already, and a unary call waits behind no other operation.
         """
-        endpoint, sent_at = self._choose(), _clock.now()
-        timer = asyncio.get_running_loop().call_later(due, lambda: overdue(endpoint.note_overdue(sent_at)))
+        sent_at_ms = _clock.now_ms()
+        endpoint = self._endpoints[self._policy.choose(sent_at_ms, is_renewal=True)]
+        timer = asyncio.get_running_loop().call_later(due, lambda: overdue(endpoint.note_overdue(sent_at_ms)))
         try:
             return await self._attempt(endpoint, request, pb.RenewResponse, _LATE_FACTOR * due, unary=True)
         finally:
@@ -187,27 +185,18 @@ class Transport:
 
     def rotation(self) -> list[Endpoint]:
         """Returns all endpoints, the most promising one first."""
-        start = self._endpoints.index(self._choose())
-        return self._endpoints[start:] + self._endpoints[:start]
+        return self._starting_at(self._policy.choose(_clock.now_ms(), is_renewal=False))
 
     def rotation_from_follower(self) -> list[Endpoint]:
-        """Returns all endpoints for a lifeline. A follower can report a holder that dies together with the leader."""
-        now = _clock.now()
-
-        def drawbacks(endpoint: Endpoint) -> tuple[bool, bool]:
-            is_avoided = endpoint.avoid_until > now
-            is_leader = self._leader != "" and endpoint.node == self._leader
-            return is_avoided, is_leader
-
-        shuffled = random.sample(self._endpoints, len(self._endpoints))
-        return sorted(shuffled, key=drawbacks)
+        """Returns all endpoints, the best one for a lifeline first."""
+        return self._starting_at(self._policy.choose_follower(_clock.now_ms()))
 
     def close(self) -> None:
         for endpoint in self._endpoints:
             endpoint.close()
 
     async def _attempt(
-        self, endpoint: Endpoint, request: Message, kind: type[Response], timeout: float, unary: bool = False
+        self, endpoint: Endpoint, request: Message, kind: type[Response], timeout: float, *, unary: bool = False
     ) -> Reply[Response]:
         if isinstance(request, pb.AcquireRequest) and endpoint.cluster != self._cluster:
             # Another cluster would grant the request, or take its `seen_revision` for a rollback.
@@ -217,7 +206,7 @@ class Transport:
         sent_at = _clock.now()
         untrack = self.liveness.track(endpoint, request)
         try:
-            response = await endpoint.send(request, kind, timeout, unary)
+            response = await endpoint.send(request, kind, timeout, unary=unary)
         finally:
             untrack()
         self.learn(endpoint, response.header)
@@ -226,56 +215,33 @@ class Transport:
     def learn(self, endpoint: Endpoint, header: pb.ResponseHeader) -> None:
         """Records a response header, or rejects one from a superseded cluster, whose tokens are stale."""
         if not header.incarnation:
-            endpoint.avoid(_times.AVOID_WRONG_CLUSTER)
+            endpoint.note_failure(WRONG_CLUSTER)
             raise UnexpectedResponseError(f"{endpoint.address} responded without the header of a Fencepost node.")
         endpoint.cluster = header.cluster
         self._cluster = self._cluster or header.cluster
         self._reject_foreign(endpoint)
         if header.incarnation != self._incarnation and header.revision < self.seen_revision:
-            endpoint.avoid(_times.AVOID_WRONG_CLUSTER)
+            endpoint.note_failure(WRONG_CLUSTER)
             raise UnexpectedResponseError(
                 f"{endpoint.address} belongs to incarnation {header.incarnation}, which is older than "
                 f"{self._incarnation}. Stop that node, or remove it from the endpoints."
             )
         self._incarnation = header.incarnation
         self.seen_revision = max(self.seen_revision, header.revision)
-        endpoint.node = header.node_id
-        self._leader = header.leader_id
         self.liveness.heard(endpoint, header)
 
     def _reject_foreign(self, endpoint: Endpoint) -> None:
         if endpoint.cluster not in (None, self._cluster):
-            endpoint.avoid(_times.AVOID_WRONG_CLUSTER)
+            endpoint.note_failure(WRONG_CLUSTER)
             raise UnexpectedResponseError(
                 f"The endpoints lead to two clusters, {self._cluster} and {endpoint.cluster} ({endpoint.address}). "
                 "List the nodes of only one."
             )
 
-    def _is_crowded(self) -> bool:
-        return self.liveness.is_crowded()
+    def _starting_at(self, first: int) -> list[Endpoint]:
+        return self._endpoints[first:] + self._endpoints[:first]
 
-    def _choose(self) -> Endpoint:
-        """Prefers the leader, then an endpoint that may be the leader, then the one that was used last."""
-        now = _clock.now()
-        if self._preferred.node == self._leader and self._preferred.avoid_until <= now:
-            return self._preferred
-        start = self._endpoints.index(self._preferred)
-        usable = [each for each in self._endpoints[start:] + self._endpoints[:start] if each.avoid_until <= now]
-        if not usable:
-            self._preferred = min(self._endpoints, key=lambda each: each.avoid_until)
-        elif self._is_crowded():
-            # After a failure, the other nodes share the handshakes of a large fleet.
-            self._preferred = self._preferred if self._preferred in usable else random.choice(usable)
-        elif self._leader:
-            self._preferred = min(usable, key=lambda each: (each.node != self._leader, each.node != ""))
-        else:
-            self._preferred = usable[0]
-        return self._preferred
-
-    def _retry_delay(self, error: FencepostError, attempts: int) -> float:
-        delay = (error.retry_delay or 0) if isinstance(error, ClusterError) else 0
-        # A node's delay applies to that node, so it is capped until each endpoint could have been tried.
-        if attempts < len(self._endpoints):
-            delay = min(delay, _times.ROUND_PAUSE)
-        now = _clock.now()
-        return delay if any(each.avoid_until <= now for each in self._endpoints) else max(delay, _times.ROUND_PAUSE)
+    def _plan_retry(self, call: CallState, error: FencepostError) -> float | None:
+        if not isinstance(error, ClusterError):
+            return self._policy.retry(_clock.now_ms(), call, reason=NO_RESPONSE, delay_ms=0)
+        return self._policy.retry(_clock.now_ms(), call, reason=error.code, delay_ms=1000 * (error.retry_delay or 0))

@@ -14,6 +14,7 @@ import { patchedPackage, ROOT } from '../../../support/processes/package.js';
 import { javaAdapter, javaMissing } from '../java/toolchain.js';
 import { installedWheel, pythonMissing } from '../python/environment.js';
 import * as features from './features.js';
+import { failedLeader } from './failed-leader.js';
 import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
 import { LIFELINE_FAULTS, outlast } from './lifelines.js';
@@ -123,6 +124,7 @@ describe.concurrent.each([
   { fault: 'a slow link to one address', scenario: scenarios.slowLink, balanced: true },
   { fault: 'a response after the deadline', scenario: scenarios.responseAfterDeadline },
   { fault: 'a pause past the TTL', scenario: scenarios.pausePastTtl },
+  { fault: 'a late grant', scenario: scenarios.lateGrant, balanced: true },
   { fault: 'a lost acquire response', scenario: scenarios.lostAcquireResponse },
   { fault: 'a cancellation at the moment of the grant', scenario: scenarios.cancelAtGrant },
 ])('$fault', ({ scenario, balanced }) => {
@@ -244,6 +246,13 @@ for (const { rule, scenario, full } of STOPPING)
     });
   });
 
+describe.concurrent('a renewal does not return to a node that has failed', () => {
+  it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
+    await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
+    await failedLeader(stage);
+  });
+});
+
 describe.concurrent('a release carries the outcome of its work', () => {
   it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
     await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
@@ -300,7 +309,7 @@ describe.concurrent('the suite catches a client', () => {
         file: 'client/rpc/retry.js',
         text: 'this.#send(endpoint, run.call,',
         replacement:
-          'this.#send(endpoint, run.attempts > 1 ? { ...run.call, requestId: crypto.randomUUID() } : run.call,',
+          'this.#send(endpoint, run.state.attempts > 1 ? { ...run.call, requestId: crypto.randomUUID() } : run.call,',
       },
       scenario: scenarios.lostAcquireResponse,
       message: 'not_granted',

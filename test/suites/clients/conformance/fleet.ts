@@ -43,6 +43,8 @@ export async function largeFleet(subjects: readonly Subject[]): Promise<void> {
       ),
     );
     expect(failures).toEqual([]);
+    const stages = runs.filter(({ balanced }) => !balanced).map(({ stage }) => stage);
+    await absentWaiters(cluster, stages);
   } finally {
     await Promise.all(runs.map(({ stage }) => stage[Symbol.asyncDispose]()));
   }
@@ -81,6 +83,33 @@ async function keepsPace(stage: Stage): Promise<void> {
   for (const link of links) link.reset();
   await rival.release();
   await granted(waiting);
+}
+
+/** Each client waits, and is cut off when the leader crashes. Its domain must go to a waiter that is connected. */
+async function absentWaiters(cluster: ProcessCluster, stages: readonly Stage[]): Promise<void> {
+  const prepare = async (stage: Stage): Promise<() => Promise<void>> => {
+    const { adapter, observer, links } = stage;
+    const domain = `${stage.domain}/absent`;
+    const rival = await observer.acquire(domain, HOUR);
+    const absent = adapter.send('acquire', { domain, ...HOUR });
+    await stage.untilQueued(domain);
+    return async () => {
+      await rival.release();
+      const present = await observer.acquire(domain, { ...HOUR, waitMs: 0 });
+      for (const link of links) link.heal();
+      await present.release();
+      expect((await granted(absent)).token).toBeGreaterThan(present.token);
+    };
+  };
+  const checks = await Promise.all(stages.map(prepare));
+  const leader = await cluster.untilLeader();
+  for (const link of stages.flatMap(({ links }) => links)) {
+    link.partition();
+    // A follower would pass an open poll on to the next leader.
+    link.reset();
+  }
+  await cluster.kill(leader);
+  await Promise.all(checks.map((check) => check()));
 }
 
 /** Opens a watch that ends with its node. */

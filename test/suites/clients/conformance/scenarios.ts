@@ -104,6 +104,28 @@ export async function pausePastTtl(stage: Stage): Promise<void> {
   expect([await stage.token(), (await adapter.check(lease)).valid]).toEqual([successor.token, false]);
 }
 
+/** The grant of a waiter arrives after its safe deadline, but within the timeout of its poll. */
+export async function lateGrant(stage: Stage): Promise<void> {
+  const { adapter, observer, links, domain } = stage;
+  // The shortest TTL that the cluster allows.
+  const ttlMs = 3_000;
+  const rival = await observer.acquire(domain, { ttlMs: ENDLESS_MS });
+  const waiting = adapter.send('acquire', { domain, ttlMs, waitMs: ENDLESS_MS });
+  await stage.untilQueued();
+  for (const link of links) link.blockAt('toTarget', domain);
+  await until('a poll', () => links.some(({ holdsBytes }) => holdsBytes));
+  await rival.release();
+  for (const link of links) {
+    link.heal();
+    link.block('toClient');
+  }
+  await until('the grant', () => stage.token());
+  await sleep(ttlMs);
+  for (const link of links) link.heal();
+  // A client whose retry has renewed that grant may return it. Any other must ask again.
+  expect((await granted(waiting)).token).toBeGreaterThan(rival.token);
+}
+
 /** A client that retried with a new request id would find the domain held by its own first attempt. */
 export async function lostAcquireResponse(stage: Stage): Promise<void> {
   const acquire = await withheldGrant(stage);

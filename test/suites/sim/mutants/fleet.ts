@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.js';
 
-const LIVENESS = 'src/client/rpc/liveness.ts';
+const POLICY = 'src/client/rpc/connection-policy.ts';
 const EXTENDED_POLL = 'src/replica/routing/extended-poll.ts';
 
 /** Mutants of the rules that carry clients through a slow cluster or over a slow link. */
@@ -9,14 +9,15 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
     // A client checks at fixed ticks, and checks every endpoint at each tick once its own is slow. No node delays it.
     name: 'slow-node-checked-more',
     area: 'client',
-    file: LIVENESS,
-    text: 'Math.ceil((header.paceMs ?? 0) / TICK_MS)',
+    file: POLICY,
+    text: 'Math.ceil(header.paceMs / TICK_MS)',
     replacement: '1',
     also: [
       {
-        file: LIVENESS,
-        text: 'if (next !== undefined) this.#check(next, oldest.subject);',
-        replacement: 'for (const each of candidates) if (!each.cancelCheck) this.#check(each, oldest.subject);',
+        file: POLICY,
+        text: 'if (at !== undefined) checks.push({ at, quiet });',
+        replacement:
+          'for (let next = at; next !== undefined; next = this.#startCheck(endpoint, isFirst ? 0 : this.#endpoints.length)) checks.push({ at: next, quiet });',
       },
       { file: 'src/server/admission/unary.ts', text: 'if (delayMs === 0)', replacement: 'if (delayMs >= 0)' },
     ],
@@ -27,9 +28,9 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
   {
     name: 'timeout-replaces-connection',
     area: 'client',
-    file: 'src/client/rpc/endpoint.ts',
-    text: 'silenceMs < CROWDED_SILENCE_MS',
-    replacement: 'silenceMs < Math.min(CROWDED_SILENCE_MS, 0)',
+    file: POLICY,
+    text: 'Math.max(silenceLimitMs, CROWDED_SILENCE_MS)',
+    replacement: 'Math.min(silenceLimitMs, CROWDED_SILENCE_MS)',
     rule: 'In a large fleet, a timeout does not replace a connection.',
     source: 'docs/internals/fleets.md',
     code: 'STORM',
@@ -37,12 +38,32 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
   {
     name: 'slow-handshake-repeated',
     area: 'client',
-    file: 'src/client/rpc/connection.ts',
-    text: 'CROWDED_SILENCE_MS - CONNECT_MS',
-    replacement: 'Math.min(CROWDED_SILENCE_MS, 0)',
+    file: POLICY,
+    text: 'stalledMs < endpoint.handshakeLimitMs',
+    replacement: 'stalledMs < 0',
     rule: 'In a large fleet, the next call waits for a slow handshake, and starts no other.',
     source: 'docs/internals/fleets.md',
     code: 'STORM',
+  },
+  {
+    name: 'handshake-abandoned-at-fixed-time',
+    area: 'client',
+    file: POLICY,
+    text: 'if (stalledMs < endpoint.handshakeLimitMs)',
+    replacement: 'if (stalledMs < CROWDED_SILENCE_MS)',
+    rule: "A client's wait for a handshake grows until it outlasts the backlog of an overloaded node.",
+    source: 'docs/internals/fleets.md',
+    code: 'STORM',
+  },
+  {
+    name: 'absent-waiter-granted',
+    area: 'lease',
+    file: 'src/replica/waiters/tracker.ts',
+    text: 'slackMs(context, waiter) > 0',
+    replacement: 'slackMs(context, waiter) < 0',
+    rule: 'A new leader skips an inherited waiter with slack until that waiter calls.',
+    source: 'docs/internals/waiters.md',
+    code: 'UNUSED',
   },
   {
     name: 'old-poll-granted',

@@ -28,6 +28,7 @@ export interface Mutant extends Patch {
     | 'OVERLAP'
     | 'FAIR'
     | 'FREE'
+    | 'UNUSED'
     | 'WAIT'
     | 'FORGET'
     | 'COOL'

@@ -55,7 +55,7 @@ function productionChannels(ports: ChannelPorts, node: NodeId): (dialing?: Diali
     // A call may overtake an equal one that is still unwritten on the replaced channel, so the two share no recorder.
     const recorder = new Recorder(ports, node);
     const channel = new PipelineChannel(
-      new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder), dialing?.isPatient),
+      new Connection(endpointOf(node), loop, () => new SimLink(ports, node, recorder), dialing?.keepsHandshake),
     );
     return {
       send: recorder.send.bind(recorder, channel),

@@ -10,7 +10,7 @@ import type { HandlerContext } from '../../../../src/server/admission/session.js
 import { unaryMethod } from '../../../../src/server/admission/unary.js';
 import { Pipelines } from '../../../../src/server/pipeline/service.js';
 import { UNARY_METHODS } from '../../../../src/wire/public/methods.js';
-import type { Costs } from '../processor.js';
+import type { Costs, Handshake } from '../processor.js';
 import type { Accept, ClientFrame, NodeFrame, UnaryFrame } from './frames.js';
 import { type CallPorts, type SimCall, SimServerStreamCall, SimStreamCall, SimUnaryCall } from './incoming.js';
 
@@ -25,6 +25,8 @@ export interface ServerPorts {
   readonly window: number;
   /** Queues client work on the node's processor. */
   readonly work: (costMs: number, task: () => void) => void;
+  /** Queues a handshake in the node's listen backlog. */
+  readonly accept: (handshake: Handshake) => void;
   /** Receives unexpected errors. */
   readonly report: (error: unknown) => void;
 }
@@ -80,9 +82,13 @@ export class SimServer {
     }
     this.#accepted.add(accepted);
     return (frame) => {
-      this.#ports.work(costOf(frame, this.#ports.costs), () => {
-        if (this.#accepted.has(accepted)) this.#receive(accepted, frame);
-      });
+      const costMs = costOf(frame, this.#ports.costs);
+      const isAbandoned = (): boolean => !this.#accepted.has(accepted);
+      const complete = (): void => {
+        if (!isAbandoned()) this.#receive(accepted, frame);
+      };
+      if (frame.type === 'connect') this.#ports.accept({ costMs, isAbandoned, complete });
+      else this.#ports.work(costMs, complete);
     };
   };
 

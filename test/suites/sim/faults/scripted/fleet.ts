@@ -1,14 +1,16 @@
 /** An idle fleet on nodes of finite capacity. A third of its clients hold a lease, and the others stand by. */
 import type { Domain } from '../../../../../src/base/ids.js';
 import {
-  CHECKS_PER_SECOND,
   MAX_APPEND_BYTES,
   MAX_PARKED_CALLS,
   MAX_UNAPPLIED_ENTRIES,
   MAX_UNCOMMITTED_BYTES,
-  POLLS_PER_SECOND,
 } from '../../../../../src/base/limits.js';
-import { WAITER_GRACE_MS } from '../../../../../src/base/protocol-times.js';
+import {
+  NODE_CHECKS_PER_SECOND,
+  NODE_POLLS_PER_SECOND,
+  WAITER_GRACE_MS,
+} from '../../../../../src/base/protocol-times.js';
 import type { Lease } from '../../../../../src/client/lease/lease.js';
 import { checkKept } from '../../checkers/kept.js';
 import { checkTraffic } from '../../checkers/traffic.js';
@@ -17,7 +19,7 @@ import type { SimMember } from '../../member.js';
 import type { Parameters } from '../../parameters.js';
 import { costsAt } from '../../processor.js';
 import { between } from '../../random.js';
-import type { Scenario, Stage } from './stage.js';
+import { DOMAIN, type Scenario, type Stage } from './stage.js';
 
 const DOMAINS = Array.from({ length: 10 }, (_, at) => `fleet${at + 1}` as Domain);
 const WAITERS_PER_DOMAIN = 2;
@@ -31,6 +33,9 @@ const OUTAGE_MS = 2_000;
 /** Longer than any of these scenarios. */
 const DURATION_MS = 12 * TTL_MS;
 
+/** A released domain is in use again after this long, if a waiter is connected. It allows for one slow renewal. */
+const MAX_UNUSED_MS = 3_000;
+
 /** All nodes stall for this long, which is more than two attempts of a call take. */
 const STALL_MS = 3_200;
 const CALLERS = ['caller1', 'caller2', 'caller3'];
@@ -38,7 +43,7 @@ const CALLERS = ['caller1', 'caller2', 'caller3'];
 interface Fleet {
   readonly leases: readonly (Lease | undefined)[];
   /** Gets the lease of a waiter when it is granted. */
-  readonly successors: ReadonlyMap<Domain, Lease | undefined>;
+  readonly successors: Map<Domain, Lease | undefined>;
 }
 
 /** Scenarios in which a brief fault must neither cost a lease nor leave the cluster overloaded. */
@@ -48,20 +53,10 @@ export const FLEET_SCENARIOS: readonly Scenario[] = [
     await stage.wait(OUTAGE_MS);
     leader.resume();
   }),
-  fleetScenario('idle fleet, leader killed', async (stage, leader) => {
-    leader.kill({ lose: 'none', inFlight: 'lost' });
-    await stage.wait(OUTAGE_MS);
-    leader.start();
-  }),
-  fleetScenario('idle fleet, rolling restart', async (stage) => {
-    for (const member of stage.world.members) {
-      const { boot } = member;
-      member.stop();
-      while (member.boot === boot || !member.listening) await stage.settle();
-      await stage.wait(OUTAGE_MS);
-    }
-  }),
+  fleetScenario('idle fleet, leader killed', killAndRestart),
+  fleetScenario('idle fleet, rolling restart', (stage) => restartInTurn(stage, OUTAGE_MS)),
   fleetScenario('idle fleet, calls time out', timeOutCalls),
+  { name: 'idle fleet, handoffs after a crash', overrides, run: handOffAfterCrash },
 ];
 
 function fleetScenario(name: string, fault: (stage: Stage, leader: SimMember) => Promise<void>): Scenario {
@@ -89,6 +84,48 @@ function fleetScenario(name: string, fault: (stage: Stage, leader: SimMember) =>
   };
 }
 
+/** Kills the leader, and starts it again after a short outage. */
+export async function killAndRestart(stage: Stage, leader: SimMember): Promise<void> {
+  leader.kill({ lose: 'none', inFlight: 'lost' });
+  await stage.wait(OUTAGE_MS);
+  leader.start();
+}
+
+/** Stops and starts each node, with a pause of `gapMs` after each. */
+export async function restartInTurn(stage: Stage, gapMs: number): Promise<void> {
+  for (const member of stage.world.members) {
+    const { boot } = member;
+    member.stop();
+    while (member.boot === boot || !member.listening) await stage.settle();
+    await stage.wait(gapMs);
+  }
+}
+
+/** The holders release while the waiters of a crashed leader stay away. Each domain also has a waiter that is present. */
+async function handOffAfterCrash(stage: Stage): Promise<void> {
+  const { clients, report } = stage.world;
+  const { leases, successors } = await startFleet(stage);
+  const leader = await stage.leader();
+  leader.kill({ lose: 'none', inFlight: 'lost' });
+  await stage.leader(leader);
+  const present = clients.join('present', (ports) => new Actor(ports));
+  await present.hold(DOMAIN, TTL_MS);
+  const succeed = async (domain: Domain): Promise<void> => {
+    successors.set(domain, await present.hold(domain, TTL_MS, DURATION_MS));
+  };
+  for (const domain of DOMAINS) stage.begin(succeed(domain));
+  await stage.wait(OUTAGE_MS / 2);
+  const handOff = async (lease: Lease | undefined): Promise<void> => {
+    if (lease === undefined) return;
+    await lease.release();
+    await stage.wait(MAX_UNUSED_MS);
+    if (successors.has(lease.domain as Domain)) return;
+    report({ code: 'UNUSED', text: `no waiter has learned of ${lease.domain} ${MAX_UNUSED_MS} ms after its release` });
+  };
+  await Promise.all(leases.map(handOff));
+  leader.start();
+}
+
 /** A few clients make a call while all nodes stall. Their timeouts must cost no node a second handshake. */
 async function timeOutCalls(stage: Stage): Promise<void> {
   const { members, clients, report } = stage.world;
@@ -109,21 +146,29 @@ async function timeOutCalls(stage: Stage): Promise<void> {
   }
 }
 
-/** The fleet is the only workload, and its nodes have the production limits on calls. */
-function overrides({ clients, replica }: Parameters): Partial<Parameters> {
+function overrides(parameters: Parameters): Partial<Parameters> {
+  return fleetOverrides(parameters, [DOMAIN, ...DOMAINS], SCALE);
+}
+
+/** The fleet is the only workload, and its nodes have the production limits on calls. Each client stands for `scale`. */
+export function fleetOverrides(
+  { clients, replica }: Parameters,
+  domains: readonly Domain[],
+  scale: number,
+): Partial<Parameters> {
   return {
-    clients: { ...clients, pipeline: true, workers: 0, rawSessions: 0, watchers: 0, domains: 0, reserved: DOMAINS },
+    clients: { ...clients, pipeline: true, workers: 0, rawSessions: 0, watchers: 0, domains: 0, reserved: domains },
     replica: {
       ...replica,
       maxAppendBytes: MAX_APPEND_BYTES,
       maxHeldCalls: MAX_PARKED_CALLS,
       maxUnappliedEntries: MAX_UNAPPLIED_ENTRIES,
       maxUncommittedBytes: MAX_UNCOMMITTED_BYTES,
-      pollsPerSecond: POLLS_PER_SECOND / SCALE,
+      pollsPerSecond: NODE_POLLS_PER_SECOND / scale,
       waiterGraceMs: WAITER_GRACE_MS,
     },
-    costs: costsAt(SCALE),
-    checksPerSecond: CHECKS_PER_SECOND / SCALE,
+    costs: costsAt(scale),
+    checksPerSecond: NODE_CHECKS_PER_SECOND / scale,
     durationMs: DURATION_MS,
     faultWeights: [],
     waitForAllLeases: false,

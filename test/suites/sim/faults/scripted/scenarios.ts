@@ -11,6 +11,7 @@ import { LIFELINE_SCENARIO } from './lifelines/scenario.js';
 import { MEMBER_SCENARIOS } from './members.js';
 import { MOVE_SCENARIO } from './move.js';
 import { OPERATOR_SCENARIOS } from './operator.js';
+import { OVERLOAD_SCENARIO } from './overload.js';
 import { type Scenario, Stage, type StageFaults } from './stage.js';
 
 /** All scripted scenarios. The name of each determines its seeds. */
@@ -22,6 +23,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
   ...FLEET_SCENARIOS,
+  OVERLOAD_SCENARIO,
   DIVERGENCE_SCENARIO,
   MOVE_SCENARIO,
   LIFELINE_SCENARIO,

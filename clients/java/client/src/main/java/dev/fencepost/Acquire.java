@@ -118,8 +118,12 @@ final class Acquire {
       recorded = true;
       Retry.Reply<AcquireResponse> reply;
       try {
-        long firstAttemptMs = queued ? Times.POLL_TIMEOUT_MS : Clock.attemptMs(request.getTtlMs());
-        reply = retry.call(Rpc.ACQUIRE, request, callMs(), firstAttemptMs, listener.yieldsToQuota(), slackMs);
+        var callOptions = new Retry.Options()
+            .attemptMs(Clock.attemptMs(request.getTtlMs()))
+            .pollMs(queued ? Times.POLL_TIMEOUT_MS : 0)
+            .slackMs(slackMs)
+            .yieldsToQuota(listener.yieldsToQuota());
+        reply = retry.call(Rpc.ACQUIRE, request, callMs(), callOptions);
       } catch (FencepostException error) {
         recorded = earlier || error.isOutcomeUnknown();
         queued = false;
@@ -174,7 +178,7 @@ final class Acquire {
       if (leftMs <= 0) return null;
       try {
         var request = RenewRequest.newBuilder().addLeases(Lease.refOf(lease)).build();
-        var reply = retry.call(Rpc.RENEW, request, leftMs, Clock.attemptMs(ttlMs));
+        var reply = retry.call(Rpc.RENEW, request, leftMs, new Retry.Options().attemptMs(Clock.attemptMs(ttlMs)));
         boolean live = reply.body().getResultsCount() == 1 && reply.body().getResults(0).hasLive();
         if (!live || retry.clock.get().msSince(sentAt) >= Clock.safeMs(ttlMs)) return null;
         sentAt = reply.sentAt();

@@ -53,7 +53,7 @@ final class Cleanup {
     /** Makes the first attempt on this thread, which saves a caller that would wait anyway two switches of threads. */
     void startHere() {
       try {
-        response.complete(retry.attempt(retry.endpoints.choose(), rpc, request, Times.FIRST_ATTEMPT_MS).body());
+        response.complete(retry.attempt(retry.endpoints.choose(rpc), rpc, request, Times.FIRST_ATTEMPT_MS).body());
         done.complete(null);
       } catch (InterruptedException error) {
         Thread.currentThread().interrupt();

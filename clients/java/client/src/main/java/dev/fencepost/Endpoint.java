@@ -1,36 +1,32 @@
 package dev.fencepost;
 
+import dev.fencepost.ConnectionPolicy.Attempt;
+import dev.fencepost.ConnectionPolicy.Reconnect;
 import dev.fencepost.v1.ResponseHeader;
 import dev.fencepost.v1.VerifyRequest;
-import java.util.Set;
 
-/** One address: its current connection, its health, and single attempts. */
+/** One address: its connections and single attempts. The connection policy says when a connection is replaced. */
 final class Endpoint {
-  private static final long HANDSHAKE_MS = 1_000;
-  private static final long MAX_HANDSHAKE_MS = 8_000;
-  private static final Set<String> CANNOT_SERVE = Set.of(
-      "NO_LEADER", "LEADER_CHANGED", "SHUTTING_DOWN", "TOO_MANY_HELD_CALLS", "NOT_FORMED", "NODE_BEHIND", "TIMED_OUT",
-      "KEYS_UNAVAILABLE");
-
   final String address;
-  /** The header of the last response. Its fields are empty before the first. */
-  volatile ResponseHeader header = ResponseHeader.getDefaultInstance();
-  volatile long avoidUntil;
+  /** The endpoint's number in the policy. */
+  final int at;
+  /** The cluster name in the last response, or empty. */
+  volatile String cluster = "";
   private final Settings settings;
   private final Endpoints owner;
+  private final ConnectionPolicy policy;
   /** Whether a connection has stayed silent. gRPC never gets past a silent IP address to the name's next one. */
   private volatile boolean hasSilentAddress;
   /** After a failure, a connection looks the name up afresh, and starts at its next IP address. */
   private volatile int turn;
   private Link link;
-  private long avoidMs = Times.AVOID_SILENT_MS;
-  /** The time that a new connection gets for its first response. It doubles, so that a slow link succeeds at last. */
-  private long handshakeMs = HANDSHAKE_MS;
 
-  Endpoint(String address, Settings settings, Endpoints owner) {
-    this.owner = owner;
-    this.address = address;
+  Endpoint(int at, Settings settings, Endpoints owner) {
+    this.at = at;
     this.settings = settings;
+    this.owner = owner;
+    address = settings.addresses.get(at);
+    policy = owner.policy;
   }
 
   <Q, R> Rpc.Response<R> send(Rpc<Q, R> rpc, Q request, long limitMs, Scope scope) throws InterruptedException {
@@ -38,17 +34,19 @@ final class Endpoint {
     String token = settings.awaitBearerToken(limitMs, scope);
     long timeoutMs = Math.max(1, endsAt - Clock.ms());
     boolean isRenewal = rpc.equals(Rpc.RENEW);
-    if (isRenewal) leaveSilentRenewals();
+    if (isRenewal) reportRenewal();
     Link used = retainLink(scope);
-    long sentAt = Clock.ms();
+    var attempt = new Attempt(Clock.ms(), isRenewal);
     var result = used.send(rpc, request, timeoutMs, token);
     try {
       var response = owner.liveness.await(this, request, result, timeoutMs, scope);
       if (response == null) throw FencepostException.unreachable(address + ": no response in " + timeoutMs + " ms.");
-      onResponse();
+      reportResponse(used, attempt, "");
+      policy.succeeded(at);
       return response;
     } catch (FencepostException error) {
-      onFailure(error, used, sentAt, Clock.ms() - sentAt >= timeoutMs, isRenewal);
+      policy.failed(Clock.ms(), at, reasonOf(error));
+      reportFailure(used, attempt, timeoutMs, error);
       throw classify(error, token);
     } finally {
       result.cancel(false);
@@ -60,17 +58,24 @@ final class Endpoint {
   ResponseHeader check(VerifyRequest request, long timeoutMs, Scope scope) throws InterruptedException {
     String token = settings.awaitBearerToken(timeoutMs, scope);
     Link used = retainLink(scope);
-    long sentAt = Clock.ms();
+    var attempt = new Attempt(Clock.ms(), /* isRenewal= */ false);
     try {
       var response = scope.await(used.send(Rpc.VERIFY, request, timeoutMs, token), timeoutMs);
       if (response == null) throw FencepostException.unreachable(address + ": no response to a liveness check.");
+      reportResponse(used, attempt, "");
       return response.header();
     } catch (FencepostException error) {
-      replaceIfSilent(used, sentAt, Clock.ms() - sentAt >= timeoutMs, /* isRenewal= */ false);
+      reportFailure(used, attempt, timeoutMs, error);
       throw error;
     } finally {
       used.release();
     }
+  }
+
+  /** Returns the reason of a failure, as the policy names it. */
+  static String reasonOf(FencepostException error) {
+    boolean isFromNode = !error.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
+    return isFromNode ? error.code() : ConnectionPolicy.NO_RESPONSE;
   }
 
   /** Makes the error of a call with this token retryable, if its cause is temporary. */
@@ -80,7 +85,7 @@ final class Endpoint {
       return FencepostException.unreachable(error.getMessage() + " The bearer token is being replaced.");
     }
     // Settings that have worked are not mistaken. A proxy responds with 404 until it has loaded its routes.
-    if (error.is(FencepostException.UNEXPECTED) && owner.seenRevision() > 0) {
+    if (error.is(FencepostException.UNEXPECTED) && policy.hasMetNode()) {
       return FencepostException.unreachable(error.getMessage() + " A proxy may be restarting.");
     }
     return error;
@@ -88,7 +93,7 @@ final class Endpoint {
 
   Link newLink() {
     // A large fleet tries one IP address after another, because slow nodes would get a handshake for each.
-    boolean allAddresses = hasSilentAddress && !owner.liveness.isCrowded();
+    boolean allAddresses = hasSilentAddress && !policy.isCrowded();
     return new Link(address, settings, allAddresses, turn);
   }
 
@@ -102,19 +107,7 @@ final class Endpoint {
 
   void noteFailure(Link used) {
     turn = used.turn + 1;
-    if (used.respondedAt < 0 && Clock.ms() - used.openedAt >= HANDSHAKE_MS) hasSilentAddress = true;
-  }
-
-  /** Records that a renewal is overdue, but still open. */
-  synchronized void noteOverdue(long sentAt) {
-    avoidUnresponsive();
-    if (link == null) return;
-    link.overdueRenewalAt = Math.max(sentAt, link.openedAt);
-    if (link.silentSince <= link.respondedAt) link.silentSince = link.overdueRenewalAt;
-  }
-
-  void avoid(long ms) {
-    avoidUntil = Clock.ms() + ms;
+    if (used.respondedAt < 0 && Clock.ms() - used.openedAt >= Times.CONNECTION_SILENCE_MS) hasSilentAddress = true;
   }
 
   /** Closes the connection after its calls in flight. A later call opens a new one. */
@@ -129,7 +122,7 @@ final class Endpoint {
       try {
         link = newLink();
       } catch (FencepostException error) {
-        avoid(Times.AVOID_SILENT_MS);
+        policy.failed(Clock.ms(), at, ConnectionPolicy.NO_RESPONSE);
         throw error;
       }
     }
@@ -137,64 +130,30 @@ final class Endpoint {
     return link;
   }
 
-  private synchronized void onResponse() {
-    avoidUntil = 0;
-    avoidMs = Times.AVOID_SILENT_MS;
-    handshakeMs = HANDSHAKE_MS;
+  private synchronized void reportRenewal() {
+    carryOut(policy.renewing(Clock.ms(), at, link != null && link.isConnecting()));
   }
 
-  private synchronized void onFailure(
-      FencepostException error, Link used, long sentAt, boolean timedOut, boolean isRenewal) {
-    boolean unresponsive = error.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
-    boolean cannotServe = CANNOT_SERVE.contains(error.code());
-    if (unresponsive || error.is("TIMED_OUT")) {
-      avoidUnresponsive();
-    } else if (cannotServe || error.is("UNAUTHENTICATED", "PERMISSION_DENIED")) {
-      avoid(Times.AVOID_UNAVAILABLE_MS);
-    }
+  private synchronized void reportResponse(Link used, Attempt attempt, String code) {
+    if (used == link) carryOut(policy.responded(Clock.ms(), at, attempt, code));
+  }
+
+  private synchronized void reportFailure(Link used, Attempt attempt, long timeoutMs, FencepostException error) {
     if (used != link) return;
-    if (error.is("TIMED_OUT") && isPatient(isRenewal)) return;
-    // A single address may be a load balancer, where only a new connection can reach a node that has a leader.
-    if (cannotServe && settings.addresses.size() == 1) {
-      turn = used.turn + 1;
-      disconnect();
-    }
-    if (unresponsive) replaceIfSilent(used, sentAt, timedOut, isRenewal);
-  }
-
-  private synchronized void avoidUnresponsive() {
-    avoid(avoidMs);
-    avoidMs = Math.min(2 * avoidMs, Times.MAX_AVOID_SILENT_MS);
-  }
-
-  /** An overdue renewal has not timed out, so its retry checks the silence. */
-  private synchronized void leaveSilentRenewals() {
-    if (link == null) return;
-    boolean hasOverdueRenewal = link.overdueRenewalAt > link.respondedAt;
-    if (hasOverdueRenewal || !owner.liveness.isCrowded()) {
-      replaceIfSilent(link, link.silentSince, /* timedOut= */ true, /* isRenewal= */ true);
+    long now = Clock.ms();
+    if (!reasonOf(error).equals(ConnectionPolicy.NO_RESPONSE)) {
+      reportResponse(used, attempt, error.code());
+    } else if (now - attempt.sentAtMs() >= timeoutMs) {
+      carryOut(used.isConnecting() ? policy.stalled(now, at, attempt) : policy.timedOut(now, at, attempt));
+    } else if (used.respondedAt < attempt.sentAtMs()) {
+      // After a later response, only the attempt's own stream has failed.
+      carryOut(policy.broke(now, at));
     }
   }
 
-  /** Returns whether a timeout probably means a busy node, which the handshakes of a large fleet would slow further. */
-  private boolean isPatient(boolean isRenewal) {
-    if (!owner.liveness.isCrowded()) return false;
-    if (!isRenewal) return true;
-    // A lease cannot outwait a connection that a proxy has swallowed. During a handshake, it can renew elsewhere.
-    return link.isConnecting() && settings.addresses.size() > 1;
-  }
-
-  private synchronized void replaceIfSilent(Link used, long sentAt, boolean timedOut, boolean isRenewal) {
-    if (used != link || used.respondedAt >= sentAt) return;
-    noteFailure(used);
-    if (used.silentSince <= used.respondedAt) used.silentSince = sentAt;
-    long limitMs = isPatient(isRenewal) ? Times.CROWDED_SILENCE_MS : Times.CONNECTION_SILENCE_MS;
-    if (timedOut && Clock.ms() - used.silentSince < limitMs) return;
-    if (timedOut && used.respondedAt < 0) {
-      if (Clock.ms() - used.openedAt < handshakeMs) return;
-      handshakeMs = Math.min(2 * handshakeMs, MAX_HANDSHAKE_MS);
-    }
-    // TCP does not report a hung node, and gRPC's own reconnection backs off for minutes.
+  private void carryOut(Reconnect action) {
+    if (action != Reconnect.REPLACE || link == null) return;
+    noteFailure(link);
     disconnect();
   }
 }

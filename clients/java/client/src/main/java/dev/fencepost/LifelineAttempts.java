@@ -71,7 +71,7 @@ final class LifelineAttempts {
   void keepOpen() {
     String endpoints = String.join(",", new TreeSet<>(settings.addresses));
     request.setRoute(HexFormat.of().formatHex(Names.sha256(Checks.utf8("An endpoint", endpoints))));
-    turn = retry.endpoints.all.indexOf(retry.endpoints.chooseFollower());
+    turn = retry.endpoints.policy.chooseFollower(Clock.ms());
     try {
       while (true) runStep();
     } catch (FencepostException | InterruptedException ignored) {
@@ -163,7 +163,7 @@ final class LifelineAttempts {
   }
 
   private long spreadMs() {
-    return Math.max(paceMs - Times.MIN_PACE_MS, retry.endpoints.liveness.spreadMs());
+    return Math.max(paceMs - Times.MIN_PACE_MS, retry.endpoints.policy.spreadMs());
   }
 
   private static long upTo(long ms) {

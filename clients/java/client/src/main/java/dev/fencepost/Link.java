@@ -25,10 +25,6 @@ final class Link {
   final long openedAt = Clock.ms();
   /** The time of the last message from the node, or -1. */
   volatile long respondedAt = -1;
-  /** The send time of the first attempt that got no response in time, unless it is before {@code respondedAt}. */
-  volatile long silentSince = Long.MIN_VALUE;
-  /** The send time of the last overdue renewal. */
-  volatile long overdueRenewalAt = Long.MIN_VALUE;
   /** Whether a call has ended because the node or its proxy does not know the method. */
   volatile boolean unimplemented;
   private final ManagedChannel channel;

@@ -133,15 +133,16 @@ final class Renewer {
   /** An overdue attempt is retried, but its late response still counts. */
   private void attempt(List<Entry> batch) {
     long ttlMs = batch.stream().mapToLong(entry -> entry.lease.ttlMs).min().orElseThrow();
+    long usualMs = retry.endpoints.policy.overdueAfterMs(Clock.attemptMs(ttlMs), ttlMs);
     // The attempt allows for the duration of the last one, so that a slow cluster gets no extra calls.
-    long dueMs = Math.max(Clock.attemptMs(ttlMs), Math.min(lastTookMs * 3 / 2, ttlMs / 3));
-    var endpoint = retry.endpoints.choose();
+    long dueMs = Math.max(usualMs, Math.min(lastTookMs * 3 / 2, ttlMs / 3));
+    var endpoint = retry.endpoints.choose(Rpc.RENEW);
     long sentAt = Clock.ms();
     // Only the thread that sets this flag may change the entries.
     var settled = new AtomicBoolean();
     CompletableFuture.delayedExecutor(dueMs, MILLISECONDS, Task.POOL).execute(() -> {
       if (settled.getAndSet(true)) return;
-      endpoint.noteOverdue(sentAt);
+      retry.endpoints.policy.overdue(Clock.ms(), endpoint.at, sentAt);
       onError(batch, FencepostException.unreachable(endpoint.address + ": no response in " + dueMs + " ms."));
     });
     try {

@@ -9,10 +9,39 @@ import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.function.Supplier;
 
-/** Retries calls across the endpoints. Every call is safe to repeat (rule 3 in lease.proto). */
+/** Retries calls across the endpoints, as the connection policy says. Every call is safe to repeat (rule 3 in lease.proto). */
 final class Retry {
   /** A response, the time just before its attempt, and whether an earlier attempt may still take effect. */
   record Reply<R>(R body, ResponseHeader header, Clock.Moment sentAt, boolean earlierUnknown) {}
+
+  /** The options of a call. {@link ConnectionPolicy.CallLimits} explains the times. */
+  static final class Options {
+    private long attemptMs = Times.FIRST_ATTEMPT_MS;
+    private long pollMs;
+    private long slackMs;
+    private boolean yieldsToQuota;
+
+    Options attemptMs(long ms) {
+      attemptMs = ms;
+      return this;
+    }
+
+    Options pollMs(long ms) {
+      pollMs = ms;
+      return this;
+    }
+
+    Options slackMs(long ms) {
+      slackMs = ms;
+      return this;
+    }
+
+    /** Sets whether a full quota ends the call. */
+    Options yieldsToQuota(boolean yields) {
+      yieldsToQuota = yields;
+      return this;
+    }
+  }
 
   final Scope scope = new Scope();
   final Endpoints endpoints;
@@ -27,26 +56,19 @@ final class Retry {
   }
 
   <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs) throws InterruptedException {
-    return call(rpc, request, timeoutMs, Times.FIRST_ATTEMPT_MS);
+    return call(rpc, request, timeoutMs, new Options());
   }
 
-  <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs) throws InterruptedException {
-    return call(rpc, request, timeoutMs, firstAttemptMs, false, 0);
-  }
-
-  /** The slack comes from a queued response. It lengthens each attempt, and spreads the first retry. */
-  <Q, R> Reply<R> call(
-      Rpc<Q, R> rpc, Q request, long timeoutMs, long firstAttemptMs, boolean yieldsToQuota, long slackMs)
-      throws InterruptedException {
-    long endsAt = Clock.ms() + timeoutMs;
-    long limitMs = firstAttemptMs;
+  <Q, R> Reply<R> call(Rpc<Q, R> rpc, Q request, long timeoutMs, Options options) throws InterruptedException {
+    var policy = endpoints.policy;
+    var limits = new ConnectionPolicy.CallLimits(timeoutMs, options.attemptMs, options.pollMs, options.slackMs);
+    var call = policy.startCall(Clock.ms(), limits);
+    long allowedMs = policy.nextAttempt(Clock.ms(), call).orElseThrow();
     boolean unknown = false;
     Set<Endpoint> wrong = new HashSet<>();
     FencepostException reported = null;
-    for (int attempts = 1; ; attempts++) {
-      Endpoint endpoint = endpoints.choose();
-      long startedAt = Clock.ms();
-      long allowedMs = Math.max(1, Math.min(limitMs + slackMs, endsAt - startedAt));
+    while (true) {
+      Endpoint endpoint = endpoints.choose(rpc);
       try {
         var reply = attempt(endpoint, rpc, request, allowedMs);
         return new Reply<>(reply.body(), reply.header(), reply.sentAt(), unknown);
@@ -55,21 +77,15 @@ final class Retry {
         boolean isWrong = error.is(FencepostException.UNEXPECTED);
         if (isWrong) wrong.add(endpoint);
         if (isWrong ? wrong.size() == endpoints.all.size() : !error.isRetryable()) throw error.withOutcome(unknown);
-        if (yieldsToQuota && error.is("QUOTA_EXCEEDED")) throw error.withOutcome(unknown);
+        if (options.yieldsToQuota && error.is("QUOTA_EXCEEDED")) throw error.withOutcome(unknown);
         // A node's own explanation says more than another node's silence.
         if (reported == null || isFromNode(error) || !isFromNode(reported)) reported = error;
-        // The timeout doubles after a slow failure, so that retries do not load a slow cluster.
-        if (attempts == 1 && limitMs > Times.FIRST_ATTEMPT_MS) limitMs = Times.FIRST_ATTEMPT_MS;
-        else if (Clock.ms() - startedAt >= limitMs / 2) limitMs = Math.min(2 * limitMs, Times.MAX_ATTEMPT_MS);
-        // The choice is made now, because the failed endpoint is no longer avoided after the delay.
-        if (slackMs > 0) endpoints.choose();
-        // All waiters of a node fail together. They leave the first half of the slack to the holders.
-        // The delay ends within the poll's own timeout, so the position is kept.
-        long pollLeftMs = startedAt + allowedMs - Clock.ms();
-        if (attempts == 1 && slackMs > 0) scope.sleep(Math.min(Clock.jitter(slackMs), pollLeftMs));
-        long delayMs = delayMs(error, attempts);
-        if (Clock.ms() + delayMs + Times.MIN_ATTEMPT_MS >= endsAt) throw reported.withOutcome(unknown);
-        scope.pause(delayMs);
+        var pauseMs = policy.retry(Clock.ms(), call, Endpoint.reasonOf(error), error.retryDelayMs);
+        if (pauseMs.isEmpty()) throw reported.withOutcome(unknown);
+        scope.sleep(pauseMs.getAsLong());
+        var nextMs = policy.nextAttempt(Clock.ms(), call);
+        if (nextMs.isEmpty()) throw reported.withOutcome(unknown);
+        allowedMs = nextMs.getAsLong();
       }
     }
   }
@@ -109,15 +125,8 @@ final class Retry {
     }
   }
 
-  private long delayMs(FencepostException error, int attempts) {
-    // A node's delay applies to that node, so it is capped until each endpoint could have been tried.
-    boolean inFirstRound = attempts < endpoints.all.size();
-    long delayMs = inFirstRound ? Math.min(error.retryDelayMs, Times.ROUND_PAUSE_MS) : error.retryDelayMs;
-    return endpoints.areAllAvoided() ? Math.max(delayMs, Times.ROUND_PAUSE_MS) : delayMs;
-  }
-
   private static boolean isFromNode(FencepostException error) {
-    return !error.is(FencepostException.UNREACHABLE, FencepostException.UNEXPECTED);
+    return !Endpoint.reasonOf(error).equals(ConnectionPolicy.NO_RESPONSE);
   }
 
   static GetRequest probe(String domain) {

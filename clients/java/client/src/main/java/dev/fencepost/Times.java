@@ -15,8 +15,13 @@ final class Times {
   static final long AVOID_UNAVAILABLE_MS = 100;
   static final long AVOID_WRONG_CLUSTER_MS = 60000;
   static final long CONNECTION_SILENCE_MS = 900;
+  static final long MAX_CONNECTION_SILENCE_MS = 8000;
+  static final long SLOW_LINK_MS = 60000;
   static final long CROWDED_SILENCE_MS = 6000;
+  static final long CROWDED_HANDSHAKE_MS = 15000;
+  static final long MAX_CROWDED_HANDSHAKE_MS = 60000;
   static final long KEEPALIVE_MS = 20000;
+  static final long CROWDED_PACE_MS = 2000;
   static final long MIN_PACE_MS = 250;
   static final long LIVENESS_CHECK_MS = 4000;
   static final long WAITER_GRACE_MS = 5000;

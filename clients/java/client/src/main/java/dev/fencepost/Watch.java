@@ -48,7 +48,7 @@ public final class Watch implements AutoCloseable {
     this.prefix = prefix;
     this.onClose = onClose;
     next = from;
-    turn = endpoints.all.indexOf(endpoints.choose());
+    turn = endpoints.policy.choose(Clock.ms(), /* isRenewal= */ false);
   }
 
   /**
@@ -86,7 +86,7 @@ public final class Watch implements AutoCloseable {
       try {
         var current = connect();
         // Each attempt costs a handshake.
-        long firstMessageMs = endpoints.liveness.isCrowded() ? Times.CROWDED_SILENCE_MS : Times.WATCH_FIRST_MESSAGE_MS;
+        long firstMessageMs = endpoints.policy.isCrowded() ? Times.CROWDED_SILENCE_MS : Times.WATCH_FIRST_MESSAGE_MS;
         return advance(current, current.take(Math.min(rounds * firstMessageMs, Times.WATCH_SILENCE_MS)));
       } catch (InterruptedException error) {
         disconnect();
@@ -102,7 +102,7 @@ public final class Watch implements AutoCloseable {
         givesUpAt = Math.min(givesUpAt, Clock.ms() + settings.callTimeoutMs);
         if (Clock.ms() >= givesUpAt) throw error;
         // All watches of a node end together. Most of the call timeout is left for the attempts.
-        long spreadMs = Math.min(endpoints.liveness.spreadMs(), Times.MAX_WATCH_SPREAD_MS);
+        long spreadMs = Math.min(endpoints.policy.spreadMs(), Times.MAX_WATCH_SPREAD_MS);
         if (failures == 0) scope.spread(Math.min(spreadMs, settings.callTimeoutMs / 4));
         scope.pause(Math.min(rounds * Times.WATCH_PAUSE_MS, Times.MAX_WATCH_PAUSE_MS));
       }
