@@ -1,4 +1,4 @@
-/** Continues loading a received snapshot. Unsaved changes also keep a node awake, because any step may save them. */
+/** Continues loading a received snapshot. A node also wakes up when its unsaved changes are due, because any step saves them. */
 import { type Context, EVERY_TICK, type RaftHandler } from '../state.js';
 import { loadSnapshot } from './transfer.js';
 
@@ -6,6 +6,7 @@ export function tick(context: Context, handle: RaftHandler): void {
   handle(context, loadSnapshot(context));
 }
 
-export function dueAt({ snapshot }: Context): number {
-  return snapshot.dirtySince !== undefined || snapshot.incoming !== undefined ? EVERY_TICK : Infinity;
+export function dueAt({ snapshot, options }: Context): number {
+  if (snapshot.incoming !== undefined) return EVERY_TICK;
+  return (snapshot.dirtySince ?? Infinity) + options.snapshotAfterMs;
 }
