@@ -25,8 +25,11 @@ const BLOCK_FILE = /^\d{16}\.block$/;
 const TRANSIENT: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
 /** Blocks without tenures take space too, so they count as a family. */
 const EMPTY = 'empty';
-/** A growing block is rewritten for each merge, so it stays below the size of a full one. */
+/** A merge rewrites its blocks, so the result stays below the size of a full one. */
 const MERGED_WEIGHT = BLOCK_WEIGHT / 2;
+
+/** Which of the preceding blocks a block may absorb. */
+type Absorbs = 'similar sizes' | 'all that fit';
 
 /** The stored history of one node. Calls must not overlap. After a failure, a call may be repeated. */
 export class HistoryStore {
@@ -82,7 +85,19 @@ export class HistoryStore {
   /** Stores the part of `block` that is new. */
   async append(block: Block): Promise<void> {
     const part = partAfter(this.blocks.at(-1)?.span, block);
-    if (part !== undefined) await this.#put(this.blocks.length, 0, part);
+    if (part === undefined) return;
+    // Each rewrite of a tenure then makes its block at least half as large again, so the rewrites are few.
+    await this.#put(this.blocks.length, 0, part, 'similar sizes');
+    await this.#mergeLeftovers();
+  }
+
+  /** Merges the small blocks before the newest one, if that can never absorb them. Each takes a page of the disk. */
+  async #mergeLeftovers(): Promise<void> {
+    const [previous, last, newest] = [this.blocks.at(-3), this.blocks.at(-2), this.blocks.at(-1)];
+    if (previous === undefined || last === undefined || newest === undefined) return;
+    if (fits(last, newest) || !fits(previous, last)) return;
+    const block = await this.read(last);
+    if (block !== undefined) await this.#put(this.blocks.indexOf(last), 1, block, 'all that fit');
   }
 
   /** Removes the largest family from the oldest block that has it. */
@@ -102,21 +117,27 @@ export class HistoryStore {
     const all = block.tenures;
     const removed = new Set(familiesOf(all).get(largest));
     const span = { ...summary.span, pruned: [...new Set([...summary.span.pruned, patternOfFamily(largest)])] };
-    await this.#put(at, 1, { span, tenures: all.filter((each) => !removed.has(each)) });
+    await this.#put(at, 1, { span, tenures: all.filter((each) => !removed.has(each)) }, 'all that fit');
   }
 
-  /** Replaces `count` blocks at `at`. Small neighbours merge. */
-  async #put(at: number, count: number, block: Block): Promise<void> {
+  /** Replaces `count` blocks at `at`, and those before them that `block` absorbs. */
+  async #put(
+    at: number,
+    count: number,
+    block: Block,
+    absorbs: Absorbs,
+    weight = totalWeight(block.tenures),
+  ): Promise<void> {
     const previous = this.blocks[at - 1];
     const merges =
       previous !== undefined &&
-      previous.weight + totalWeight(block.tenures) <= MERGED_WEIGHT &&
-      mayJoin(previous.span, block.span);
+      fits(previous, { span: block.span, weight }) &&
+      (absorbs === 'all that fit' || previous.weight <= 2 * weight);
     if (!merges) return this.#write(at, count, block);
     const first = await this.read(previous);
     return first === undefined
       ? this.#write(at - 1, count, block)
-      : this.#write(at - 1, count + 1, joined(first, block));
+      : this.#put(at - 1, count + 1, joined(first, block), absorbs, previous.weight + weight);
   }
 
   async #write(at: number, count: number, block: Block): Promise<void> {
@@ -172,6 +193,11 @@ export class HistoryStore {
 export async function blockFiles(folder: string): Promise<string[]> {
   const names = (await nodeFiles.list(folder)) ?? [];
   return names.filter((name) => BLOCK_FILE.test(name)).sort();
+}
+
+/** Whether two neighbours can become one block. */
+function fits(left: Pick<Summary, 'span' | 'weight'>, right: Pick<Summary, 'span' | 'weight'>): boolean {
+  return left.weight + right.weight <= MERGED_WEIGHT && mayJoin(left.span, right.span);
 }
 
 function weightsOf({ families }: Summary): Summary['families'] {
