@@ -30,6 +30,7 @@ const ZOOKEEPER = { system: 'zookeeper' };
 const AIMS = [
   { ...JOBS, load: '1 × 16', system: 'go', over: ETCD, atLeast: 1 },
   { ...JOBS, load: '1 × 1', system: 'go', over: ETCD, atLeast: 0.9 },
+  { table: 'quiet', load: '5 cycles/s', figure: 'nodes, % of a core', system: 'go', over: ETCD, atMost: 1.5 },
   { ...LONE, figure: 'cycles/s', system: 'python', over: { system: 'kazoo' }, atLeast: 1 },
   { ...FLEET, system: 'go', over: ZOOKEEPER, atLeast: 1.1 },
   { ...BUSY, system: 'java', over: ETCD, atLeast: 2 },

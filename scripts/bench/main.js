@@ -27,6 +27,7 @@ let guardRows = [];
 const WORKLOADS = {
   jobs: steady,
   cycles: steady,
+  quiet: steady,
   'open-loop': steady,
   contended: steady,
   follower,

@@ -6,6 +6,7 @@ import { SIZES } from './sizes.js';
 const DEFAULT_WORKLOADS = [
   'jobs',
   'cycles',
+  'quiet',
   'open-loop',
   'contended',
   'follower',
@@ -41,10 +42,10 @@ dead-holder (with a crash grace), and the fleets of idle clients: fleet (holders
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
                          fencepost is the TypeScript client; go, python and java run in jobs, cycles, contended,
-                         outage, dead-holder and the fleets, and unary (stock gRPC) only in cycles;
+                         outage, dead-holder and the fleets, go also in quiet, and unary (stock gRPC) only in cycles;
                          kazoo (ZooKeeper from Python) runs in cycles and contended, and only if it is named
-  --settings NAME,…      for jobs, cycles, open-loop and contended: local, which is plain loopback, and network, with
-                         mutual TLS and a round trip of 2 ms (default: both); follower needs network;
+  --settings NAME,…      for jobs, cycles, quiet, open-loop and contended: local, which is plain loopback, and network,
+                         with mutual TLS and a round trip of 2 ms (default: both); follower needs network;
                          in the fleets, network has TLS but no delay
   --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
                          --systems may limit that to some of ${[...TWINS.values()].join(', ')};
@@ -54,7 +55,8 @@ dead-holder (with a crash grace), and the fleets of idle clients: fleet (holders
   --slow-hosts           --separate-cores, with two busy loops on the servers' core during the faults;
                          400 clients start each second unless they use TLS, and a rolling restart waits
                          ${SIZES.full.fleet.restartGapMs / 1_000} s after a node serves before it stops the next
-  --runs N               runs of every workload (default: 5, and fewer for the expensive ones)
+  --runs N               runs of every workload (default: 5, and fewer for the expensive ones);
+                         jobs, cycles and contended split each run into turns of half a second
   --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
   --in-flight N,…        the same as --loads 1xN,…
   --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works

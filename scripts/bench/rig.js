@@ -1,4 +1,7 @@
-/** A cluster with its own load process. Both live through all runs of a workload, so their code stays warm. */
+/**
+ * A cluster with its own load process. Both keep running through all turns of a workload, so their code stays warm. A
+ * pause would cause an election, after which V8 compiles the nodes' code again.
+ */
 import { Load } from './load/load.js';
 import { cpuMeter } from './usage.js';
 
@@ -24,31 +27,29 @@ export class Rig {
   }
 
   /**
-   * Runs `work` on the resumed cluster, and pauses the cluster afterwards.
-   * @param {() => Promise<unknown>} work
+   * Connects the load. A single client gets only the leader's address. Several clients get all addresses, and choose
+   * among them as their library does by default.
    */
-  async turn(work) {
-    try {
-      await this.cluster.resume();
-      await work();
-    } finally {
-      this.cluster.pause();
-    }
+  async connect(clients = 1) {
+    this.#leader = await this.cluster.leader();
+    this.#clients = clients;
+    await this.load.connect(clients === 1 ? this.#leader : this.cluster.servers, clients);
+  }
+
+  async disconnect() {
+    await this.load.run('disconnect');
+    if ((await this.cluster.leader()) !== this.#leader)
+      console.log(`Note: ${this.name} changed its leader under load.`);
   }
 
   /**
-   * Runs `work` with the load connected. A single client gets only the leader's address. Several clients get all
-   * addresses, and choose among them as their library does by default.
+   * Runs `work` with the load connected.
    * @template T
    * @param {() => Promise<T>} work
    */
   async connected(work, clients = 1) {
-    this.#leader = await this.cluster.leader();
-    this.#clients = clients;
-    await this.load.connect(clients === 1 ? this.#leader : this.cluster.servers, clients);
-    const result = await work().finally(() => this.load.run('disconnect'));
-    if ((await this.cluster.leader()) !== this.#leader) console.log(`Note: ${this.name} changed its leader in a turn.`);
-    return result;
+    await this.connect(clients);
+    return work().finally(() => this.disconnect());
   }
 
   /**
@@ -63,7 +64,7 @@ export class Rig {
   }
 
   /**
-   * Measures a closed loop. A tenth of its time runs unmeasured first, because the connection and the load are new.
+   * Measures a closed loop. A tenth of its time runs unmeasured first, because the cluster has been idle.
    * @param {{ inFlight: number, ms: number, contended?: boolean }} load
    */
   async closedLoop(load) {

@@ -23,9 +23,10 @@ export class Session {
    * @param {readonly T[]} items
    * @param {(item: T, run: number) => Promise<unknown>} turn
    * @param {number} maxRuns the limit of an expensive workload; `--runs` overrides it
+   * @param {number} parts splits each run into this many shorter ones
    */
-  async alternate(items, turn, maxRuns = Infinity) {
-    const runs = this.options.runs ?? Math.min(this.size.runs, maxRuns);
+  async alternate(items, turn, maxRuns = Infinity, parts = 1) {
+    const runs = parts * (this.options.runs ?? Math.min(this.size.runs, maxRuns));
     for (let run = 0; run < runs; run++) {
       for (const item of turnOrder(items, run)) {
         await this.attempt(`${item.name}, run ${run + 1} of ${runs}`, () => turn(item, run));

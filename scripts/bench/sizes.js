@@ -11,6 +11,8 @@ const FULL = {
   loneWarmUp: 4_000,
   /** The length of one measurement. Figures that vary more take a multiple of it. */
   windowMs: 2_000,
+  /** Closed loops split a window into turns of half a second. */
+  turnsPerWindow: 4,
   /** The wait for the work that a start, a fill or an election leaves behind. */
   settleMs: 1_000,
   /** `shards` is a multiple of `workers` and of 2, so the fewest moves do not depend on ranks. */
@@ -43,6 +45,7 @@ export const SIZES = {
     loadWarmUpMs: 2_000,
     loneWarmUp: 1_500,
     windowMs: 1_500,
+    turnsPerWindow: 3,
     group: { ...FULL.group, ttlMs: 3_000 },
     fleet: { ...FULL.fleet, clients: 300, idleMs: 5_000 },
     storms: [{ leases: 50_000, ttlMs: 15_000 }],
@@ -55,6 +58,7 @@ export const SIZES = {
     loadWarmUpMs: 50,
     loneWarmUp: 5,
     windowMs: 50,
+    turnsPerWindow: 1,
     settleMs: 50,
     group: { shards: 12, workers: 3, ttlMs: 3_000 },
     fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000, restartGapMs: 100 },

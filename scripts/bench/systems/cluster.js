@@ -97,15 +97,6 @@ export class Cluster {
     });
   }
 
-  /**
-   * Keeps the cluster from disturbing the measurement of another one. By default it keeps running: idle etcd and
-   * ZooKeeper servers use little CPU, and a pause would end their sessions.
-   */
-  pause() {}
-
-  /** Undoes {@link pause}. */
-  async resume() {}
-
   async stop() {
     await Promise.all(this.servers.map(({ child }) => killProcess(child)));
     removeDirectory(this.home);

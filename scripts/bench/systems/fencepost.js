@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { configText, placeNodes } from '../../../dist/testing/processes/config.js';
 import { importClient } from '../builds.js';
 import { onCore } from '../cores.js';
@@ -25,8 +24,6 @@ import { Cluster, Server } from './cluster.js';
 
 /** Release 0.1.0 has no `apiAddress`. */
 const SETTINGS = { cluster: 'bench', logLevel: 'error', httpAddress: 'none', apiAddress: undefined };
-/** An election that a pause provokes starts within this time after the nodes continue. */
-const AFTER_PAUSE_MS = 200;
 
 export class Fencepost {
   /**
@@ -107,9 +104,6 @@ function writeAccess(home, bearerTokens) {
 
 export class FencepostCluster extends Cluster {
   #connect;
-  /** @type {Server | undefined} */
-  #lastLeader;
-  #isPaused = false;
 
   /**
    * @param {string} home
@@ -123,42 +117,6 @@ export class FencepostCluster extends Cluster {
       return status.role === 'leader' ? 'leader' : 'follower';
     });
     this.#connect = connect;
-  }
-
-  /** @override */
-  async leader() {
-    this.#lastLeader = await super.leader();
-    return this.#lastLeader;
-  }
-
-  /**
-   * Stops the processes, because the ticks and heartbeats of an idle cluster can take a fifth of a core.
-   * @override
-   */
-  pause() {
-    this.#isPaused = true;
-    for (const { child } of this.servers) child.kill('SIGSTOP');
-  }
-
-  /**
-   * A pause can cause an election. The earlier leader then gets its role back, because only its code is warm for it.
-   * @override
-   */
-  async resume() {
-    if (!this.#isPaused) return;
-    this.#isPaused = false;
-    for (const { child } of this.servers) child.kill('SIGCONT');
-    await sleep(AFTER_PAUSE_MS);
-    if (this.#lastLeader !== undefined) await this.moveLeadership(this.#lastLeader);
-  }
-
-  /** @param {Server} server */
-  async moveLeadership(server) {
-    await until('a leadership transfer', async () => {
-      if ((await this.leader()) === server) return true;
-      await this.withClient((client) => client.transferLeadership(`n${this.servers.indexOf(server) + 1}`));
-      return false;
-    });
   }
 
   /** Waits until all nodes have applied the same revision. */

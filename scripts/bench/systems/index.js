@@ -18,7 +18,7 @@ import { zookeeper } from './zookeeper.js';
  * @property {import('../options.js').Options['settings']} settings those that this machine can provide
  */
 
-const WORKLOADS_WITH_PEERS = ['jobs', 'cycles', 'open-loop', 'contended', 'outage', ...FLEETS];
+const WORKLOADS_WITH_PEERS = ['jobs', 'cycles', 'quiet', 'open-loop', 'contended', 'outage', ...FLEETS];
 
 const DRIVERS = {
   go: (/** @type {string} */ build) => goDriver('go', build),
@@ -46,13 +46,15 @@ export async function findSystems({ systems, against, workloads, settings }) {
   };
   const runs = (/** @type {readonly string[]} */ names) => workloads.some((name) => names.includes(name));
 
-  if (settings.includes('network') && runs(['jobs', 'cycles', 'open-loop', 'contended', 'follower'])) {
+  if (settings.includes('network') && runs(['jobs', 'cycles', 'quiet', 'open-loop', 'contended', 'follower'])) {
     if (!(await orSkip('network', () => buildGo('delay')))) found.settings = settings.filter((it) => it !== 'network');
   }
 
   for (const { name, driver } of found.builds)
     found.fleets.push({ name, driver, start: (setup) => current.start(setup) });
-  for (const [client, driverOf] of runs(['jobs', 'cycles', 'contended', ...FLEETS]) ? Object.entries(DRIVERS) : []) {
+  for (const [client, driverOf] of runs(['jobs', 'cycles', 'quiet', 'contended', ...FLEETS])
+    ? Object.entries(DRIVERS)
+    : []) {
     for (const build of builds) {
       const name = build.name === 'against' ? `${client}-against` : client;
       if (!systems.includes(name)) continue;

@@ -31,22 +31,20 @@ export async function follower(session) {
   const rigs = [];
   for (const build of systems.builds) {
     const rig = new Rig(build, await build.start({ setting }));
-    await rig.turn(() => rig.connected(() => rig.load.run('closedLoop', { inFlight: 8, count: size.loneWarmUp })));
+    await rig.connected(() => rig.load.run('closedLoop', { inFlight: 8, count: size.loneWarmUp }));
     rigs.push(rig);
   }
-  await session.alternate(rigs, (rig, run) =>
-    rig.turn(async () => {
-      const leader = await rig.cluster.leader();
-      // The leader sends to its followers in a fixed order, so each has its turns.
-      const lagging = rig.cluster.servers.filter((server) => server !== leader)[run % 2];
-      if (lagging === undefined) throw new Error('the cluster has fewer than two followers');
-      for (const [load, begin] of Object.entries(CONDITIONS)) {
-        await rig.connected(async () => {
-          const end = await begin(lagging);
-          const figures = await rig.closedLoop({ inFlight: 1, ms: size.windowMs }).finally(end);
-          results.add({ table: 'follower', load, system: rig.name }, run, figures);
-        });
-      }
-    }),
-  );
+  await session.alternate(rigs, async (rig, run) => {
+    const leader = await rig.cluster.leader();
+    // The leader sends to its followers in a fixed order, so each has its turns.
+    const lagging = rig.cluster.servers.filter((server) => server !== leader)[run % 2];
+    if (lagging === undefined) throw new Error('the cluster has fewer than two followers');
+    for (const [load, begin] of Object.entries(CONDITIONS)) {
+      await rig.connected(async () => {
+        const end = await begin(lagging);
+        const figures = await rig.closedLoop({ inFlight: 1, ms: size.windowMs }).finally(end);
+        results.add({ table: 'follower', load, system: rig.name }, run, figures);
+      });
+    }
+  });
 }

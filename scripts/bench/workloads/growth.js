@@ -20,7 +20,7 @@ export async function growth(session) {
   if (build === undefined) return;
   await byMembers(session, build);
   const rig = await warmRig(session, build, 3);
-  await rig.turn(() => rig.connected(() => byWaiters(session, rig)));
+  await rig.connected(() => byWaiters(session, rig));
   await rig.stop();
   await byLeases(session, build);
 }
@@ -33,7 +33,7 @@ export async function growth(session) {
  */
 async function warmRig({ size }, build, members) {
   const rig = new Rig(build, await build.start({ members }));
-  await rig.turn(() => rig.warmUp(size.wideWarmUp / 4));
+  await rig.warmUp(size.wideWarmUp / 4);
   return rig;
 }
 
@@ -48,11 +48,10 @@ async function byMembers(session, build) {
   }
   await session.alternate(
     subjects,
-    ({ name, rig }, run) =>
-      rig.turn(async () => {
-        const figures = await rig.connected(() => rig.closedLoop({ inFlight: WIDE, ms: session.size.windowMs }));
-        session.results.add({ table: 'growth with members', load: name, system: build.name }, run, figures);
-      }),
+    async ({ name, rig }, run) => {
+      const figures = await rig.connected(() => rig.closedLoop({ inFlight: WIDE, ms: session.size.windowMs }));
+      session.results.add({ table: 'growth with members', load: name, system: build.name }, run, figures);
+    },
     MAX_RUNS,
   );
   for (const { rig } of subjects) await rig.stop();

@@ -17,8 +17,8 @@ export async function jobsOf({ name, driver }, orders) {
       system,
       async measure(rig, windowMs) {
         const load = { inFlight, database: url, variant: system };
-        // These rows follow the cluster's pause, after which a node compiles code again.
-        await rig.load.run('closedLoop', { ...load, ms: windowMs / 2 });
+        // The cluster and the database's connections have been idle.
+        await rig.load.run('closedLoop', { ...load, ms: windowMs / 10 });
         const before = await total();
         const [backends, cpu] = [(await pids()).map(cpuMeter), rig.cpuMeter()];
         const { cycles, ms } = await rig.load.run('closedLoop', { ...load, ms: windowMs });

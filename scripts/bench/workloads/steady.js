@@ -1,4 +1,5 @@
-/** The workloads `jobs`, `cycles`, `open-loop` and `contended`. They share clusters, because the warm-up is long. */
+/** The workloads `jobs`, `cycles`, `quiet`, `open-loop` and `contended`. They share clusters, because the warm-up is long. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { cleanUp } from '../processes.js';
 import { format } from '../results.js';
 import { Rig } from '../rig.js';
@@ -16,11 +17,15 @@ import { jobsOf } from './jobs.js';
  * @property {string} load
  * @property {string} [system] the name in the table, if it is not that of the rig
  * @property {number} [clients]
+ * @property {number} [windows] the length of a turn in windows, if a short turn would have too few cycles
  * @property {(rig: Rig, ms: number) => Promise<import('../results.js').Figures>} measure
  */
 
+/** @typedef {Measurement & { name: string, rig: Rig }} Row */
+
 /** Every system sustains this rate, so the open loop shows stalls and not overload. */
 const OPEN_LOOP_PER_SECOND = 500;
+const QUIET_PER_SECOND = 5;
 const CONTENDERS = 16;
 
 /** @type {Measurement} */
@@ -35,12 +40,31 @@ const CONTENDED = {
 const OPEN_LOOP = {
   table: 'open-loop',
   load: `${OPEN_LOOP_PER_SECOND} cycles/s`,
+  windows: 1,
   async measure(rig, ms) {
-    // The connection is new, so a short loop runs unmeasured first.
+    // The cluster has been idle, so a short loop runs unmeasured first.
     await rig.load.run('openLoop', { perSecond: OPEN_LOOP_PER_SECOND, ms: ms / 10 });
     const cpu = rig.cpuMeter();
     const { cycles, p50, p99, max } = await rig.load.run('openLoop', { perSecond: OPEN_LOOP_PER_SECOND, ms });
     return { 'p99 ms': p99, 'p50 ms': p50, 'max ms': max, ...cpu(cycles) };
+  },
+};
+
+/** @type {Measurement} */
+const QUIET = {
+  table: 'quiet',
+  load: `${QUIET_PER_SECOND} cycles/s`,
+  windows: 3,
+  async measure(rig, ms) {
+    const cpu = rig.cpuMeter();
+    const startMs = performance.now();
+    // The loop ends with its last cycle, but the idle time after that cycle costs CPU time too.
+    const [{ p50, p99 }] = await Promise.all([
+      rig.load.run('openLoop', { perSecond: QUIET_PER_SECOND, ms }),
+      sleep(ms),
+    ]);
+    const microsecondsPerPercent = 10 * (performance.now() - startMs);
+    return { 'nodes, % of a core': cpu(microsecondsPerPercent)['nodes µs'], 'p50 ms': p50, 'p99 ms': p99 };
   },
 };
 
@@ -64,7 +88,7 @@ export async function steady(session) {
  * @param {import('../systems/orders.js').Orders | undefined} orders
  */
 async function compare(session, setting, suffix, orders) {
-  const { options, size, systems, results } = session;
+  const { options, size, systems } = session;
   /** @type {Measurement[]} */
   const cycles = options.loads.map(({ clients, inFlight }) => ({
     table: 'cycles',
@@ -72,33 +96,52 @@ async function compare(session, setting, suffix, orders) {
     clients,
     measure: (rig, ms) => rig.closedLoop({ inFlight, ms }),
   }));
-  const all = [...cycles, CONTENDED, OPEN_LOOP].filter(({ table }) => options.workloads.includes(table));
+  const all = [...cycles, CONTENDED, OPEN_LOOP, QUIET].filter(({ table }) => options.workloads.includes(table));
 
-  /** @type {{ name: string, rig: Rig, measurements: Measurement[] }[]} */
-  const subjects = [];
+  /** @type {Map<string, Row[]>} */
+  const comparisons = new Map();
   for (const system of [...systems.builds, ...systems.clients, ...systems.peers]) {
+    const isOtherClient = systems.clients.includes(system);
     const measurements = [...(orders ? await jobsOf(system, orders) : []), ...all]
-      .filter((it) => it !== OPEN_LOOP || !systems.clients.includes(system))
+      .filter((it) => it !== OPEN_LOOP || !isOtherClient)
+      .filter((it) => it !== QUIET || !isOtherClient || system.driver.recipe === 'go')
       .filter((it) => it !== CONTENDED || system.driver.recipe !== 'unary');
     if (measurements.length === 0) continue;
     await session.attempt(`${system.name}, warm-up`, async () => {
       const rig = new Rig(system, await system.start({ setting }));
-      await rig.turn(() => rig.warmUp(size.wideWarmUp));
-      // This turn follows a pause, because V8 discards compiled code at the first election.
-      await rig.turn(async () => {
-        for (const { clients, measure } of measurements)
-          await rig.connected(() => measure(rig, size.loadWarmUpMs), clients);
-      });
-      subjects.push({ name: system.name, rig, measurements });
+      await rig.warmUp(size.wideWarmUp);
+      for (const { clients, measure } of measurements)
+        await rig.connected(() => measure(rig, size.loadWarmUpMs), clients);
+      for (const measurement of measurements) {
+        const key = `${measurement.table}, ${measurement.load}`;
+        const row = { ...measurement, rig, name: `${key}, ${measurement.system ?? system.name}` };
+        comparisons.set(key, [...(comparisons.get(key) ?? []), row]);
+      }
     });
   }
+  for (const [key, rows] of comparisons) await session.attempt(key, () => takeTurns(session, rows, suffix));
+}
 
-  await session.alternate(subjects, ({ name, rig, measurements }, run) =>
-    rig.turn(async () => {
-      for (const { table, load, system = name, clients, measure } of measurements) {
-        const figures = await rig.connected(() => measure(rig, size.windowMs), clients);
-        results.add({ table: table + suffix, load, system }, run, figures);
-      }
-    }),
+/**
+ * Measures the rows of one load. The host's speed drifts within seconds, so short turns make the ratios more exact.
+ * @param {Session} session
+ * @param {readonly Row[]} rows
+ * @param {string} suffix
+ */
+async function takeTurns(session, rows, suffix) {
+  const { size, results } = session;
+  const { clients, windows } = rows[0] ?? {};
+  const turnsPerRun = windows === undefined ? size.turnsPerWindow : 1;
+  const turnMs = (size.windowMs * (windows ?? 1)) / turnsPerRun;
+  const rigs = new Set(rows.map(({ rig }) => rig));
+  for (const rig of rigs) await rig.connect(clients);
+  await session.alternate(
+    rows,
+    async ({ rig, table, load, system = rig.name, measure }, turn) => {
+      results.add({ table: table + suffix, load, system }, turn, await measure(rig, turnMs));
+    },
+    Infinity,
+    turnsPerRun,
   );
+  for (const rig of rigs) await rig.disconnect();
 }

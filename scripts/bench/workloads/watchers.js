@@ -16,16 +16,14 @@ export async function watchers(session) {
   const subjects = [];
   for (const build of systems.builds) {
     const rig = new Rig(build, await build.start());
-    await rig.turn(() => rig.warmUp(size.wideWarmUp));
-    await rig.turn(() => measure(rig, driver, Math.max(...size.watchers), size.loadWarmUpMs));
+    await rig.warmUp(size.wideWarmUp);
+    await measure(rig, driver, Math.max(...size.watchers), size.loadWarmUpMs);
     subjects.push(...size.watchers.map((count) => ({ name: `${build.name}, ${count} watchers`, rig, count })));
   }
-  await session.alternate(subjects, ({ rig, count }, run) =>
-    rig.turn(async () => {
-      const figures = await measure(rig, driver, count, size.windowMs);
-      results.add({ table: 'watchers', load: `${count} watchers`, system: rig.name }, run, figures);
-    }),
-  );
+  await session.alternate(subjects, async ({ rig, count }, run) => {
+    const figures = await measure(rig, driver, count, size.windowMs);
+    results.add({ table: 'watchers', load: `${count} watchers`, system: rig.name }, run, figures);
+  });
 }
 
 /**

@@ -29,9 +29,9 @@ function countRows(output: string, system: string): number {
 }
 
 test('with only Node, the benchmark measures the TypeScript client and names all that it skips', async () => {
-  const output = await bench('cycles watchers --loads 1x1', { PATH: temporaryFolder() });
+  const output = await bench('cycles quiet watchers --loads 1x1', { PATH: temporaryFolder() });
 
-  expect(countRows(output, 'fencepost'), output).toBe(1);
+  expect(countRows(output, 'fencepost'), output).toBe(2);
   expect(output.match(/(?<=^Skipping )\w+/gm)?.join(' ')).toBe('network go python unary java etcd zookeeper watchers');
 });
 
