@@ -18,6 +18,7 @@ const FOLDERS = {
     'suites/model',
     'suites/scenario',
     'suites/sim',
+    'suites/work',
   ],
   clients: ['client', 'cli/fence', 'cli/outbox', 'grpc-internals', 'guard', 'suites/clients'],
   releases: ['suites/bench', 'suites/compat', 'suites/deploy', 'suites/docs', 'suites/examples', 'suites/package'],

@@ -28,8 +28,8 @@ export const COUNTERS =
 const PLAIN = 'create table plain (id integer primary key, n integer not null)';
 const POSTGRES_SETTINGS = ['fsync=off', 'max_connections=300'];
 
-async function startPostgres(kind: PostgresKind): Promise<Database> {
-  const started = await postgres.FencedDatabase.start(kind, POSTGRES_SETTINGS);
+export async function startPostgres(kind: PostgresKind, settings: readonly string[] = []): Promise<Database> {
+  const started = await postgres.FencedDatabase.start(kind, [...POSTGRES_SETTINGS, ...settings]);
   // As the manual recommends, the schema's owner has no rights over the application's sessions.
   await started.pool.query(`drop schema fencing cascade; create role app login; create role keeper;
     grant create on database postgres to keeper; set role keeper; ${postgres.MIGRATION}; ${OUTBOX}; reset role;

@@ -6,16 +6,13 @@ import { Adapter } from '../../suites/clients/conformance/adapter.js';
 import { buildGuardAdapter, goMissing } from '../../suites/clients/go/toolchain.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import * as features from './features.js';
+import { PROGRAMS } from './programs.js';
 import { succeeded } from './scenarios.js';
 import { headersOf } from './stage.js';
 import { guardSuite } from './suite.js';
 
 guardSuite({
-  missing: goMissing,
-  async build() {
-    const program = await buildGuardAdapter();
-    return { ...program, command: [program.path] };
-  },
+  ...PROGRAMS.go,
   port: 'apiAddress',
   libraries: {
     postgres: ['pgx', 'gorm', 'lib/pq', 'pgx/stdlib', 'pgx/simple'],

@@ -1,9 +1,8 @@
-import { javaGuardAdapter, javaMissing } from '../../suites/clients/java/toolchain.js';
+import { PROGRAMS } from './programs.js';
 import { guardSuite } from './suite.js';
 
 guardSuite({
-  missing: javaMissing,
-  build: async () => ({ command: await javaGuardAdapter() }),
+  ...PROGRAMS.java,
   port: 'clientAddress',
   libraries: {
     postgres: ['jdbc', 'spring-data-jpa', 'spring-jdbc'],

@@ -1,16 +1,11 @@
-import { join } from 'node:path';
-import { installedWheel, PACKAGE, pythonMissing } from '../../suites/clients/python/environment.js';
+import { PROGRAMS } from './programs.js';
 import { guardSuite } from './suite.js';
 
 const ORMS = ['sqlalchemy', 'django'];
 const OTHER_FORMS = ['sqlalchemy-async', 'sqlalchemy-core', 'sqlalchemy-core-async'];
 
 guardSuite({
-  missing: pythonMissing,
-  async build() {
-    const installed = await installedWheel();
-    return { ...installed, command: [installed.python, join(PACKAGE, 'tests/guard_adapter.py')] };
-  },
+  ...PROGRAMS.python,
   port: 'clientAddress',
   libraries: {
     postgres: ['psycopg', 'asyncpg', ...ORMS, 'psycopg-async', 'psycopg2', ...OTHER_FORMS],

@@ -8,6 +8,7 @@ import { type Database, type Dialect, SERVERS } from './database.js';
 import * as features from './features.js';
 import { enqueues, explainsMissingOutbox } from './outbox-scenarios.js';
 import { POSTGRES_SCENARIOS } from './postgres-scenarios.js';
+import type { Program } from './programs.js';
 import { countRoundTrips, type RoundTrips } from './round-trips.js';
 import { CALLER_SCENARIOS, pausedHolder, SCENARIOS } from './scenarios.js';
 import { Stage } from './stage.js';
@@ -17,10 +18,7 @@ import { describeEach } from '../../support/matrix.js';
 
 type Server = (typeof SERVERS)[number];
 
-export interface Language {
-  /** Why the language cannot be tested on this machine. */
-  readonly missing?: string | undefined;
-  readonly build: () => Promise<{ readonly command: readonly string[] } & Partial<AsyncDisposable>>;
+export interface Language extends Program {
   readonly port: 'clientAddress' | 'apiAddress';
   /** The values of `GUARD_LIBRARY`. The gate has only the first library of a database, which also runs the migration. */
   readonly libraries: Readonly<Record<Dialect | 'redis', readonly string[]>>;

@@ -1,10 +1,10 @@
-import { join } from 'node:path';
+import { PROGRAMS } from './programs.js';
 import { guardSuite } from './suite.js';
 
 const ORMS = ['kysely', 'drizzle', 'knex', 'typeorm', 'sequelize'];
 
 guardSuite({
-  build: () => Promise.resolve({ command: [process.execPath, join(import.meta.dirname, 'typescript-adapter.mjs')] }),
+  ...PROGRAMS.typescript,
   port: 'clientAddress',
   libraries: { postgres: ['pg', ...ORMS], mysql: ['mysql2', ...ORMS], redis: ['ioredis'] },
   roundTrips: {
