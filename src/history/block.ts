@@ -6,7 +6,6 @@ import { RecordReader, RecordWriter } from '../storage/format/sealed.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { ANY_NAME, familiesOf } from './families.js';
 import { nameFilter } from './name-filter.js';
-import { totalWeight } from './tenure.js';
 
 const KIND = 0x79;
 const FORMAT = 1;
@@ -82,8 +81,8 @@ type Row = readonly [
 
 /** Encodes a block. The compression runs outside the event loop. */
 export async function encodeBlock(base: number, { span, tenures }: Block): Promise<Uint8Array> {
-  const families = [...familiesOf(tenures)].map(([family, members]) => [family, totalWeight(members)] as const);
-  const header: Header = { base, span, weight: totalWeight(tenures), families };
+  const families = [...familiesOf(tenures)].map(([family, { weight }]) => [family, weight] as const);
+  const header: Header = { base, span, weight: families.reduce((sum, [, weight]) => sum + weight, 0), families };
   let previous = { endedRevision: 0, endedAtUnixMs: 0 };
   const rows = tenures.map((tenure): Row => {
     const { domain, holder, principal, reason, by, note, sharedToken, endedRevision, endedAtUnixMs } = tenure;

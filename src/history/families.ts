@@ -3,7 +3,7 @@
  * names that has a real share of the block. A flood thus forms its own family, and leaves its rare neighbours out.
  */
 import type { TenureView } from '../base/history.js';
-import { totalWeight, withoutSlot } from './tenure.js';
+import { totalWeight, weightOf, withoutSlot } from './tenure.js';
 
 /** The pattern of all names. No domain contains a `*`. */
 export const ANY_NAME = '**';
@@ -31,20 +31,33 @@ const PATTERNS: readonly ((name: string) => string)[] = [
   () => ANY_NAME,
 ];
 
+/** Some tenures, and the sum of their weights. */
+export interface Group {
+  readonly tenures: TenureView[];
+  weight: number;
+}
+
 /** Returns the tenures by family. A family's name is `long` or `short`, a space, and its pattern. */
-export function familiesOf(tenures: readonly TenureView[]): Map<string, TenureView[]> {
+export function familiesOf(tenures: readonly TenureView[]): Map<string, Group> {
   const least = totalWeight(tenures) * MIN_SHARE;
-  const families = new Map<string, TenureView[]>();
-  for (const duration of ['short', 'long']) {
-    let rest = tenures.filter((each) => durationOf(each) === duration);
+  const families = new Map<string, Group>();
+  const byDuration: Record<'short' | 'long', TenureView[]> = { short: [], long: [] };
+  for (const tenure of tenures) byDuration[durationOf(tenure)].push(tenure);
+  for (const [duration, all] of Object.entries(byDuration)) {
+    let rest = all;
     for (const patternOf of PATTERNS) {
+      if (rest.length === 0) break;
       const candidates = byPattern(rest, patternOf);
       rest = [];
-      for (const [pattern, members] of candidates) {
-        if (pattern !== ANY_NAME && totalWeight(members) < least) rest.push(...members);
+      for (const [pattern, group] of candidates) {
+        if (pattern !== ANY_NAME && group.weight < least) rest.push(...group.tenures);
         else {
           const family = `${duration} ${pattern}`;
-          families.set(family, members.concat(families.get(family) ?? []));
+          const earlier = families.get(family) ?? { tenures: [], weight: 0 };
+          families.set(family, {
+            tenures: group.tenures.concat(earlier.tenures),
+            weight: group.weight + earlier.weight,
+          });
         }
       }
     }
@@ -57,17 +70,17 @@ function durationOf({ grantedAtUnixMs, endedAtUnixMs }: TenureView): 'short' | '
   return heldMs >= LONG_MS ? 'long' : 'short';
 }
 
-function byPattern(tenures: readonly TenureView[], patternOf: (name: string) => string): Map<string, TenureView[]> {
-  const groups = new Map<string, TenureView[]>();
+function byPattern(tenures: readonly TenureView[], patternOf: (name: string) => string): Map<string, Group> {
+  const groups = new Map<string, Group>();
   let previousDomain: string | undefined;
   let pattern = '';
   for (const tenure of tenures) {
     // The narrowest pattern puts the tenures of a name side by side, so a busy name needs each wider one only once.
     if (tenure.domain !== previousDomain) pattern = patternOf(withoutSlot(tenure.domain));
     previousDomain = tenure.domain;
-    const members = groups.get(pattern);
-    if (members === undefined) groups.set(pattern, [tenure]);
-    else members.push(tenure);
+    const group = groups.get(pattern) ?? { tenures: [], weight: 0 };
+    if (group.tenures.push(tenure) === 1) groups.set(pattern, group);
+    group.weight += weightOf(tenure);
   }
   return groups;
 }

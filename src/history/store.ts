@@ -115,7 +115,7 @@ export class HistoryStore {
     const block = await this.read(summary);
     if (block === undefined) return;
     const all = block.tenures;
-    const removed = new Set(familiesOf(all).get(largest));
+    const removed = new Set(familiesOf(all).get(largest)?.tenures);
     const span = { ...summary.span, pruned: [...new Set([...summary.span.pruned, patternOfFamily(largest)])] };
     await this.#put(at, 1, { span, tenures: all.filter((each) => !removed.has(each)) }, 'all that fit');
   }

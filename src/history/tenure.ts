@@ -31,7 +31,9 @@ export function weightOf({ domain, holder, principal, by, note }: TenureView): n
 
 /** Sums {@link weightOf}. */
 export function totalWeight(tenures: readonly TenureView[]): number {
-  return tenures.reduce((sum, tenure) => sum + weightOf(tenure), 0);
+  let total = 0;
+  for (const tenure of tenures) total += weightOf(tenure);
+  return total;
 }
 
 /** Removes the `#k` of a slot or share from a domain or prefix. */

@@ -141,7 +141,8 @@ export class Session {
     // Routing handles this result between nodes, so it should never reach a client.
     if (result.type === 'notLeader')
       return { type: 'failure', failure: failure('INTERNAL', 'the response came from a node that is not the leader') };
-    const answer = this.#hasPace ? result.answer : withoutSlack(result.answer);
+    const plain = withoutSlack(result.answer);
+    const answer = plain === result.answer || this.#hasPace ? result.answer : plain;
     const shown = answer === result.answer ? result : { ...result, answer };
     if (answer.type !== call.type) throw violation`expected a response to ${call.type}, got ${answer.type}`;
     if (!isBulk(answer)) return shown;
