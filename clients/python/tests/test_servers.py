@@ -54,10 +54,11 @@ def test_a_worker_keeps_its_lease_while_it_waits_and_while_it_is_idle(client, do
             server.wait()
 
 
+# Celery's broker on the file system would let a worker read a message before it is written.
 FAST_SCHEDULE = """
 app.conf.beat_schedule["report"]["schedule"] = 1
-app.conf.broker_url = "filesystem://"
-app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue"}
+app.conf.broker_url = {broker!r}
+app.conf.broker_transport_options = dict(global_keyprefix={domain!r})
 """
 
 
@@ -77,8 +78,8 @@ def test_the_released_celery_beat_recipes_still_run_the_task_once(tmp_path_facto
 def run_two_schedulers(page, tmp_path, domain):
     """Runs the page's recipe on two hosts until each has ended a task, and returns their logs."""
     recipe = re.search(r"### Celery beat.*?```python\n(.*?)```", page, re.S)[1]
-    (tmp_path / "tasks.py").write_text(recipe.replace("jobs/report", domain) + FAST_SCHEDULE)
-    (tmp_path / "queue").mkdir()
+    settings = FAST_SCHEDULE.format(broker=os.environ["BROKER_URL"], domain=domain)
+    (tmp_path / "tasks.py").write_text(recipe.replace("jobs/report", domain) + settings)
     command = [sys.executable, "-m", "celery", "--app=tasks", "worker", "--beat", "--concurrency=1", "--loglevel=info"]
     logs, hosts = [tmp_path / "a.log", tmp_path / "b.log"], []
     try:

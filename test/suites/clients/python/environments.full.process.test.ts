@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
 import { blocksIn } from '../../../support/snippets.js';
+import { RedisServer } from '../../../support/third-party/redis.js';
 import { editionsOf } from '../../compat/editions.js';
 import { releasedFiles } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
@@ -80,7 +81,9 @@ describe('the installed wheel', { timeout: TIMEOUT_MS }, () => {
     await using installed = await installedWheel('requirements-servers.txt');
     const [, ...released] = await editionsOf('docs/guides/coming-from.md', 'python');
     const RELEASED_PAGES = JSON.stringify(Object.fromEntries(released.map(({ version, text }) => [version, text])));
-    expect(await pytest(installed.python, ['tests/test_servers.py'], { RELEASED_PAGES })).toMatch(PASSED);
+    await using broker = await RedisServer.start(['--appendonly', 'no']);
+    const BROKER_URL = `redis://127.0.0.1:${broker.port}`;
+    expect(await pytest(installed.python, ['tests/test_servers.py'], { RELEASED_PAGES, BROKER_URL })).toMatch(PASSED);
   });
 
   it('works from a git URL, on the newest dependencies', async (context) => {
