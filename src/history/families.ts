@@ -78,8 +78,12 @@ function byPattern(tenures: readonly TenureView[], patternOf: (name: string) => 
     // The narrowest pattern puts the tenures of a name side by side, so a busy name needs each wider one only once.
     if (tenure.domain !== previousDomain) pattern = patternOf(withoutSlot(tenure.domain));
     previousDomain = tenure.domain;
-    const group = groups.get(pattern) ?? { tenures: [], weight: 0 };
-    if (group.tenures.push(tenure) === 1) groups.set(pattern, group);
+    let group = groups.get(pattern);
+    if (group === undefined) {
+      group = { tenures: [], weight: 0 };
+      groups.set(pattern, group);
+    }
+    group.tenures.push(tenure);
     group.weight += weightOf(tenure);
   }
   return groups;

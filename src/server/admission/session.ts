@@ -142,7 +142,8 @@ export class Session {
     if (result.type === 'notLeader')
       return { type: 'failure', failure: failure('INTERNAL', 'the response came from a node that is not the leader') };
     const plain = withoutSlack(result.answer);
-    const answer = plain === result.answer || this.#hasPace ? result.answer : plain;
+    const hasSlack = plain !== result.answer;
+    const answer = hasSlack && this.#hasPace ? result.answer : plain;
     const shown = answer === result.answer ? result : { ...result, answer };
     if (answer.type !== call.type) throw violation`expected a response to ${call.type}, got ${answer.type}`;
     if (!isBulk(answer)) return shown;
