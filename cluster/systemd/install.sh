@@ -239,6 +239,10 @@ if [ $name = fencepost-backup ]; then
 elif running && [ $start = again ]; then
   systemctl restart fencepost
   echo 'The node has restarted.'
+elif running && [ ! -e $data/MARK ]; then
+  # A node reads the list of members only when it starts. Until it has joined, it has no MARK and serves nobody.
+  systemctl restart fencepost
+  echo 'The node has not joined a cluster yet, so it has restarted with its new files.'
 elif running; then
   systemctl reload fencepost
   echo 'The node reloads its certificates and its access file.'

@@ -1,4 +1,5 @@
 /** The entry point of the command. The build bundles it with its imports into `dist/cli/main.js`. */
+import { isatty } from 'node:tty';
 import { EXIT } from './io.js';
 import { normalised, runProgram } from './program.js';
 
@@ -31,12 +32,27 @@ function err(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
+/** The end of the input counts as an empty line. */
+async function ask(question: string): Promise<string> {
+  const { createInterface } = await import('node:readline');
+  process.stderr.write(question);
+  // The terminal keeps its own line editing, so that Ctrl-C is still a signal.
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  try {
+    const first = await lines[Symbol.asyncIterator]().next();
+    return first.done === true ? '' : first.value;
+  } finally {
+    lines.close();
+  }
+}
+
 process.exitCode = await runProgram(words, {
   out: (text) => {
     process.stdout.write(`${text}\n`);
   },
   drained,
   err,
+  ask: isatty(0) ? ask : undefined,
   colour: process.stdout.isTTY && process.env['NO_COLOR'] === undefined,
   folder: process.cwd(),
   environment: process.env,

@@ -70,7 +70,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     },
   ],
   'Set up a cluster': [
-    { name: 'init', about: 'write the files of a secure cluster', load: () => import('./init/init.js') },
+    { name: 'init', about: 'deploy a secure cluster, or change it', load: () => import('./init/init.js') },
     { name: 'cert', about: 'create or renew TLS certificates', load: () => import('./cert/cert.js') },
     {
       name: 'token',
@@ -143,6 +143,7 @@ export async function runProgram(typed: readonly string[], given: Io): Promise<n
   const args = await normalised(typed);
   const hideSecrets = secretHider(args, given.environment);
   const io: Io = {
+    runCommand: runProgram,
     ...given,
     hideSecrets,
     err: (text) => {

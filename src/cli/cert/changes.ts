@@ -39,7 +39,7 @@ export class Changes {
     try {
       const changes = new Changes(dir);
       const result = await plan(changes);
-      changes.#commit();
+      changes.commit();
       return result;
     } finally {
       unlock();
@@ -93,8 +93,11 @@ export class Changes {
     if (this.read(name) === undefined) this.write(name, text);
   }
 
-  /** Writes all drafts before the first rename, so a full disk changes nothing and no node reads a partial file. */
-  #commit(): void {
+  /**
+   * Stores the pending changes, which `apply` also does at its end. It writes all drafts before the first rename, so a full
+   * disk changes nothing and no node reads a partial file.
+   */
+  commit(): void {
     const created: string[] = [];
     const drafts = new Map<string, string>();
     try {
@@ -116,6 +119,13 @@ export class Changes {
       rmSync(this.path(name));
       if (readdirSync(folder).length === 0) rmSync(folder, { recursive: true });
     }
+    this.discard();
+  }
+
+  /** Forgets the pending changes. */
+  discard(): void {
+    this.#files.clear();
+    this.#removed.clear();
   }
 
   /** A node that runs as another user must still read its files. A secret that everyone could read becomes private. */

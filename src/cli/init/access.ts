@@ -1,11 +1,12 @@
 /** Changes the clients in the nodes' access files, and keeps the operator's entries and comments. */
 import { isDeepStrictEqual } from 'node:util';
-import { isMap, isSeq, parseDocument, YAMLSeq } from 'yaml';
+import { isMap, isSeq, YAMLSeq } from 'yaml';
 import { listsTokenName, type ParsedPolicy, parsePolicy } from '../../credentials/access/parse.js';
 import type { Changes } from '../cert/changes.js';
 import type { ClientChanges } from './clients.js';
 import { type Client, isOperator } from './deployment.js';
 import type { Plan } from './plan.js';
+import { parseYaml } from './updates.js';
 
 const EMPTY =
   '# The roles of the clients. Every node needs the same rules, and loads a change within a second.\nprincipals:\n';
@@ -54,7 +55,7 @@ function conflictIn(current: ParsedPolicy, { added, tokens }: ClientChanges): st
 
 function edited(text: string, { added, revoked, tokens, kept }: ClientChanges): string {
   if (revoked.length + tokens.size + kept.size === 0) return text;
-  const document = parseDocument(text);
+  const document = parseYaml(text);
   const principals = listOf(document.get('principals'));
   document.set('principals', principals);
   for (const client of added) principals.add(document.createNode({ name: client.name, ...rolesOf(client) }));

@@ -24,7 +24,8 @@ export interface ClientChanges {
   readonly backup: Schedule | undefined;
 }
 
-export function readClients(input: Input, before: Deployment | undefined): ClientChanges {
+/** `addresses` are the values of `--drop-old` that concern the nodes. */
+export function readClients(input: Input, before: Deployment | undefined, addresses: readonly string[]): ClientChanges {
   const known = before?.clients ?? [];
   const flags: Client[] = [
     ...input.texts('client').map((text) => readClient(input, text)),
@@ -57,7 +58,7 @@ export function readClients(input: Input, before: Deployment | undefined): Clien
     rotatedTo: tokens.get(client.name)?.hash ?? client.rotatedTo,
   }));
   const kept = new Map<string, string>();
-  const dropping = input.texts('drop-old').filter((name) => name !== CA_DIRECTORY);
+  const dropping = input.texts('drop-old').filter((name) => name !== CA_DIRECTORY && !addresses.includes(name));
   for (const client of readKnown(input, 'drop-old', rotated, dropping)) {
     if (client.rotatedTo === undefined)
       input.addProblem(

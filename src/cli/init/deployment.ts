@@ -45,20 +45,49 @@ const deployment = z.object({
   /** The flag of the latest stage of an unfinished change of the CAs. */
   caChange: z.enum(['rotate-ca', 'switch-ca']).optional(),
   backup: z.object({ host, everyMs: z.int().positive(), keep: z.int().positive() }).optional(),
-  /** The nodes whose hosts the latest run changed, as they were. That run can thus be repeated with another task. */
+  /**
+   * The nodes whose hosts the latest run changed, at each address where they may still run, newest first. That run can thus
+   * be corrected, or repeated with another task.
+   */
   former: z.array(node).optional(),
+  /** The nodes that the latest run added. */
+  unconfirmed: z.array(name).optional(),
   /** The hash of each file as it was last written, which tells an outdated file from an edited one. */
   written: z.record(z.string(), z.string()).optional(),
+});
+
+/** How far `--ssh` has come with an unfinished task. */
+const progress = z.object({
+  /** The flags that the operator typed. */
+  command: z.string(),
+  /** The flags of the latest run, if that is a later run of the task. */
+  laterRun: z
+    .array(z.tuple([z.string(), z.string().optional()]).readonly())
+    .readonly()
+    .optional(),
+  /** Whether the latest run repeated its predecessor, which changes its steps. */
+  repeats: z.boolean(),
+  /** The hash of the actions that `done` counts, and of what they install. */
+  fingerprint: z.string(),
+  done: z.int().min(0),
+  /** What the task's earlier runs left for the operator. */
+  chores: z.array(z.string()).readonly(),
 });
 
 const record = deployment.extend({
   /** The latest run and the deployment that it began with, from which the same command plans the same task. */
   latest: z
-    .object({ flags: z.string(), stamp: z.string().regex(/^[\dTZ.]+$/), before: deployment.optional() })
+    .object({
+      flags: z.string(),
+      stamp: z.string().regex(/^[\dTZ.]+$/),
+      before: deployment.optional(),
+      progress: progress.optional(),
+    })
     .optional(),
 });
 
 export type Recorded = z.infer<typeof record>;
+export type Progress = z.infer<typeof progress>;
 export type Node = z.infer<typeof node>;
 export type Client = z.infer<typeof client>;
 export type Deployment = z.infer<typeof deployment>;
@@ -79,6 +108,10 @@ export function readDeployment(changes: Changes): Recorded | undefined {
       cause,
     });
   }
+}
+
+export function writeDeployment(changes: Changes, recorded: Recorded): void {
+  changes.write(RECORD, `${JSON.stringify(recorded, undefined, 2)}\n`);
 }
 
 export function isOperator(client: Client): boolean {

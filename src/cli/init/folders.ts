@@ -7,7 +7,7 @@ import { type Authorities, certifyNode, loadAuthorities } from '../cert/folder.j
 import { isFolderName } from '../cert/names.js';
 import { writeAccess } from './access.js';
 import { enterStage } from './ca-change.js';
-import { RECORD, type Recorded } from './deployment.js';
+import { writeDeployment } from './deployment.js';
 import type { Plan } from './plan.js';
 import { listRun, type Run } from './run.js';
 import { clientEnvironment, clientFiles, nodeFiles, nodeSettings } from './templates.js';
@@ -44,8 +44,7 @@ export async function fillFolders(input: Input, changes: Changes, run: Run): Pro
   removeFolders(changes, plan);
   listRun(changes, run);
   const before = run.plan.before && { ...run.plan.before, written: undefined };
-  const record: Recorded = { ...plan.after, written, latest: { flags: run.flags, stamp: run.stamp, before } };
-  changes.write(RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
+  writeDeployment(changes, { ...plan.after, written, latest: { flags: run.flags, stamp: run.stamp, before } });
 }
 
 /** Most tasks need no CA key, so those keys can stay offline. */

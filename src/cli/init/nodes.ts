@@ -2,9 +2,10 @@
 import { isIP } from 'node:net';
 import { MAX_MEMBERS } from '../../base/limits.js';
 import type { Input } from '../arguments/input.js';
-import { type NodeHosts, readNode } from '../cert/names.js';
+import { CA_DIRECTORY, type NodeHosts, readNode } from '../cert/names.js';
 import { type Deployment, isLocal, type Node } from './deployment.js';
 import { readKnown } from './known.js';
+import { findWhereabouts } from './whereabouts.js';
 
 /** What one run does to the nodes. */
 export interface NodeChanges {
@@ -16,6 +17,12 @@ export interface NodeChanges {
   readonly changed: readonly Node[];
   /** The nodes that leave their hosts, as they were. */
   readonly former: Node[];
+  /** Where those nodes were before that, if the steps that took them to `former` may never have been followed. */
+  readonly earlier: Node[];
+  /** The nodes that the previous run added, if this run may correct an address of that run. They may not be members. */
+  readonly unconfirmed: readonly Node[];
+  /** The addresses in `--drop-old`, which leave the certificates. */
+  readonly dropped: readonly string[];
   /** The nodes that get a new data directory. */
   readonly emptied: readonly Node[];
   readonly removed: readonly Node[];
@@ -27,7 +34,8 @@ export function readNodes(input: Input, before: Deployment | undefined, repeats:
   const flags = input.texts('node').map((text) => readNode(input, text));
   const given = flags.map(({ name }) => name);
   const removed = readKnown(input, 'remove', known);
-  const listed = flags.reduce(withNode, known);
+  const dropped = droppedAddresses(input, before);
+  const listed = flags.reduce(withNode, known).map((node) => withoutAliases(node, dropped));
   separatePorts(listed, known);
   const all = listed.filter((node) => !removed.includes(node));
   const emptied = readKnown(input, 'replace', all);
@@ -36,18 +44,45 @@ export function readNodes(input: Input, before: Deployment | undefined, repeats:
   if (removed.length > 0 && removed.length === known.length && !repeats)
     input.addProblem('--remove names every node: keep one, and remove it after its successors have joined');
   else checkNodes(input, all);
-  const former = all.flatMap(({ name, hosts: [host] }) => {
-    const isRepeated = repeats && given.includes(name);
-    const earlier = isRepeated ? [...known, ...(before?.former ?? [])] : known;
-    return earlier.find((node) => node.name === name && node.hosts[0] !== host) ?? [];
-  });
+  for (const address of dropped) checkDropped(input, address, known, all);
   const added = all.filter(({ name }) => !known.some((node) => node.name === name));
-  return { all, given, added, changed: all.filter((node) => !known.includes(node)), former, emptied, removed };
+  const changed = all.filter((node) => !known.includes(node));
+  const whereabouts = findWhereabouts({ before, known, all, given, dropped, repeats });
+  const unconfirmed = whereabouts.unconfirmed.filter((node) => !emptied.includes(node));
+  return { all, given, added, changed, ...whereabouts, unconfirmed, dropped, emptied, removed };
+}
+
+/** Returns the values of `--drop-old` that are names in a node's certificate. A client of the same name comes first. */
+function droppedAddresses(input: Input, before: Deployment | undefined): string[] {
+  const others = [CA_DIRECTORY, ...(before?.clients ?? []).map(({ name }) => name)];
+  const addresses = (before?.nodes ?? []).flatMap(({ hosts }) => hosts);
+  return input.texts('drop-old').filter((text) => addresses.includes(text) && !others.includes(text));
+}
+
+function checkDropped(input: Input, address: string, known: readonly Node[], all: readonly Node[]): void {
+  const count = (nodes: readonly Node[]): number => nodes.filter(({ hosts }) => hosts.includes(address)).length;
+  const owner = all.find(({ hosts }) => hosts[0] === address);
+  if (owner !== undefined && count(all) >= count(known))
+    input.addProblem(
+      `--drop-old ${address} is the address of ${owner.name}: add --node ${owner.name}=HOST to correct it`,
+    );
 }
 
 /** Returns the node as it was before the run. */
 export function formerly({ former }: NodeChanges, node: Node): Node {
   return former.find(({ name }) => name === node.name) ?? node;
+}
+
+/** Returns the node at each other address where it may still run, newest first. */
+export function placesOf({ former, earlier }: NodeChanges, { name }: Node): Node[] {
+  return [...former, ...earlier].filter((place) => place.name === name);
+}
+
+/** An unchanged node stays the same object. */
+function withoutAliases(node: Node, dropped: readonly string[]): Node {
+  const [host, ...aliases] = node.hosts;
+  const kept = aliases.filter((alias) => !dropped.includes(alias));
+  return kept.length === aliases.length ? node : { ...node, hosts: [host, ...kept] };
 }
 
 /** Adds or updates a node. An unchanged node stays the same object. Earlier hosts stay, because clients may dial them. */

@@ -40,7 +40,7 @@ export async function readPlan(input: Input, directory: Directory | undefined): 
   const has = (flag: string): boolean => input.has(flag);
   const cluster = readCluster(input, before);
   const nodes = readNodes(input, before, STOPPING.some(has));
-  const clients = readClients(input, before);
+  const clients = readClients(input, before, nodes.dropped);
   checkGivenNames(input, [...nodes.given, ...clients.given]);
   if (before === undefined)
     for (const flag of AFTER_FIRST_RUN.filter(has)) input.addProblem(`--${flag} needs the --dir of an earlier run`);
@@ -55,7 +55,8 @@ export async function readPlan(input: Input, directory: Directory | undefined): 
     freezeMs: task?.type === 'bootstrap' ? task.freezeMs : pendingFreezeMs,
     caChange: nextStage(input, before?.caChange, task),
     backup: clients.backup,
-    former: nodes.former,
+    former: [...nodes.former, ...nodes.earlier],
+    unconfirmed: task === undefined ? [...nodes.unconfirmed, ...nodes.added].map(({ name }) => name) : [],
   };
   const schedules = SCHEDULE.some(has);
   const addsOrChanges = nodes.changed.length > 0 || clients.added.length > 0;

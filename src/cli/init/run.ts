@@ -2,20 +2,22 @@
  * Plans one run of `init`. After a lost terminal, people type their command again. Its change is then already in the
  * directory, but perhaps on no host, so it must print the same task.
  */
+import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { shellWord } from '../../base/shell-word.js';
 import { RUNS_FILE } from '../../config/init-runs.js';
-import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { timeStamp } from '../backup/series.js';
 import type { Changes } from '../cert/changes.js';
 import { type Deployment, readDeployment } from './deployment.js';
+import { TASK_OPTIONS } from './options.js';
 import { asksForTask, type Plan, readPlan } from './plan.js';
+import { isRebuild } from './task.js';
 
 const RUNS_HEADER = '# The runs of fencepost init, oldest first. A host rejects a folder that lacks its latest run.';
 
 export interface Run {
-  /** The flags except `--dir`, in a fixed order. */
+  /** The flags that describe the task, in a fixed order. */
   readonly flags: string;
   /** Whether the previous run had the same flags. */
   readonly repeats: boolean;
@@ -28,15 +30,10 @@ export interface Run {
 }
 
 /** Records all problems in `input`. The run is valid only without any. */
-export async function readRun(
-  input: Input,
-  options: readonly OptionSpec[],
-  changes: Changes,
-  cwd: string,
-): Promise<Run> {
+export async function readRun(input: Input, changes: Changes, cwd: string): Promise<Run> {
   const planFrom = (before: Deployment | undefined): Promise<Plan> =>
     readPlan(input, before && { before, changes, cwd });
-  const flags = flagsOf(input, options);
+  const flags = flagsOf(input);
   const newRun = (plan: Plan): Run => ({ flags, repeats: false, stamp: timeStamp(), plan, remaining: plan });
   const recorded = readDeployment(changes);
   if (recorded === undefined) return newRun(await planFrom(undefined));
@@ -49,6 +46,20 @@ export async function readRun(
   const continues = plan.task?.type === 'move' || plan.task?.type === 'readdress';
   const stamp = continues ? latest.stamp : timeStamp();
   return { flags, repeats: true, stamp, plan, remaining: remainingOf(input, plan, current) };
+}
+
+/**
+ * Plans the latest run again, for `--ssh` to finish its steps. Unlike a repeated run, it keeps the token floor and the names
+ * of its files. `input` has that run's flags, and the caller must write no folder.
+ */
+export async function replanLatest(input: Input, changes: Changes, cwd: string): Promise<Run> {
+  const { latest, ...current } = readDeployment(changes) ?? assert.fail('there is no run to continue');
+  const { flags, stamp, before, progress } = latest ?? assert.fail('there is no run to continue');
+  const fresh = await readPlan(input, before && { before, changes, cwd });
+  const task = isRebuild(fresh.task) ? { ...fresh.task, floor: current.floor ?? fresh.task.floor } : fresh.task;
+  const plan = { ...fresh, task };
+  const repeats = progress?.repeats === true;
+  return { flags, repeats, stamp, plan, remaining: repeats ? remainingOf(input, plan, current) : plan };
 }
 
 /** A repeated `--rotate` still makes a new token, because the previous one may have leaked too. */
@@ -67,9 +78,8 @@ function remainingOf(input: Input, plan: Plan, current: Deployment): Plan {
   };
 }
 
-function flagsOf(input: Input, options: readonly OptionSpec[]): string {
-  return options
-    .filter(({ flag }) => flag !== 'dir' && input.has(flag))
+export function flagsOf(input: Input): string {
+  return TASK_OPTIONS.filter(({ flag }) => input.has(flag))
     .flatMap(({ flag }) => {
       const value = input.value(flag);
       if (value === true) return `--${flag}`;

@@ -1,6 +1,6 @@
 /** Brings the files of an earlier run up to date, and keeps the operator's edits. */
 import { createHash } from 'node:crypto';
-import { isMap, parseDocument } from 'yaml';
+import { type Document, isMap, parseDocument } from 'yaml';
 import type { Changes } from '../cert/changes.js';
 import type { Node } from './deployment.js';
 import { nodeConfig, type Settings } from './templates.js';
@@ -24,6 +24,11 @@ export function updateFile(changes: Changes, written: Record<string, string>, fi
 /** Undoes what editors and git do to a file on Windows. That is no edit, and a shell cannot read the result. */
 function asWritten(text: string): string {
   return text.replace(/^\uFEFF/, '').replace(/\r+\n|\r/g, '\n');
+}
+
+/** A node accepts bare CRs as line ends. The YAML parser does not, and would take a whole file for its first comment. */
+export function parseYaml(text: string): Document {
+  return parseDocument(asWritten(text));
 }
 
 function hashOf(text: string): string {
@@ -53,7 +58,7 @@ export function updateSettings(
 ): void {
   const file = `${name}/node.yaml`;
   changes.create(file, nodeConfig(after));
-  const document = parseDocument(changes.read(file) ?? '');
+  const document = parseYaml(changes.read(file) ?? '');
   for (const [key, value] of Object.entries(after)) {
     const stored = document.get(key);
     if (stored === value || (value === before[key] && !overruled.includes(key))) continue;
@@ -73,5 +78,5 @@ export function updateSettings(
 
 /** Returns a setting as the node's folder has it, with any edit. */
 export function storedSetting(changes: Changes, { name }: Node, key: string): unknown {
-  return parseDocument(changes.read(`${name}/node.yaml`) ?? '').get(key);
+  return parseYaml(changes.read(`${name}/node.yaml`) ?? '').get(key);
 }

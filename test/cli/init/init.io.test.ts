@@ -132,6 +132,17 @@ describe('a later run', () => {
     expect([child.exit, existsSync(path('.fencepost-lock'))]).toEqual(['SIGINT', false]);
   });
 
+  it('takes over the lock of a killed run', async () => {
+    const { folder, path, init } = await deployed();
+    await execute('mkfifo', [path('slow')]);
+    await using child = fencepost(['init', '--dir', folder, '--restore', path('slow'), '--grant-freeze', '1s']);
+    await child.until('the lock', () =>
+      statSync(path('.fencepost-lock'), { throwIfNoEntry: false })?.size ? true : undefined,
+    );
+    await child.kill();
+    expect(await init('')).toMatchObject({ code: 0, err: '' });
+  });
+
   it('moves a node to another host', async () => {
     const { path, init, read } = await deployed();
     expect((await init('--node n3=d.test')).out).toContain('fencepost member replace n3 d.test:7201');

@@ -52,13 +52,67 @@ describe('bootstrap settings', () => {
   });
 });
 
-it('recovers from a mistyped address, and keeps the steps of each run', async () => {
-  const { init, read } = await deployed();
-  await init('--bootstrap --grant-freeze 1m --node n3=b.test');
-  const { out } = await init('--bootstrap --grant-freeze 1m --node n3=d.test');
-  expect(out).toMatch(/also named c.test.*root@d.test/s);
-  expect((await init('--move --node n1=b.test --node n2=e.test')).out).toContain('n1=b.test:7201');
-  expect(read('steps.log')).toContain(out);
+describe('a mistyped address', () => {
+  const stopsIn = (out: string): string[] =>
+    [...out.matchAll(/root@(\S+) .*nodeId:\\W\+(\w+).*systemctl disable/g)].map(
+      ([, host, node]) => `${node} on ${host}`,
+    );
+
+  it('leaves a rebuild the real host to stop, and the log the steps of each run', async () => {
+    const { init, read } = await deployed();
+    await init('--started');
+    await init('--bootstrap --grant-freeze 1m --node n3=b.test');
+    const { out } = await init('--bootstrap --grant-freeze 1m --node n3=d.test');
+    expect(stopsIn(out)).toEqual(['n1 on a.test', 'n2 on b.test', 'n3 on b.test', 'n3 on c.test']);
+    expect((await init('--move --node n1=b.test --node n2=e.test')).out).toContain('n1=b.test:7201');
+    expect(read('steps.log')).toContain(out);
+  });
+
+  it('of a first deployment is corrected on every host', async () => {
+    const { init } = await deployed();
+    const { out } = await init('--node n3=d.test');
+    expect(out).toMatch(
+      /n1\/install.sh fencepost-.*n2\/install.sh fencepost-.*root@d.test sh n3\/install.sh fencepost-/s,
+    );
+  });
+
+  it('of a new node is corrected by steps that add every node of its run', async () => {
+    const { init } = await deployed();
+    await init('--started');
+    await init('--node n4=d.test --node n5=typo.test');
+    await init('--node n5=another.test');
+    const { out } = await init('--node n5=e.test');
+    expect(stopsIn(out)).toEqual(['n5 on another.test', 'n5 on typo.test']);
+    expect(out).toMatch(/add n4 d.test:7201 --timeout 2m\n.*add n5 e.test.* \|\| fencepost member replace n5 e.test/s);
+  });
+
+  it('leaves the certificate and the steps with --drop-old, also after the correction', async () => {
+    const { init, read } = await deployed();
+    await init('--started');
+    await init('--move --node n1=d.test --node n3=b.test');
+    const corrected = '--move --node n1=d.test --node n3=e.test';
+    expect((await init(corrected)).out).toContain('do not go on: repeat this command with --drop-old b.test');
+    const { out } = await init(`${corrected} --drop-old b.test`);
+    expect(out).toMatch(/root@a.test tar .* ssh root@d.test .*root@c.test tar .* ssh root@e.test/s);
+    expect(stopsIn(out)).toEqual(['n1 on a.test', 'n2 on b.test', 'n3 on c.test']);
+    expect(new X509Certificate(read('n3/server.pem')).subjectAltName).toBe('DNS:e.test, DNS:c.test');
+    expect(new X509Certificate(read('n2/server.pem')).subjectAltName).toBe('DNS:b.test');
+  });
+});
+
+it('prints a token floor as a date', async () => {
+  const { init } = await deployed();
+  const floorMs = Date.now() + 1_000 * 86_400_000;
+  const { out } = await init(`--bootstrap --grant-freeze 1m --floor ${floorMs}000`);
+  expect(out).toContain(`${new Date(floorMs).toISOString().slice(0, 10)}, which is 1000 days from now`);
+});
+
+it('edits files whose lines end with a bare CR', async () => {
+  const { init, edit, read, path } = await deployed();
+  for (const file of ['n1/access.yaml', 'n1/node.yaml']) edit(file, /\n/g, '\r');
+  expect(await init('--revoke billing --started')).toMatchObject({ code: 0, err: '' });
+  expect(read('n1/access.yaml')).toBe(read('n2/access.yaml'));
+  expect(configAt(path('n1'))).toMatchObject({ nodeId: 'n1', requireHold: true });
 });
 
 it('names the work of a grant freeze before it waits for the whole freeze', async () => {
@@ -122,6 +176,9 @@ it('rejects a wrong task with the next step, and changes nothing', async () => {
     '--revoke admin': 'no operator',
     '--drop-old billing': 'add --rotate billing',
     '--drop-old ca': 'is --rotate-ca',
+    '--drop-old b.test': 'add --node n2=HOST',
+    '--yes': 'only to --ssh',
+    '--ssh --ssh-user -oX': '--ssh-user',
     '--backup-keep 3': '--backup is missing',
     '--upgrade --rotate-ca': 'two tasks',
     '--upgrade --node n4=d.test': 'cannot also change the members',
@@ -197,7 +254,7 @@ describe('a repeated command', () => {
     const flags = '--bootstrap --grant-freeze 1m --node n2=d.test --remove n3';
     await init(flags);
     const { out } = await init(flags);
-    for (const host of 'abcd') expect(out).toContain(`root@${host}.test systemctl disable`);
+    for (const host of 'abcd') expect(out).toMatch(new RegExp(`root@${host}.test .*systemctl disable`));
   });
 });
 
@@ -208,6 +265,8 @@ it.each([
 ])('%s stops the node only if the cluster can spare it', async (flags, check) => {
   const { init } = await deployed();
   expect((await init(flags)).out.match(/\S.*systemctl disable/g)).toEqual([
-    `fencepost member ${check} n2 && ssh -n root@b.test systemctl disable`,
+    expect.stringMatching(
+      `^fencepost member ${check} n2 && ssh -n root@b.test 'grep .*nodeId:.*n2.* && systemctl disable`,
+    ),
   ]);
 });

@@ -18,9 +18,9 @@ const NETWORK = loopbackNetwork();
 const PAGE = readFileSync('docs/operations/deploy.md', 'utf8')
   .replaceAll('192.0.2.', NETWORK)
   .replaceAll('linux-x64', `linux-${process.arch}`);
-const [INSTALL = '', STARTED = '', WRITE = '', BACK_UP = '', ...UNTESTED] = [
-  ...PAGE.matchAll(/^```sh\n(.*?)^```/gms),
-].map(([, code]) => code);
+const [INSTALL = '', WRITE = '', BACK_UP = '', ...UNTESTED] = [...PAGE.matchAll(/^```sh\n(.*?)^```/gms)].map(
+  ([, code]) => code,
+);
 
 test('the deployment page leads from three empty hosts to a fenced write and a backup', async (context) => {
   const [kind] = POSTGRES;
@@ -48,9 +48,8 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
       more: () => hosts.map(({ log }) => log).join(''),
     });
 
-  expect([UNTESTED, INSTALL.match(/^\S/gm)?.length, await sh('command -v node || true')]).toEqual([[], 8, '']);
-  await sh(INSTALL);
-  await sh(STARTED + WRITE + BACK_UP);
+  expect([UNTESTED, INSTALL.match(/^\S/gm)?.length, await sh('command -v node || true')]).toEqual([[], 3, '']);
+  await sh(INSTALL + WRITE + BACK_UP);
   env.PATH = `${cwd}/${basename(archive, '.tar.gz')}/bin:${env.PATH}`;
   const database = postgres.pool();
   await expect(database.query('insert into invoices values (1)')).rejects.toThrow('billing/run');
@@ -60,7 +59,7 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   );
   expect(await sh(`curl -fsS --cacert shop/admin/ca.pem https://${NETWORK}1:7401/`)).toContain('<title>');
 
-  await sh(`fencepost init --dir shop\n${STARTED.replace('--started', '--client orders=orders/')}`);
+  await sh('fencepost init --ssh --dir shop; fencepost init --ssh --dir shop --client orders=orders/');
   await untilLogged('certificates reloaded', 1);
   await untilLogged('access file loaded', 2);
   await sh('export FENCEPOST_CLIENT_DIR=shop/orders; fencepost acquire orders/eu --ttl 1h --holder survivor');
@@ -68,7 +67,7 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   const [corrected, first] = ['corrected.tgz', `root@${NETWORK}1`];
   const program = (): Promise<string> => sh(`ssh ${first} readlink /usr/local/bin/fencepost`);
   const original = await program();
-  expect(await sh(`ssh ${first} sh n1/install.sh`)).not.toContain('systemctl restart');
+  expect(await sh(`scp -r shop/n1 ${first}: && ssh ${first} sh n1/install.sh`)).not.toContain('systemctl restart');
   await sh(`gzip </dev/null | cat ${basename(archive)} - >${corrected}; scp -r ${corrected} ${first}:`);
   for (const words of [corrected, ''])
     expect(await sh(`ssh ${first} sh n1/install.sh ${words}`)).toContain('systemctl restart');

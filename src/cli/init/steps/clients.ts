@@ -5,10 +5,11 @@ import { BACKUP_DOMAIN } from '../../../base/domain.js';
 import { FOLDER_VARIABLE } from '../../../client/client-folder.js';
 import { ADMIN, BACKUP, type Schedule } from '../deployment.js';
 import type { Plan } from '../plan.js';
-import { install, ssh } from './systemd.js';
-import { namesOf, type Path, step, WAIT } from './text.js';
+import { commandLine } from './shell.js';
+import { chore, type Step, step, typedChore, WAIT } from './step.js';
+import { namesOf, type Path } from './text.js';
 
-export function clientSteps(plan: Plan, path: Path): string[] {
+export function clientSteps(plan: Plan, path: Path): Step[] {
   const { before, nodes, clients, task } = plan;
   const withToken = clients.all.filter(({ name, role }) => clients.tokens.has(name) && role !== 'backup');
   const added = withToken.filter((client) => clients.added.includes(client) && client.name !== ADMIN);
@@ -16,19 +17,20 @@ export function clientSteps(plan: Plan, path: Path): string[] {
   const endpoints = before !== undefined && [...nodes.added, ...nodes.former, ...nodes.removed].length > 0;
   const roots = task?.type === 'rotate-ca' || task?.type === 'drop-old ca';
   const lockedOut = [...clients.revoked, ...rotated.filter(({ name }) => clients.kept.has(name))];
-  const steps: string[] = [];
+  const chores: string[] = [];
   if (added.length > 0)
-    steps.push(`Give each client its own folder, and set FENCEPOST_CLIENT_DIR to its path: ${namesOf(added)}.`);
-  if (rotated.length > 0) steps.push(`Give each client with a new bearer token its folder again: ${namesOf(rotated)}.`);
+    chores.push(`Give each client its own folder, and set FENCEPOST_CLIENT_DIR to its path: ${namesOf(added)}.`);
+  if (rotated.length > 0)
+    chores.push(`Give each client with a new bearer token its folder again: ${namesOf(rotated)}.`);
   if (endpoints)
-    steps.push(
+    chores.push(
       'Give each client its folder again, and restart it. The files endpoints, api-endpoints and env changed.',
     );
   if (roots)
-    steps.push('Give each client its folder again, and each browser the new ca.pem. All have the same ca.pem.');
+    chores.push('Give each client its folder again, and each browser the new ca.pem. All have the same ca.pem.');
   return [
-    ...steps,
-    ...step(
+    ...chores.map(chore),
+    ...typedChore(
       'Leases outlive a revoked bearer token until their TTL ends. Look for them, and end any with "fencepost force-release":',
       lockedOut.flatMap(({ prefixes }) =>
         prefixes.map((prefix) => `fencepost list ${prefix.startsWith('-') ? '-- ' : ''}${shellWord(prefix)}`),
@@ -38,7 +40,7 @@ export function clientSteps(plan: Plan, path: Path): string[] {
   ];
 }
 
-function backupSteps({ before, after, clients, task, schedules }: Plan, path: Path, changed: boolean): string[] {
+function backupSteps({ before, after, clients, task, schedules }: Plan, path: Path, changed: boolean): Step[] {
   const old = before?.backup;
   const { backup } = after;
   const stop = old === undefined || old.host === backup?.host ? [] : stopBackups(old);
@@ -49,28 +51,31 @@ function backupSteps({ before, after, clients, task, schedules }: Plan, path: Pa
     ...stop,
     ...(before !== undefined && isHere(backup) && clients.tokens.has(BACKUP) ? awaitToken(path) : []),
     ...(isHere(backup)
-      ? step(`Save ${what}. Give this command to your scheduler, or run ${path(`${BACKUP}/install.sh`)} as root:`, [
-          `${FOLDER_VARIABLE}=${path(BACKUP)} fencepost snapshot save ${path(`${after.cluster}.backup`)} --keep ${backup.keep}`,
-        ])
-      : step(`Save ${what}, and keep the latest ${backup.keep} in /var/lib/fencepost-backup:`, [
-          install(path, { name: BACKUP, hosts: [backup.host] }, { program }),
+      ? typedChore(
+          `Save ${what}. Give this command to your scheduler, or run ${path(`${BACKUP}/install.sh`)} as root:`,
+          [
+            `${FOLDER_VARIABLE}=${path(BACKUP)} fencepost snapshot save ${path(`${after.cluster}.backup`)} --keep ${backup.keep}`,
+          ],
+        )
+      : step(`Save ${what}, and keep the latest ${backup.keep} in /var/lib/fencepost-backup`, [
+          { type: 'install', target: { name: BACKUP, host: backup.host }, effect: 'none', program },
         ])),
   ];
 }
 
 /** Nodes that run from their folders poll the access file. Once one has the token, `health` waits for the others. */
-function awaitToken(path: Path): string[] {
+function awaitToken(path: Path): Step[] {
   const get = `${FOLDER_VARIABLE}=${path(BACKUP)} fencepost get ${BACKUP_DOMAIN} >/dev/null 2>&1`;
-  return step("Wait until the nodes have read the backup's bearer token:", [
+  return typedChore("Wait until the nodes have read the backup's bearer token:", [
     `for try in $(seq 60); do ${get} && break; sleep 1; done`,
-    WAIT,
+    commandLine(WAIT),
   ]);
 }
 
-function stopBackups(old: Schedule): string[] {
-  if (isHere(old)) return ['Stop the scheduled backups on this machine.'];
-  return step('Stop the scheduled backups on their old host:', [
-    `${ssh({ name: BACKUP, hosts: [old.host] })} systemctl disable --now fencepost-backup.timer`,
+function stopBackups(old: Schedule): Step[] {
+  if (isHere(old)) return [chore('Stop the scheduled backups on this machine.')];
+  return step('Stop the scheduled backups on their old host', [
+    { type: 'stop backups', target: { name: BACKUP, host: old.host } },
   ]);
 }
 

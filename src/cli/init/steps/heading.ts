@@ -6,11 +6,29 @@ import type { Run } from '../run.js';
 import { isRebuild, type Task } from '../task.js';
 import { namesOf } from './text.js';
 
+export function titleOf(plan: Plan): string {
+  const parts = plan.before === undefined ? [`deploy ${namesOf(plan.nodes.all)}`] : partsOf(plan);
+  return `Task for the cluster ${plan.after.cluster}: ${parts.join('; ')}.`;
+}
+
 /** Returns paragraphs. */
 export function heading({ plan, repeats, remaining }: Run): string[] {
-  const parts = plan.before === undefined ? [`deploy ${namesOf(plan.nodes.all)}`] : partsOf(plan);
-  const title = `Task for the cluster ${plan.after.cluster}: ${parts.join('; ')}.`;
-  return repeats && !plan.renews ? [title, `This command repeats the previous run. ${adviceFor(remaining)}`] : [title];
+  const repetition = repeats && !plan.renews ? [`This command repeats the previous run. ${adviceFor(remaining)}`] : [];
+  return [titleOf(plan), ...repetition, ...doubts(plan)];
+}
+
+/** Names each address that the previous run gave and this one replaces, because it may have been mistyped. */
+function doubts({ nodes, task }: Plan): string[] {
+  const mayBeNew = [...nodes.earlier, ...nodes.unconfirmed].map(({ name }) => name);
+  return nodes.former
+    .filter(({ name }) => mayBeNew.includes(name))
+    .map(({ name, hosts: [host] }) => {
+      const next =
+        task?.type === 'move'
+          ? `the data is not there, so do not go on: repeat this command with --drop-old ${host}`
+          : `repeat this command with --drop-old ${host}, which also removes it from the certificate`;
+      return `The previous run gave ${name} the address ${host}. If that was mistyped, ${next}.`;
+    });
 }
 
 function adviceFor({ task, clients }: Plan): string {
@@ -30,8 +48,12 @@ function partsOf({ task, nodes, clients, renews, schedules }: Plan): string[] {
   const changed = {
     'replace the host of': task === undefined ? nodes.former : [],
     'replace the data of': nodes.emptied,
-    'add certificate names for': renamed,
-    add: [...nodes.added, ...clients.added.filter(({ role }) => role !== 'backup')],
+    [nodes.dropped.length > 0 ? 'change the certificate names of' : 'add certificate names for']: renamed,
+    add: [
+      ...nodes.unconfirmed.filter((node) => formerly(nodes, node) === node),
+      ...nodes.added,
+      ...clients.added.filter(({ role }) => role !== 'backup'),
+    ],
     remove: nodes.removed,
     revoke: clients.revoked,
     'rotate the bearer token of': oldClients.filter(({ name }) => clients.tokens.has(name)),

@@ -2,12 +2,14 @@
 import { shellWord } from '../../../base/shell-word.js';
 import type { Node } from '../deployment.js';
 import type { Hosts, Source } from './hosts.js';
-import { chain, namesOf, type Path, pathWord, step, WAIT } from './text.js';
+import { commandLine } from './shell.js';
+import { chore, fencepost, type Step, step, typedChore, WAIT } from './step.js';
+import { chain, namesOf, type Path, pathWord } from './text.js';
 
 /** `stamp` makes the names of this run's files unique. */
 export function processHosts(path: Path, stamp: string): Hosts {
-  const start = (nodes: readonly Node[]): string[] =>
-    step(
+  const start = (nodes: readonly Node[]): Step[] =>
+    typedChore(
       'Start each node on its host:',
       nodes.map(({ name }) => `fencepost start --config ${path(`${name}/node.yaml`)}`),
     );
@@ -16,31 +18,34 @@ export function processHosts(path: Path, stamp: string): Hosts {
     // A step that is pasted twice must keep the data that it has written.
     const setAside = `if [ ! -e ${old} ]; then mkdir -p ${data} && mv ${data} ${old}; fi`;
     if (source.type === 'bootstrap') return [setAside];
-    if (source.type === 'empty') return [chain(source.onlyAfter, setAside)];
+    if (source.type === 'empty') return [chain(commandLine(source.guard), setAside)];
     const flags = `--data-dir ${data} ${source.flags.map(shellWord).join(' ')}`;
     if (source.type === 'move') return [setAside, `[ -e ${old}/RETIRED ] || fencepost move --from ${old} ${flags}`];
     const command = source.type === 'restore' ? 'snapshot restore' : `recover --from ${old} --save`;
     return [setAside, `fencepost ${command} ${pathWord(source.file)} ${flags}`];
   };
-  const update = (nodes: readonly Node[]): string[] =>
-    nodes.length === 0 ? [] : [`If a node runs from a copy of its folder, update that copy: ${namesOf(nodes)}.`];
+  const update = (nodes: readonly Node[]): Step[] =>
+    nodes.length === 0 ? [] : [chore(`If a node runs from a copy of its folder, update that copy: ${namesOf(nodes)}.`)];
   return {
     update,
     start,
     startFrom: (sources) => [
-      ...step('Set any old data directory aside, and prepare the new one:', sources.flatMap(fill)),
+      ...typedChore('Set any old data directory aside, and prepare the new one:', sources.flatMap(fill)),
       ...start(sources.map(([node]) => node)),
     ],
-    stop: (title, nodes, onlyAfter) => [
-      ...step('Go on only if this command succeeds:', onlyAfter === undefined ? [] : [onlyAfter]),
-      ...(nodes.length === 0 ? [] : [title]),
+    stop: (title, nodes, { after, guard } = {}) => [
+      ...step(
+        'Go on only if this command succeeds',
+        [after, guard].flatMap((command) => (command === undefined ? [] : fencepost(...command))),
+      ),
+      ...(nodes.length === 0 ? [] : [chore(`${title}.`)]),
     ],
     check: () => [],
     restart: (nodes) => [
       ...update(nodes),
       ...nodes.flatMap((node) => [
-        ...step('Go on only while the cluster is healthy:', [WAIT]),
-        `Stop ${node.name}.`,
+        ...step('Go on only while the cluster is healthy', [fencepost(...WAIT)]),
+        chore(`Stop ${node.name}.`),
         ...start([node]),
       ]),
     ],

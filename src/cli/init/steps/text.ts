@@ -4,13 +4,6 @@ import { shellWord } from '../../../base/shell-word.js';
 /** Returns the path of a file in the directory, as a word for the shell. */
 export type Path = (name: string) => string;
 
-export const WAIT = 'fencepost health --wait 2m';
-
-/** Returns a step with one command on each line, or no step if there is no command. */
-export function step(title: string, commands: readonly string[]): string[] {
-  return commands.length === 0 ? [] : [[title, ...commands].join('\n     ')];
-}
-
 /** Joins commands, so that a failure stops the next one even if the operator pastes a whole step. */
 export function chain(...commands: readonly (string | undefined)[]): string {
   return commands.filter((command) => command !== undefined).join(' && ');

@@ -17,6 +17,7 @@ export async function useOlderCopy({ operator, members }: Site, checker: Checker
   await untilWarning(operator, 'no node has the latest run');
   await operator.task(REPLACE_TOKEN);
 
+  if (operator.usesSsh) await operator.expectRefusal('older', '', 'out of date');
   const installs = commandsWith('install.sh', await operator.run('fencepost init --dir older'));
   assert.equal(installs.length, members.size);
   for (const install of installs) {
@@ -58,8 +59,12 @@ export async function replaceWrongNode({ operator, members }: Site, checker: Che
   const down = others.slice(0, Math.floor(others.length / 2)).map(([, machine]) => machine);
   for (const machine of down) await machine.ssh('systemctl stop fencepost');
   const { exits } = sound;
-  const printed = await operator.run(`fencepost init --dir ${SHOP} --replace ${node}`);
-  await Promise.all(commandsWith(`root@${sound.address} `, printed).map((command) => operator.try(command)));
+  if (operator.usesSsh)
+    await operator.expectRefusal(SHOP, `--replace ${node}`, others.length > 1 ? 'cannot spare' : 'majority');
+  else {
+    const printed = await operator.run(`fencepost init --dir ${SHOP} --replace ${node}`);
+    await Promise.all(commandsWith(`root@${sound.address} `, printed).map((command) => operator.try(command)));
+  }
   assert.equal(sound.exits, exits, `a step has stopped ${node}, which the majority needs`);
   await checker.serves(sound);
   // The steps of a renewal start the stopped nodes.

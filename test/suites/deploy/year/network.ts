@@ -1,10 +1,20 @@
 /** Hosts with network namespaces of their own, on a bridge in this process's namespace, which has no other link. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { execute } from '../../../support/processes/child.js';
 import { Host } from '../host.js';
+import type { Sshd } from './sshd.js';
 
 const NETWORK = '192.0.2.';
 
@@ -15,9 +25,12 @@ function ip(commands: readonly string[], path = '/proc/self/ns/net'): void {
 
 export class Network {
   readonly machines: Machine[] = [];
+  readonly #sshd: Sshd | undefined;
   #addresses = 0;
 
-  constructor() {
+  /** With `sshd`, every host also accepts real logins. */
+  constructor(sshd: Sshd | undefined) {
+    this.#sshd = sshd;
     if (Object.keys(networkInterfaces()).length > 0) throw new Error('a year must run in a new network namespace');
     // A bridge without a MAC address of its own takes that of a port, and changes it when ports are added.
     ip([
@@ -32,7 +45,7 @@ export class Network {
   }
 
   newMachine(): Machine {
-    const machine = new Machine(`host${this.machines.length + 1}`, this.newAddress());
+    const machine = new Machine(`host${this.machines.length + 1}`, this.newAddress(), this.#sshd);
     this.machines.push(machine);
     return machine;
   }
@@ -41,14 +54,17 @@ export class Network {
 /** A host on the network. A link in the working directory leads from its address to its folder. */
 export class Machine extends Host {
   address = '';
+  readonly #sshd: Sshd | undefined;
 
-  constructor(name: string, address: string) {
+  constructor(name: string, address: string, sshd: Sshd | undefined) {
     super(resolve(name));
+    this.#sshd = sshd;
     writeFileSync(this.path('net'), '');
     execFileSync('unshare', [`--net=${this.path('net')}`, 'true']);
     ip([`link add name ${name} up master lan type veth peer name eth0 netns ${this.path('net')}`]);
     ip(['link set lo up', 'link set eth0 up'], this.path('net'));
     this.setAddress(address);
+    sshd?.startOn(this);
   }
 
   /** How often its node has exited. systemd may have restarted it since. */
@@ -75,13 +91,29 @@ export class Machine extends Host {
   /** The link goes down first, so that no peer learns that its connections have ended. */
   override powerOff(): void {
     ip([`link set ${basename(this.folder)} down`]);
+    this.signalAll('SIGKILL');
     super.powerOff();
+  }
+
+  /** Signals the host's processes, or only those whose command line starts with `prefix`. */
+  signalAll(signal: NodeJS.Signals, prefix = ''): void {
+    const namespace = `net:[${statSync(this.path('net')).ino}]`;
+    for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
+      try {
+        const isHere = readlinkSync(`/proc/${pid}/ns/net`) === namespace;
+        if (isHere && readFileSync(`/proc/${pid}/cmdline`, 'utf8').startsWith(prefix))
+          process.kill(Number(pid), signal);
+      } catch {
+        // The process has ended.
+      }
+    }
   }
 
   /** Switches the host on, and starts the enabled services that do not run. */
   async boot(): Promise<void> {
     ip([`link set ${basename(this.folder)} up`]);
-    mkdirSync(this.path('run'), { recursive: true });
+    const wasOff = mkdirSync(this.path('run'), { recursive: true }) !== undefined;
+    if (wasOff) this.#sshd?.startOn(this);
     await this.ssh('systemctl default');
   }
 

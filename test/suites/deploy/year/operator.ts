@@ -1,9 +1,11 @@
-/** A person who types the commands that `fencepost init` prints, and knows nothing else. */
+/** A person who gives `fencepost init` its `--ssh`, or types the commands that it prints, and knows nothing else. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Child, type Result } from '../../../support/processes/child.js';
+import type { Outage, Outages } from './outages.js';
 import type { Interruption } from './plan.js';
+import { REAL_SSH } from './sshd.js';
 
 /** The directory of `init`. */
 export const SHOP = 'shop';
@@ -14,12 +16,24 @@ export interface Program {
   /** The folder of the command `fencepost`. */
   readonly bin: string;
   readonly archive: string;
+  /** Whether its `init` has `--ssh`, and can correct an address. */
+  readonly isCurrent: boolean;
+}
+
+/** A wrong address that the operator types first. */
+export interface Typo {
+  readonly address: string;
+  /** Whether the operator pastes the printed steps until one fails. */
+  readonly isPasted: boolean;
+  /** Whether the operator also takes the address out of the certificate. */
+  readonly isDropped: boolean;
 }
 
 /** Longer than any wait that the steps print. */
-const COMMAND_LIMIT_MS = 180_000;
+const COMMAND_LIMIT_MS = 400_000;
 /** The exit code of ssh and scp. */
 const HOST_IS_DOWN = 255;
+const NEW_ADDRESS = /(?<=^--node \w+=).*/;
 
 /** Adds a line to the transcript, with the time in the form of the nodes' logs. */
 export function note(text: string): void {
@@ -30,18 +44,88 @@ export class Operator {
   program: Program;
   /** What happens during the next task. */
   interruption: Interruption | undefined;
+  typo: Typo | undefined;
+  /** What strikes the attempts at the next task with `--ssh`. */
+  plannedOutages: readonly Outage[] = [];
   /** A copy of the directory from after each run of `init`, oldest first. */
   readonly #copies: string[] = [];
   readonly #giveFolders: (restart: boolean) => Promise<void>;
+  readonly #outages: Outages | undefined;
 
-  constructor(program: Program, giveFolders: (restart: boolean) => Promise<void>) {
+  /** With `outages`, the operator uses `--ssh`. */
+  constructor(program: Program, giveFolders: (restart: boolean) => Promise<void>, outages: Outages | undefined) {
     this.program = program;
     this.#giveFolders = giveFolders;
+    this.#outages = outages;
   }
 
-  /** Runs `init` in a new shell, and follows its steps. */
+  get usesSsh(): boolean {
+    return this.#outages !== undefined && this.program.isCurrent;
+  }
+
+  /** Does a whole task. */
   async task(...flags: string[]): Promise<void> {
-    const init = ['fencepost init --dir', SHOP, ...flags].join(' ');
+    const { typo } = this;
+    const at = flags.findLastIndex((flag) => NEW_ADDRESS.test(flag));
+    const corrections: string[] = [];
+    if (typo !== undefined && at >= 0 && this.program.isCurrent) {
+      this.typo = undefined;
+      const mistyped = flags.with(at, flags[at]?.replace(NEW_ADDRESS, typo.address) ?? '');
+      if (this.usesSsh) await this.expectRefusal(SHOP, mistyped.join(' '), typo.address);
+      else corrections.push(...(await this.#mistype(mistyped, typo)));
+    }
+    const init = ['fencepost init --dir', SHOP, ...flags, ...corrections].join(' ');
+    if (this.usesSsh) note(`TASK ${await this.#throughSsh(`${init} --ssh`)} commands: init ${flags.join(' ')} --ssh`);
+    else note(`TASK ${await this.#byPrintedSteps(init)} printed commands: init ${flags.join(' ')}`);
+  }
+
+  /** Checks that `--ssh` refuses a task with `reason` in its error, and records nothing. */
+  async expectRefusal(dir: string, flags: string, reason: string): Promise<void> {
+    const record = (): string | false =>
+      existsSync(`${dir}/cluster.json`) && readFileSync(`${dir}/cluster.json`, 'utf8');
+    const before = record();
+    const { code, stdout } = await this.try(
+      `PATH=${REAL_SSH}:$PATH fencepost init --dir ${dir} ${flags} --ssh --yes 2>&1`,
+    );
+    const [, error = ''] = stdout.split('This run has changed nothing');
+    assert.ok(code !== 0 && error.includes(reason), `init did not refuse the task because of ${reason}`);
+    assert.equal(record(), before);
+  }
+
+  /** Returns the number of commands, without those that an outage has cut short. */
+  async #throughSsh(init: string): Promise<number> {
+    const outages = [...this.plannedOutages];
+    this.plannedOutages = [];
+    const attempt = (): Promise<Result> => this.try(`PATH=${REAL_SSH}:$PATH ${init} --yes`);
+    let result: Result | undefined;
+    for (const outage of outages) {
+      const { value, hasStruck } = (await this.#outages?.during(outage, attempt)) ?? assert.fail('no outages');
+      result = hasStruck && value.code !== 0 ? undefined : value;
+      if (result !== undefined) break;
+    }
+    const printed = outputOf(init, result ?? (await attempt()));
+    this.#keepCopy();
+    for (const [chore] of (printed.split('Left for you:')[1] ?? '').matchAll(/^Give each client.*/gm))
+      await this.#giveFolders(chore.includes('restart'));
+    const [, next] = /^Once every client has them, run: (.*)/m.exec(printed) ?? [];
+    return next === undefined ? 1 : 1 + (await this.#throughSsh(next));
+  }
+
+  /** Returns the flags that the corrected command needs besides the right address. */
+  async #mistype(flags: readonly string[], { address, isPasted, isDropped }: Typo): Promise<string[]> {
+    await using shell = this.#shell();
+    const printed = await this.#init(shell, ['fencepost init --dir', SHOP, ...flags].join(' '));
+    for (const { title, command } of isPasted ? actionsIn(printed) : []) {
+      const { code } = await type(shell, command || ':');
+      if (code !== 0 && !mayFail(title, code)) break;
+    }
+    // Without the flag, the corrected command would ask for it in these cases.
+    const deploysOneNode = /deploy \w+\.\n/.test(printed);
+    return isDropped || deploysOneNode || flags.includes('--move') ? [`--drop-old ${address}`] : [];
+  }
+
+  /** Runs `init` in a new shell, and follows its steps. Returns their number. */
+  async #byPrintedSteps(init: string): Promise<number> {
     await using shell = this.#shell();
     let printed = await this.#init(shell, init);
     const { interruption } = this;
@@ -54,8 +138,7 @@ export class Operator {
         assert.equal(printed.split('\n')[0], heading);
       }
     }
-    const commands = await this.#follow(shell, actionsIn(printed));
-    note(`TASK ${commands} printed commands: init ${flags.join(' ')}`);
+    return await this.#follow(shell, actionsIn(printed));
   }
 
   /** Runs a command with the credentials of a client's folder. */
@@ -81,10 +164,14 @@ export class Operator {
 
   async #init(shell: Child, init: string): Promise<string> {
     const printed = outputOf(init, await type(shell, init));
+    this.#keepCopy();
+    return printed;
+  }
+
+  #keepCopy(): void {
     const copy = `copies/${this.#copies.length}`;
     cpSync(SHOP, copy, { recursive: true });
     this.#copies.push(copy);
-    return printed;
   }
 
   /** Stops before a later run of `init`, which is another task. */
@@ -108,12 +195,15 @@ export class Operator {
         count += await this.#follow(shell, actionsIn(await this.#init(shell, command)));
       else {
         const result = await type(shell, command);
-        const mayFail = title.startsWith('Stop') || (title.startsWith('Check') && result.code === HOST_IS_DOWN);
-        if (!mayFail) outputOf(command, result);
+        if (!mayFail(title, result.code)) outputOf(command, result);
       }
     }
     return count;
   }
+}
+
+function mayFail(title: string, code: Result['code']): boolean {
+  return title.startsWith('Stop') || (title.startsWith('Check') && code === HOST_IS_DOWN);
 }
 
 /** One command of a step. It is empty for a step that gives the clients their folders. */

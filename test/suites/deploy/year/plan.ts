@@ -1,7 +1,8 @@
 /** Draws the events of a year. They depend only on the seed, so a replay has the same ones, with other timing. */
-import type { Random } from '../../../../src/base/random.js';
+import { nextInt, type Random } from '../../../../src/base/random.js';
 import { pickSome } from '../../chaos/fault.js';
-import { chance, pick, stream, weighted } from '../../sim/random.js';
+import { chance, pick, skewedInt, stream, weighted } from '../../sim/random.js';
+import type { Outage } from './outages.js';
 
 const EVENTS = 12;
 
@@ -16,6 +17,14 @@ export interface Interruption {
   /** The share of the printed commands that have run by then. At 1, a finished task is repeated. */
   readonly share: number;
   readonly resume: 'same command' | 'same steps';
+}
+
+/** What goes wrong in the first task of an event. */
+export interface Accidents {
+  /** Applies to a task with a new address. `Typo` describes the last two fields. */
+  readonly typo: { readonly hitsMember: boolean; readonly isPasted: boolean; readonly isDropped: boolean } | undefined;
+  /** Each strikes one attempt with `--ssh`. */
+  readonly outages: readonly Outage[];
 }
 
 type Mishap =
@@ -96,6 +105,21 @@ export function drawYear(seed: number): Event[] {
     if (!state.lastRelease && chance(luck, (1000 * mishaps.length) / left)) events.push(...mishaps.splice(0, 1));
   }
   return events;
+}
+
+/** `at` is the event's place in the year. */
+export function drawAccidents(seed: number, at: number): Accidents {
+  const random = stream(seed, `accidents ${at}`);
+  const typo = { hitsMember: chance(random, 500), isPasted: chance(random, 500), isDropped: chance(random, 300) };
+  const drawOutage = (): Outage => ({
+    type: pick(random, ['dropped', 'dropped', 'dropped', 'host dies', 'host dies', 'init killed', 'silent']),
+    connection: nextInt(random, 1, 14),
+    delayMs: skewedInt(random, 30, 2_000),
+  });
+  return {
+    typo: chance(random, 600) ? typo : undefined,
+    outages: Array.from({ length: pick(random, [0, 1, 1, 2]) }, drawOutage),
+  };
 }
 
 function drawMishaps(random: Random): Mishap[] {

@@ -30,7 +30,7 @@ export async function writePrograms(folder: string): Promise<Programs> {
     const launch = `${SETTINGS} NODE_COMPILE_CACHE='${cache}' exec -a "$(readlink -f "$0")" '${current}/runtime/bin/node' ${NODE_FLAGS} '${commandOf(root)}' "$@"`;
     writeFileSync(join(bin, 'fencepost'), `#!/bin/bash\n${launch}\n`, { mode: 0o755 });
     await execute('tar', ['-czf', archive, '-C', folder, name]);
-    return { root, bin, archive };
+    return { root, bin, archive, isCurrent: root === current };
   };
   return {
     current: await pack(basename(real, '.tar.gz'), current),

@@ -1,8 +1,8 @@
 /** A year of an operator's tasks and accidents for each seed. README.md describes the method. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, test, vi } from 'vitest';
 import { requireRelease } from '../../compat/history.js';
 import { LAST_RELEASE } from '../../compat/releases.js';
@@ -15,8 +15,19 @@ import { installStandIns } from '../host.js';
 import { writePrograms } from './programs.js';
 import type { Programs } from './year.js';
 
-/** The default seeds have most events between them. */
-const SEEDS = seedsFrom('FENCEPOST_YEAR_SEEDS', '137,339');
+/** The default seeds have most events between them. Seeds for one way turn off the default of the other. */
+const isChosen = ['FENCEPOST_YEAR_SEEDS', 'FENCEPOST_YEAR_SSH_SEEDS'].some((name) => name in process.env);
+const yearsOf = (variable: string, otherwise: string, way: string) =>
+  (isChosen && !(variable in process.env) ? [] : seedsFrom(variable, otherwise)).map((seed) => ({
+    seed,
+    way,
+    variable,
+  }));
+const YEARS = [
+  ...yearsOf('FENCEPOST_YEAR_SEEDS', '137,339', 'printed'),
+  ...yearsOf('FENCEPOST_YEAR_SSH_SEEDS', '137,339', 'ssh'),
+];
+const OPENSSH_BIN = process.env['FENCEPOST_OPENSSH_BIN'];
 /** No packet leaves these namespaces, and every process in them ends with the first. */
 const ISOLATION = ['--net', '--pid', '--mount-proc', '--kill-child'];
 const TRANSCRIPTS = join(ROOT, '.cache/year');
@@ -31,14 +42,15 @@ afterAll(async () => {
   if (built !== undefined) rmSync((await built)[0], { recursive: true });
 });
 
-test.concurrent.for(SEEDS)(
-  'a cluster from init survives the year of seed %i',
+test.concurrent.for(YEARS)(
+  'a cluster from init survives the year of seed $seed with $way steps',
   { timeout: 1_800_000 },
-  async (seed, context) => {
-    const cwd = join(folder, `seed-${seed}`);
+  async ({ seed, way, variable }, context) => {
+    const cwd = join(folder, `${way}-${seed}`);
     const env = { PATH: `${standIns}:/usr/sbin:/usr/bin:/sbin:/bin`, HOSTS: cwd };
     const tools = spawnSync('unshare', [...ISOLATION, 'ip', 'link', 'add', 'type', 'veth'], { env });
     context.skip(tools.status !== 0, 'needs root, unshare and iproute2');
+    context.skip(way === 'ssh' && OPENSSH_BIN === undefined, 'needs OpenSSH 10 in FENCEPOST_OPENSSH_BIN, and sudo');
     await requireRelease(LAST_RELEASE, context);
     const [bundled, programs] = await (built ??= Promise.all([
       bundle('year', 'suites/deploy/year/child.ts'),
@@ -46,7 +58,11 @@ test.concurrent.for(SEEDS)(
     ]));
     for (const each of [cwd, TRANSCRIPTS]) mkdirSync(each, { recursive: true });
 
-    const transcript = join(TRANSCRIPTS, `${seed}.log`);
+    // A host has its own /opt, which hides the installed programs.
+    const openssh = way === 'ssh' ? join(cwd, 'openssh') : null;
+    if (openssh !== null) cpSync(dirname(OPENSSH_BIN ?? ''), openssh, { recursive: true, verbatimSymlinks: true });
+
+    const transcript = join(TRANSCRIPTS, `${way}-${seed}.log`);
     // The shell is process 1, which must reap the orphans.
     const script = '"$@" >"$0"; code=$?; { tail -n +1 host*/log; times; } >"${0%.log}.hosts.log"; exit $code';
     const year = [
@@ -55,6 +71,7 @@ test.concurrent.for(SEEDS)(
       join(bundled, 'child.mjs'),
       String(seed),
       JSON.stringify(programs),
+      JSON.stringify(openssh),
     ];
     const child = new Child('unshare', [...ISOLATION, 'sh', '-c', script, transcript, ...year], { cwd, env });
     context.onTestFinished(async () => {
@@ -64,6 +81,6 @@ test.concurrent.for(SEEDS)(
     const { code, stderr } = await child.result();
     if (code === 0) return;
     const end = readFileSync(transcript, 'utf8').split('\n').slice(-40).join('\n');
-    throw new Error(`FENCEPOST_YEAR_SEEDS=${seed}: ${stderr}\nThe end of ${transcript}:\n${end}`);
+    throw new Error(`${variable}=${seed}: ${stderr}\nThe end of ${transcript}:\n${end}`);
   },
 );

@@ -2,16 +2,20 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
+import { shellWord } from '../../../../src/base/shell-word.js';
 import { until } from '../../../support/until.js';
 import { Application, GRANT_FREEZE } from './application.js';
 import { Checker, type Site } from './checker.js';
 import { ageCertificates, replaceWrongNode, useOlderCopy } from './mishaps.js';
 import { type Machine, Network } from './network.js';
 import { note, Operator, type Program, SHOP } from './operator.js';
-import type { Event, Losses } from './plan.js';
+import { Outages } from './outages.js';
+import type { Accidents, Event, Losses } from './plan.js';
 import { certificateExpiry, credentialsIn } from './probe.js';
+import type { Sshd } from './sshd.js';
 
-const BACKUP = 'shop.backup';
+/** No shell, here or on a host, may read anything into this name. */
+const BACKUP = shellWord('it\'s $(exit) \\n "shop" *.backup');
 const BACKUPS = 'var/lib/fencepost-backup';
 const BACKUPS_KEPT = 2;
 const MONTH_US = 30n * 86_400_000_000n;
@@ -31,22 +35,39 @@ interface OldHosts {
 }
 
 export class Year implements Site {
-  readonly network = new Network();
+  readonly network: Network;
   readonly application = new Application();
   readonly members = new Map<string, Machine>();
   readonly operator: Operator;
   readonly #checker = new Checker(this);
   readonly #programs: Programs;
   readonly #oldHosts: OldHosts[] = [];
+  #sizeBeforeEvent = 0;
   #backups: { readonly machine: Machine; readonly files: string[] } | undefined;
 
-  constructor(programs: Programs) {
+  /** With `sshd`, the operator uses `--ssh`. */
+  constructor(programs: Programs, sshd: Sshd | undefined) {
     this.#programs = programs;
-    this.operator = new Operator(programs.current, (restart) => this.application.receiveFolder(restart));
+    this.network = new Network(sshd);
+    const outages = sshd && new Outages(this.network, () => Math.max(this.#sizeBeforeEvent, this.members.size));
+    this.operator = new Operator(programs.current, (restart) => this.application.receiveFolder(restart), outages);
   }
 
-  async live(event: Event): Promise<void> {
-    this.operator.interruption = event.interruption;
+  async live(event: Event, { typo, outages }: Accidents): Promise<void> {
+    const { operator } = this;
+    this.#sizeBeforeEvent = this.members.size;
+    operator.interruption = event.interruption;
+    operator.plannedOutages = outages;
+    const [member] = this.members.values();
+    // A member's address is wrong only while that member keeps it, and only for another node.
+    const hitsMember =
+      typo?.hitsMember === true && member !== undefined && keepsHost(event, [...this.members.keys()][0]);
+    operator.typo = typo && {
+      address: hitsMember ? member.address : this.network.newAddress(),
+      // The steps for two nodes on one host would start them on the operator's machine.
+      isPasted: typo.isPasted && !hitsMember && ['deploy', 'grow', 'replace'].includes(event.type),
+      isDropped: typo.isDropped,
+    };
     if (interruptsClients(event)) await this.#happen(event);
     else await this.application.keepLeaseDuring(() => this.#happen(event));
     await this.#checker.whole();
@@ -289,6 +310,10 @@ export class Year implements Site {
   #hostOf(node: string): Machine {
     return this.members.get(node) ?? assert.fail(`${node} is not a member`);
   }
+}
+
+function keepsHost(event: Event, node = ''): boolean {
+  return event.type === 'grow' || ('losses' in event && !(node in event.losses));
 }
 
 function interruptsClients(event: Event): boolean {

@@ -1,0 +1,197 @@
+/** Carries out one action of a task. */
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { basename, resolve } from 'node:path';
+import { shellWord } from '../../../base/shell-word.js';
+import type { Changes } from '../../cert/changes.js';
+import { EXIT, type Io } from '../../io.js';
+import { printable } from '../../output/printable.js';
+import * as onHost from '../steps/on-host.js';
+import { commandLine } from '../steps/shell.js';
+import type { Action, Command, CopyData, Install, LaterRun, Stop } from '../steps/step.js';
+import { findArchive } from './archive.js';
+import { askHost, describeHost, type Facts, hasNode } from './facts.js';
+import { NO_CONNECTION, type Outcome, type Remote } from './remote.js';
+import type { Survey } from './survey.js';
+import { fetch, pipePrograms, send } from './transfer.js';
+
+/** The folders in root's home directory that receive the files of an installation. */
+const INCOMING = '.fencepost-incoming-';
+/** Outlasts the unit's time limit for a start. */
+const LOCK_WAIT_S = 600;
+const BACKUP_TIMER = '/etc/systemd/system/fencepost-backup.timer';
+
+/** Ends the task. The message is a sentence without its full stop. */
+export class StepFailure extends Error {
+  override readonly name = 'StepFailure';
+}
+
+/** What the actions of one run share. */
+export interface Stage {
+  readonly io: Io;
+  readonly remote: Remote;
+  readonly changes: Changes;
+  readonly cluster: string;
+  readonly survey: Survey;
+  /** The variables with which a command calls the cluster as an operator. */
+  readonly asOperator: Io['environment'];
+}
+
+/** Returns a line for the plan and for the progress. */
+export function describeAction(action: Exclude<Action, LaterRun>): string {
+  if (action.type === 'fencepost') return commandLine(action.command);
+  const { name, host } = action.target;
+  switch (action.type) {
+    case 'install':
+      return `${action.effect === 'check' ? 'check' : 'install'} the folder ${name}${action.program === true ? ' and the program' : ''} on ${host}`;
+    case 'stop':
+      return `${action.after === undefined ? '' : `${commandLine(action.after)}, and then `}stop ${name} on ${host}`;
+    case 'copy data':
+      return `copy the data of ${name} from ${host} to ${action.to}`;
+    case 'stop backups':
+      return `stop the backups on ${host}`;
+    case 'fetch':
+      return `fetch ${action.file} from ${host}`;
+  }
+}
+
+/** Throws {@link StepFailure}. Every action can be repeated after a failure. */
+export async function perform(action: Exclude<Action, LaterRun>, stage: Stage): Promise<void> {
+  if (action.type === 'fencepost') {
+    if (action.otherwise === undefined) await requireSuccess(action.command, stage);
+    else if ((await callCluster(action.command, stage)) !== EXIT.ok) await requireSuccess(action.otherwise, stage);
+    return;
+  }
+  const { host } = action.target;
+  switch (action.type) {
+    case 'install':
+      await install(action, stage);
+      return;
+    case 'stop':
+      await stop(action, stage);
+      return;
+    case 'copy data':
+      await copyData(action, stage);
+      return;
+    case 'stop backups':
+      if ((await factsUnlessDown(host, stage)) !== undefined)
+        await runLocked(host, `[ ! -e ${BACKUP_TIMER} ] || ${onHost.STOP_BACKUPS}`, stage);
+      return;
+    case 'fetch':
+      check(host, await fetch(stage.remote, host, action.file, resolve(stage.io.folder, action.file)));
+  }
+}
+
+async function install(action: Install, stage: Stage): Promise<void> {
+  const { target, effect, file, guard, words = [] } = action;
+  const { io, changes, survey } = stage;
+  // The survey has made the same check, and a mistyped address must not get the node's keys.
+  if (effect === 'check') return;
+  const surveyed = survey.get(target.host);
+  assert(surveyed?.type === 'known', 'the survey rejects a task whose host is down');
+
+  const incoming = `${INCOMING}${randomUUID()}`;
+  const paths = new Map([['folder', changes.path(target.name)]]);
+  const archive = action.program === true ? findArchive(io.folder, surveyed.architecture) : undefined;
+  if (archive !== undefined) paths.set('archive.tar.gz', archive);
+  else if (action.program === true) throw new StepFailure('the server archive has disappeared');
+  if (file !== undefined) paths.set('file', resolve(io.folder, file));
+  check(target.host, await send(stage, target.host, incoming, paths));
+
+  // The guard comes after the transfer, which may take minutes.
+  if (guard !== undefined) {
+    const { isRunning, hasJoined } = await factsOf(target.host, stage);
+    const isAtStake = hasJoined && (isRunning || effect === 'new data');
+    if (isAtStake) await requireSuccess(guard, stage, `${target.name} was left as it is`);
+  }
+  const installer = [
+    'sh',
+    `${incoming}/folder/install.sh`,
+    ...(archive === undefined ? [] : [`${incoming}/archive.tar.gz`]),
+  ];
+  const script = [
+    // An earlier attempt that has lost its connection must not go on after this one.
+    `for old in ${INCOMING}*; do [ "$old" = ${incoming} ] || rm -rf "$old"; done`,
+    ...(file === undefined ? [] : [`mv ${incoming}/file ${shellWord(`./${basename(file)}`)}`]),
+    [...installer, ...words].map(shellWord).join(' '),
+  ].join(' && ');
+  await runLocked(target.host, `${script}; status=$?; rm -rf ${incoming}; exit $status`, stage);
+}
+
+async function stop({ target: { name, host }, after, guard }: Stop, stage: Stage): Promise<void> {
+  if (after !== undefined) await requireSuccess(after, stage, `${name} keeps running`);
+  const facts = await factsUnlessDown(host, stage);
+  if (facts === undefined) return;
+  if (!hasNode(facts, stage.cluster, name) || !facts.hasUnit) {
+    report(stage, `Nothing to stop: ${host} ${describeHost(facts)}.`);
+    return;
+  }
+  if (guard !== undefined && facts.isRunning && facts.hasJoined)
+    await requireSuccess(guard, stage, `${name} keeps running`);
+  await runLocked(host, onHost.stopNode(stage.cluster, name), stage);
+  report(stage, 'The node has stopped.');
+}
+
+async function copyData(action: CopyData, stage: Stage): Promise<void> {
+  const { remote, cluster } = stage;
+  const { name, host } = action.target;
+  const copied = await remote.run(host, onHost.isCopied(action));
+  if (copied.code === 0) return;
+  if (copied.code === NO_CONNECTION) check(host, copied);
+  const sender = remote.start(host, `${onHost.hasNode(cluster, name)} && ${onHost.PACK_DATA}`);
+  const receiver = remote.start(action.to, onHost.unpackData(action));
+  check(`${host} or ${action.to}`, await pipePrograms(sender, receiver, false));
+  await runLocked(host, onHost.retireData(action), stage);
+}
+
+async function factsOf(host: string, { remote }: Stage): Promise<Facts> {
+  const facts = await askHost(remote, host);
+  if (facts.type === 'unknown') throw new StepFailure(`${host} ${describeHost(facts)}`);
+  return facts;
+}
+
+/** The operator has agreed to leave out only the hosts that were already down when the task began. */
+async function factsUnlessDown(host: string, stage: Stage): Promise<Facts | undefined> {
+  if (stage.survey.get(host)?.type === 'known') return await factsOf(host, stage);
+  const facts = await askHost(stage.remote, host);
+  if (facts.type === 'known') return facts;
+  report(stage, `Skipped, because ${host} is still down.`);
+  return undefined;
+}
+
+/** Runs a script that changes the host. It waits for that of an earlier attempt, which outlives a dropped connection. */
+async function runLocked(host: string, script: string, stage: Stage): Promise<void> {
+  const show = (line: string): void => {
+    report(stage, line);
+  };
+  const { code } = await stage.remote.run(host, `flock -o -w ${LOCK_WAIT_S} . sh -c ${shellWord(script)}`, show, show);
+  if (code === NO_CONNECTION) throw new StepFailure(`the connection to ${host} was lost`);
+  if (code !== 0)
+    throw new StepFailure(`${host} reports the problem above. For its node's log, run there: journalctl -u fencepost`);
+}
+
+function check(where: string, { code, errors }: Outcome): void {
+  if (code !== 0) throw new StepFailure(`the transfer to or from ${where} failed: ${errors}`);
+}
+
+async function requireSuccess(command: Command, stage: Stage, consequence?: string): Promise<void> {
+  const code = await callCluster(command, stage);
+  if (code === EXIT.ok) return;
+  const failure = `"${commandLine(command)}" failed${consequence === undefined ? '' : `, so ${consequence}`}`;
+  const ports = '. This machine must reach port 7101 of the nodes, and they must reach port 7201 of each other';
+  throw new StepFailure(code === EXIT.failed ? failure + ports : failure);
+}
+
+/** Runs a `fencepost` command as an operator, and returns its exit code. */
+export async function callCluster(command: Command, stage: Pick<Stage, 'io' | 'asOperator'>): Promise<number> {
+  const { io, asOperator } = stage;
+  assert(io.runCommand !== undefined, 'the program gives every command this function');
+  const show = (text: string): void => {
+    for (const line of text.split('\n')) report(stage, line);
+  };
+  return await io.runCommand(command, { ...io, environment: asOperator, colour: false, out: show, err: show });
+}
+
+function report({ io }: Pick<Stage, 'io'>, line: string): void {
+  io.out(`       ${printable(line)}`.trimEnd());
+}

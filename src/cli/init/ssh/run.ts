@@ -1,0 +1,164 @@
+/** Carries out one run of `init`: asks the hosts, gets the operator's consent, records the run, and follows its steps. */
+import { FOLDER_VARIABLE } from '../../../client/client-folder.js';
+import type { Changes } from '../../cert/changes.js';
+import { EXIT, type Io } from '../../io.js';
+import { printable } from '../../output/printable.js';
+import type { Progress } from '../deployment.js';
+import type { Run } from '../run.js';
+import { dashboard, keeping, logSteps, OVERRIDES, warningsOf } from '../steps/report.js';
+import { withLines } from '../steps/shell.js';
+import type { Action, LaterRun, Step } from '../steps/step.js';
+import { listSteps, operatorOf } from '../steps/steps.js';
+import type { Path } from '../steps/text.js';
+import { confirms, planOf } from './consent.js';
+import { describeHost } from './facts.js';
+import { callCluster, describeAction, perform, type Stage, StepFailure } from './perform.js';
+import { fingerprintOf, saveProgress } from './progress.js';
+import { Remote } from './remote.js';
+import type { SshSettings } from './settings.js';
+import { consequences, type Findings, hostProblems, onHosts, planProblems, surveyHosts } from './survey.js';
+
+export interface Context {
+  readonly io: Io;
+  readonly changes: Changes;
+  readonly path: Path;
+  readonly ssh: SshSettings;
+}
+
+/** A run, and how far its task has come. */
+export interface Attempt {
+  readonly run: Run;
+  /** Whether an earlier attempt has recorded the run. Otherwise its files are pending in `changes`. */
+  readonly isRecorded: boolean;
+  readonly progress: Progress;
+}
+
+export type Ending =
+  | { readonly type: 'ended'; readonly code: number }
+  /** `chores` are paragraphs, and include those of the task's earlier runs. */
+  | { readonly type: 'done'; readonly chores: readonly string[]; readonly next: LaterRun | undefined };
+
+export async function carryOutRun(attempt: Attempt, context: Context): Promise<Ending> {
+  const { run, isRecorded } = attempt;
+  const { io, changes, path, ssh } = context;
+  const { plan } = run;
+  const impossible = planProblems(plan);
+  if (impossible.length > 0) return refuse(io, impossible, EXIT.usage);
+
+  const steps = listSteps(changes, path, run);
+  const actions = steps.flatMap((step) => (step.type === 'actions' ? step.actions : []));
+  const fingerprint = fingerprintOf(changes, plan.after, actions);
+  const done = actions.slice(0, fingerprint === attempt.progress.fingerprint ? attempt.progress.done : 0);
+  const remaining = onHosts(actions.slice(done.length));
+
+  const remote = new Remote(io, ssh.user);
+  if (remaining.length > 0) io.out('\nThe hosts:');
+  const survey = await surveyHosts(remote, remaining, (host, facts) => {
+    io.out(printable(`  ${host} ${describeHost(facts)}`));
+  });
+  const findings: Findings = { plan, actions: remaining, survey, changes, cwd: io.folder };
+  const operator = operatorOf(changes, plan.after);
+  const asOperator = environmentOf(context, operator);
+  const stage: Stage = { io, remote, changes, cluster: plan.after.cluster, survey, asOperator };
+  const problems = [...hostProblems(findings), ...operatorProblems(context, operator)];
+  if (problems.length === 0 && changes.existed(`${operator}/token`))
+    problems.push(...(await majorityProblems(findings, stage)));
+  if (problems.length > 0) return refuse(io, problems, EXIT.failed);
+
+  io.out(`\n${planOf(steps, done, path)}`);
+  for (const warning of warningsOf(changes, plan)) io.err(`warning: ${warning}`);
+  changes.warnings.length = 0;
+  if (!(await agrees(context, consequences(findings)))) return { type: 'ended', code: EXIT.no };
+
+  const record = (count: number): void => {
+    saveProgress(changes, { ...attempt.progress, fingerprint, done: count });
+    for (const warning of changes.warnings.splice(0)) io.err(`warning: ${warning}`);
+  };
+  if (!isRecorded) logSteps(changes, path, run);
+  record(done.length);
+  const succeeded = await follow(steps, done, stage, (action) => {
+    // A later action may start the node again without being recorded, and a repetition must then stop it again.
+    if (action.type !== 'stop') record(actions.indexOf(action) + 1);
+  });
+  if (!succeeded) return { type: 'ended', code: EXIT.failed };
+
+  const chores = steps.flatMap((step) => (step.type === 'chore' ? withLines(step.title, step.lines) : []));
+  const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path, [['ssh']])]);
+  const next = actions.find((action) => action.type === 'init');
+  return { type: 'done', chores: [...new Set([...attempt.progress.chores, ...chores, ...welcome])], next };
+}
+
+function refuse(io: Io, problems: readonly string[], code: number): Ending {
+  const list = problems
+    .flatMap((problem) => `- ${problem}`.split('\n'))
+    .map((line) => `  ${printable(line)}`.trimEnd());
+  io.err(['\nThis run has changed nothing, because it cannot be carried out:', ...list].join('\n'));
+  return { type: 'ended', code };
+}
+
+/** The operator's folder may have gone to its owner, who then names it in the environment. */
+function environmentOf({ io, changes }: Context, operator: string): Io['environment'] {
+  if (changes.read(`${operator}/token`) === undefined) return io.environment;
+  const others = Object.entries(io.environment).filter(([name]) => !OVERRIDES.includes(name));
+  return { ...Object.fromEntries(others), [FOLDER_VARIABLE]: changes.path(operator) };
+}
+
+function operatorProblems({ io, changes, path }: Context, operator: string): string[] {
+  if (changes.read(`${operator}/token`) !== undefined || io.environment[FOLDER_VARIABLE] !== undefined) return [];
+  return [`${path(`${operator}/token`)} is missing: put it back, or set ${FOLDER_VARIABLE} to an operator's folder`];
+}
+
+/** Each stop is guarded again when its turn comes. This check only keeps a hopeless task out of the record. */
+async function majorityProblems({ actions, survey, plan }: Findings, stage: Stage): Promise<string[]> {
+  for (const action of actions) {
+    if (action.type !== 'stop' || action.guard === undefined) continue;
+    const { name, host } = action.target;
+    const facts = survey.get(host);
+    const isVoting = facts?.type === 'known' && facts.node?.name === name && facts.isRunning && facts.hasJoined;
+    if (!isVoting || plan.nodes.unconfirmed.some((node) => node.name === name)) continue;
+    // Other failures may be cured by the earlier steps, which install the operator's bearer token.
+    if ((await callCluster(action.guard, stage)) === EXIT.no)
+      return [`the cluster cannot spare ${name} now: check the name, and run fencepost health`];
+  }
+  return [];
+}
+
+async function agrees({ io, ssh }: Context, sentences: readonly string[]): Promise<boolean> {
+  if (sentences.length === 0) return true;
+  io.out(`\n${sentences.join('\n')}`);
+  if (ssh.agreed || (await confirms(io, 'Go on?'))) return true;
+  const advice = io.ask === undefined ? ' There is no terminal to ask, so add --yes if you agree.' : '';
+  io.err(`This run has changed nothing.${advice}`);
+  return false;
+}
+
+/** Performs the actions up to a later run of `init`. Returns false after a failure, which it has reported. */
+async function follow(
+  steps: readonly Step[],
+  done: readonly Action[],
+  stage: Stage,
+  onDone: (action: Action) => void,
+): Promise<boolean> {
+  const { io } = stage;
+  for (const [at, step] of steps.entries()) {
+    const number = `Step ${at + 1} of ${steps.length}`;
+    if (step.type === 'notice') io.out(`\n${number}: ${step.title}`);
+    if (step.type !== 'actions') continue;
+    const actions = step.actions.filter((action) => action.type !== 'init').filter((action) => !done.includes(action));
+    if (actions.length > 0) io.out(`\n${number}: ${step.title}.`);
+    for (const action of actions) {
+      io.out(`     ${printable(describeAction(action))}`);
+      try {
+        await perform(action, stage);
+      } catch (error) {
+        if (!(error instanceof StepFailure)) throw error;
+        io.err(
+          `\n${number} failed: ${printable(error.message)}.\nThe task is unfinished. To continue it, repeat this command.`,
+        );
+        return false;
+      }
+      onDone(action);
+    }
+  }
+  return true;
+}

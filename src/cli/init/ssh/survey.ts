@@ -1,0 +1,191 @@
+/** Compares what the hosts run with what the actions of a task expect, before the task records or changes anything. */
+import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
+import type { Changes } from '../../cert/changes.js';
+import { isLocal } from '../deployment.js';
+import type { Plan } from '../plan.js';
+import { quorumAdvice } from '../steps/nodes.js';
+import { archiveName, CONFIG, DATA } from '../steps/on-host.js';
+import type { Action, HostAction, Install, Stop } from '../steps/step.js';
+import { findArchive } from './archive.js';
+import { askHost, describeHost, type Facts, hasNode, rootsIn, type Unknown } from './facts.js';
+import type { Remote } from './remote.js';
+
+/** What each host of the task runs, by its address. */
+export type Survey = ReadonlyMap<string, Facts | Unknown>;
+
+/** A task, and what its hosts run. */
+export interface Findings {
+  readonly plan: Plan;
+  /** The actions that remain to be done. */
+  readonly actions: readonly HostAction[];
+  readonly survey: Survey;
+  /** The directory, with the run's pending changes. */
+  readonly changes: Changes;
+  readonly cwd: string;
+}
+
+const LOGIN_ADVICE =
+  'Check that ssh logs in there as root, or as a user who may use sudo without a password; --ssh-user names the user';
+
+export function onHosts(actions: readonly Action[]): HostAction[] {
+  return actions.filter((action) => 'target' in action);
+}
+
+/** Asks one host at a time, because ssh may have a question of its own, such as whether to trust a host key. */
+export async function surveyHosts(
+  remote: Remote,
+  actions: readonly HostAction[],
+  onHost: (host: string, facts: Facts | Unknown) => void,
+): Promise<Survey> {
+  const survey = new Map<string, Facts | Unknown>();
+  for (const host of new Set(actions.map(({ target }) => target.host))) {
+    const facts = await askHost(remote, host);
+    survey.set(host, facts);
+    onHost(host, facts);
+  }
+  return survey;
+}
+
+/** Returns the reasons why no hosts could make the task possible. */
+export function planProblems(plan: Plan): string[] {
+  const { nodes } = plan.after;
+  const advice = quorumAdvice(plan);
+  if (advice !== undefined) return [advice];
+  if (nodes.some(isLocal)) return ['nodes on this machine need no ssh: leave out --ssh, and run the printed commands'];
+  return nodes
+    .filter(({ portOffset }) => portOffset > 0)
+    .map(({ name, hosts: [host] }) => {
+      const neighbour = nodes.find((node) => node.name !== name && node.hosts[0].toLowerCase() === host.toLowerCase());
+      return `${name} would share ${host} with ${neighbour?.name ?? 'another node'}, but --ssh installs one node on each host: check the address`;
+    });
+}
+
+/** Whether an action may be left out if its host is down. A task must work without the hosts that it replaces. */
+function isOptional(action: HostAction): boolean {
+  return (
+    action.type === 'stop' || action.type === 'stop backups' || (action.type === 'install' && action.effect === 'check')
+  );
+}
+
+/** Returns the reasons why the task must not begin. */
+export function hostProblems(findings: Findings): string[] {
+  const problems = findings.actions.flatMap((action) => {
+    const facts = findings.survey.get(action.target.host);
+    if (facts === undefined) return [];
+    return (
+      (facts.type === 'unknown' ? unknownProblem(action, facts, findings) : problemOf(action, facts, findings)) ?? []
+    );
+  });
+  return [...new Set(problems)];
+}
+
+function unknownProblem(action: HostAction, { hasResponded }: Unknown, { plan }: Findings): string | undefined {
+  const { name, host } = action.target;
+  const cannotAsk = `${host}, the host of ${name}, cannot be asked what it runs`;
+  // No membership change retires the old nodes of a rebuilt cluster, so a host that is up must really stop its node.
+  const mustStop = action.type === 'stop' && plan.task !== undefined;
+  if (hasResponded) return isOptional(action) && !mustStop ? undefined : `${cannotAsk}. ${LOGIN_ADVICE}`;
+  if (isOptional(action)) return undefined;
+  const isOldHost = plan.before?.nodes.some((node) => node.name === name && node.hosts[0] === host) === true;
+  const next = isOldHost
+    ? `If it is lost, replace it with --node ${name}=HOST. To change only the other hosts, leave out --ssh and follow the printed steps`
+    : 'Check the address, and that ssh can log in there';
+  return `${cannotAsk}. ${next}`;
+}
+
+function problemOf(action: HostAction, facts: Facts, findings: Findings): string | undefined {
+  const { name, host } = action.target;
+  const isThere = hasNode(facts, findings.plan.after.cluster, name);
+  switch (action.type) {
+    case 'install':
+      return installProblem(action, facts, findings);
+    case 'stop':
+      return isThere ? directoryProblem(host, facts, findings) : undefined;
+    case 'copy data':
+      // A repeated move may have put another node on this host, after it had copied the data.
+      if (isThere || findings.actions.some((other) => isNewHostOf(other, host, facts))) return undefined;
+      return `${host} ${describeHost(facts)}, so the data of ${name} cannot be copied from there. If that address was mistyped, add --drop-old ${host}`;
+    case 'stop backups':
+    case 'fetch':
+      return undefined;
+  }
+}
+
+function isNewHostOf(action: HostAction, host: string, { node }: Facts): boolean {
+  const { target } = action;
+  return (
+    action.type === 'install' && action.effect === 'new data' && target.host === host && target.name === node?.name
+  );
+}
+
+function installProblem(action: Install, facts: Facts, findings: Findings): string | undefined {
+  const { name, host } = action.target;
+  const { cluster, nodes } = findings.plan.after;
+  const isOurs = facts.node?.cluster === cluster;
+  if (action.effect === 'check') return isOurs ? directoryProblem(host, facts, findings) : undefined;
+  if (!facts.hasSystemd)
+    return `${host} has no systemd, which the installer needs: see docs/operations/without-init.md`;
+  if (action.program === true && findArchive(findings.cwd, facts.architecture) === undefined)
+    return `the server archive ${archiveName(facts.architecture)} is missing: put it into ${findings.cwd}`;
+  const isBackupFolder = !nodes.some((node) => node.name === name);
+  if (isBackupFolder) return undefined;
+
+  const found = `${host} is given for ${name}, but it ${describeHost(facts)}`;
+  if (facts.node === undefined) {
+    if (facts.isRunning) return `${found}: check the address`;
+    return action.program === true ? undefined : `${found}. If the host was reinstalled, give --replace ${name}`;
+  }
+  if (isOurs && (facts.node.name === name || isVacated(action, facts, findings)))
+    return directoryProblem(host, facts, findings);
+  const reuse = facts.isRunning ? '' : `. If that node is gone for good, delete ${CONFIG} and ${DATA} there`;
+  return `${found}: check the address${reuse}`;
+}
+
+/** Whether the task stops the node that the host has now, and replaces its data. */
+function isVacated({ effect, target }: Install, facts: Facts, { actions, plan }: Findings): boolean {
+  const stopsIt = (action: HostAction): action is Stop =>
+    action.type === 'stop' && action.target.host === target.host && action.target.name === facts.node?.name;
+  return effect === 'new data' && plan.task !== undefined && (!facts.isRunning || actions.some(stopsIt));
+}
+
+/** Applies the installer's own rules on the origin of a folder, which would otherwise fail in the middle of the task. */
+function directoryProblem(host: string, { runs, roots }: Facts, { changes, plan }: Findings): string | undefined {
+  const ownRuns = runsIn(changes.read(RUNS_FILE) ?? '');
+  const ownRoots = plan.after.nodes.flatMap(({ name }) => rootsIn(changes.read(`${name}/peer-ca.pem`)));
+  const isRelated = runs.some((run) => ownRuns.includes(run)) || roots.some((root) => ownRoots.includes(root));
+  if (!isRelated && roots.length > 0)
+    return `the node on ${host} was deployed from another directory, with other CAs: check the address and --dir. If the host has missed a change of the CAs, delete ${CONFIG}/peer-ca.pem there`;
+  const missed = runs.at(-1);
+  if (isRelated && missed !== undefined && !ownRuns.includes(missed))
+    return `this directory is out of date, because it lacks the run ${missed} of fencepost init that the nodes have: see docs/operations/deploy.md#an-older-copy-of-the-directory`;
+  return undefined;
+}
+
+/** Returns a sentence for each consequence to which the operator must agree. */
+export function consequences({ actions, survey, plan }: Findings): string[] {
+  const { cluster, nodes } = plan.after;
+  const sentences = actions.flatMap((action): string[] => {
+    const { name, host } = action.target;
+    const facts = survey.get(host);
+    if (facts?.type !== 'known') {
+      if (action.type === 'stop backups')
+        return [`${host} counts as down. Unless it responds in time, its backups will not be stopped.`];
+      if (action.type !== 'stop') return [];
+      const danger =
+        plan.task === undefined ? '' : ' It must never start there again, or two clusters may grant the same lease.';
+      return [`${host} counts as down. Unless it responds in time, ${name} will not be stopped there.${danger}`];
+    }
+    const isRunning = hasNode(facts, cluster, name) && facts.isRunning;
+    if (action.type === 'stop') return isRunning ? [`${name} on ${host} will stop.`] : [];
+    if (action.type !== 'install') return [];
+    if (action.effect === 'new data')
+      return facts.hasJoined
+        ? [`The data directory on ${host} will be set aside, and ${name} will get a new one.`]
+        : [];
+    if (action.effect !== 'restart' || !isRunning) return [];
+    const outage =
+      nodes.length < 3 ? ' Meanwhile the cluster is unavailable, because it has fewer than three nodes.' : '';
+    return [`${name} on ${host} will restart.${outage}`];
+  });
+  return [...new Set(sentences)];
+}

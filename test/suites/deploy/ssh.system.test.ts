@@ -1,0 +1,150 @@
+/**
+ * Tests the decisions of `init --ssh`. Scripts stand in for ssh, systemd and the server, and a list records the calls to the
+ * cluster. `year` runs the real programs.
+ */
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, type TestContext } from 'vitest';
+import { archiveName } from '../../../src/cli/init/steps/on-host.js';
+import { NOTHING, run } from '../../cli/kit.js';
+import { temporaryFolder } from '../../support/cleanup.js';
+import { Child, execute } from '../../support/processes/child.js';
+import { Host, installStandIns } from './host.js';
+
+const SERVER = `#!/bin/sh
+[ "$1" = start ] || exit 0
+echo started
+touch /var/lib/fencepost/MARK
+trap '' HUP
+systemd-notify
+exec sleep 600`;
+const FIRST = '--cluster shop --node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
+const ARCHIVE = archiveName(process.arch);
+
+async function site(context: TestContext) {
+  context.skip(spawnSync('unshare', ['--mount', 'true']).status !== 0, 'needs root and unshare');
+  const folder = temporaryFolder();
+  const environment = { PATH: `${installStandIns(folder)}:/usr/sbin:/usr/bin:/bin`, HOSTS: folder };
+  const hostOf = (name: string): Host => new Host(join(folder, `${name}.test`));
+  const hosts = { a: hostOf('a'), b: hostOf('b'), c: hostOf('c'), d: hostOf('d') };
+  onTestFinished(() => {
+    for (const host of Object.values(hosts)) host.powerOff();
+  });
+  mkdirSync(join(folder, 'release/bin'), { recursive: true });
+  writeFileSync(join(folder, 'release/bin/fencepost'), SERVER, { mode: 0o755 });
+  await execute('tar', ['-czf', ARCHIVE, 'release'], { cwd: folder });
+
+  const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
+  /** `answers` are typed at the terminal, and `exitCode` gives the result of each call to the cluster. */
+  const init = async (flags: string, answers?: string[], exitCode: (command: string) => number = () => 0) => {
+    const [commands, questions]: [string[], string[]] = [[], []];
+    const ask = (question: string): Promise<string> => {
+      questions.push(question);
+      return Promise.resolve(answers?.shift() ?? '');
+    };
+    const runCommand = (args: readonly string[]): Promise<number> => {
+      commands.push(args.join(' '));
+      return Promise.resolve(exitCode(args.join(' ')));
+    };
+    const io = { folder, environment, runCommand, ask: answers && ask };
+    return { ...(await run(`init --dir shop ${flags}`, NOTHING, io)), commands, questions };
+  };
+  const deployment = await init(`${FIRST} --ssh`);
+  expect(deployment.code, deployment.out + deployment.err).toBe(0);
+  const starts = (): number[] => Object.values(hosts).map(({ log }) => log.split('started').length - 1);
+  const running = (): boolean[] => Object.values(hosts).map(({ runsNode }) => runsNode);
+  return { folder, environment, hosts, read, init, deployment, starts, running };
+}
+
+test('one command deploys and records the start, and a task that cannot work changes nothing', async (context) => {
+  const { folder, hosts, read, init, deployment, starts } = await site(context);
+  expect(deployment.out).toMatch(/a.test has no node.*Left for you:\n\nGive each client its own folder.*task is done/s);
+  expect(read('b.test/etc/fencepost/node.yaml')).toMatch(/nodeId: n2.*requireHold: true/s);
+  expect(readdirSync(hosts.b.path('root')), 'no key stays in the home directory').toEqual([]);
+
+  const refuses = async (flags: string, problem: RegExp, exitCode?: () => number): Promise<void> => {
+    const record = read('shop/cluster.json');
+    const { code, err } = await init(`${flags} --ssh --yes`, undefined, exitCode);
+    expect(err, flags).toMatch(problem);
+    expect([code > 1, read('shop/cluster.json'), starts()], flags).toEqual([true, record, [1, 1, 1, 0]]);
+  };
+  await refuses('--node n3=typo.test', /typo.test, the host of n3, cannot be asked.*Check the address/);
+  await refuses('--node n3=b.test', /n3 would share b.test with n2/);
+  await refuses('--node n2=d.test --node n3=e.test', /needs a majority/);
+  await refuses('--replace n3', /cannot spare n3/, () => 1);
+  cpSync(hosts.b.path('etc/fencepost'), hosts.d.path('etc/fencepost'), { recursive: true, verbatimSymlinks: true });
+  await refuses('--node n4=d.test', /d.test is given for n4, but it has the stopped node n2/);
+  hosts.d.reinstall();
+  renameSync(join(folder, ARCHIVE), join(folder, 'elsewhere'));
+  await refuses('--upgrade', /archive fencepost-\S+ is missing/);
+
+  cpSync(join(folder, 'shop'), join(folder, 'older'), { recursive: true });
+  expect(await init('--revoke billing --ssh')).toMatchObject({ code: 0 });
+  expect(read('c.test/etc/fencepost/access.yaml')).not.toContain('billing');
+  hosts.c.powerOff();
+  await refuses('', /c.test, the host of n3, cannot be asked.*replace it with --node n3=HOST/);
+  rmSync(join(folder, 'shop'), { recursive: true });
+  renameSync(join(folder, 'older'), join(folder, 'shop'));
+  await refuses('', /this directory is out of date/);
+});
+
+test('a node stops only with consent and after its guard, and a repeated command goes on from the failure', async (context) => {
+  const { read, init, starts, running } = await site(context);
+  const record = read('shop/cluster.json');
+  const unasked = await init('--upgrade --ssh');
+  const declined = await init('--upgrade --ssh', ['n']);
+  expect([unasked.code, unasked.err]).toEqual([1, expect.stringContaining('add --yes')]);
+  expect([declined.code, declined.out]).toEqual([1, expect.stringContaining('n2 on b.test will restart.')]);
+  expect(read('shop/cluster.json')).toBe(record);
+
+  let checks = 0;
+  const failed = await init('--upgrade --ssh', ['y'], () => (++checks === 2 ? 1 : 0));
+  expect([failed.code, failed.err]).toEqual([3, expect.stringContaining('so n2 was left as it is')]);
+  expect(starts()).toEqual([2, 1, 1, 0]);
+  expect(await init('--upgrade --ssh --yes')).toMatchObject({ code: 0 });
+  expect(starts()).toEqual([2, 2, 2, 0]);
+
+  checks = 0;
+  expect(await init('--node n3=d.test --ssh --yes', undefined, () => (++checks === 2 ? 1 : 0))).toMatchObject({
+    code: 3,
+  });
+  expect(running()).toEqual([true, true, true, false]);
+  const { commands } = await init('--node n3=d.test --ssh --yes');
+  expect(commands).toContain('member replace n3 d.test:7201 --timeout 2m');
+  expect(running()).toEqual([true, true, false, true]);
+});
+
+test('a continued rebuild keeps its token floor, and a finished one gets a higher floor', async (context) => {
+  const { read, init, starts } = await site(context);
+  const rebuild = '--bootstrap --grant-freeze 1s --ssh --yes';
+  const floors = (): string[] => read('a.test/etc/fencepost/installed.command').match(/\d+/g) ?? [];
+  expect(await init(rebuild, undefined, () => 3)).toMatchObject({ code: 3 });
+  const [floor] = floors();
+  const { code, out } = await init(rebuild);
+  expect([code, out, starts()]).toEqual([0, expect.stringContaining(`above ${floor}`), [2, 2, 2, 0]]);
+  await init(rebuild);
+  expect(Number(floors()[1])).toBeGreaterThan(Number(floor));
+});
+
+test('one command changes the CAs, but only the operator can say that the clients are ready', async (context) => {
+  const { read, init } = await site(context);
+  const roots = (): string[] => read('a.test/etc/fencepost/ca.pem').match(/BEGIN[^-]*-+[^-]+/g) ?? [];
+  const [old] = roots();
+  const paused = await init('--rotate-ca --ssh --yes', ['y']);
+  expect([paused.code, paused.questions, roots().length]).toEqual([0, [], 2]);
+  expect(paused.out).toMatch(/run: fencepost init --dir shop --switch-ca --ssh$/);
+  const { code, questions } = await init('--rotate-ca --ssh', ['yes', 'y']);
+  expect([code, questions]).toEqual([0, ['Does every client have them? [y/N] ', 'Go on? [y/N] ']]);
+  expect([roots().length, roots().includes(old ?? '')]).toEqual([1, false]);
+});
+
+test('the printed steps after a corrected address stop the node on its real host, and no other node', async (context) => {
+  const { folder, environment, init, running } = await site(context);
+  await init('--node n3=b.test');
+  const { out } = await init('--node n3=d.test');
+  const stops = out.match(/ssh .*systemctl disable.*/g) ?? [];
+  expect(stops).toHaveLength(2);
+  await new Child('sh', ['-c', stops.join('\n')], { cwd: folder, env: environment }).result();
+  expect(running()).toEqual([true, true, false, false]);
+});
