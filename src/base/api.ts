@@ -191,6 +191,10 @@ export interface GetStatusCall {
   readonly includeInitRun?: boolean;
   /** Also returns the limit checks. */
   readonly includeLimitChecks?: boolean;
+  /** Also returns `stopping`. */
+  readonly includeStopping?: boolean;
+  /** Also returns `grantFreezeLeftMs`. */
+  readonly includeGrantFreeze?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -391,6 +395,13 @@ export interface GetStatusAnswer {
   readonly accessDigest?: string;
   /** The run of `fencepost init` that wrote the node's folder, or `none`. Absent unless `includeInitRun` was set. */
   readonly initRun?: string | undefined;
+  /** True while the node is shutting down, if `includeStopping` was set. Absent if the server is older. */
+  readonly stopping?: boolean;
+  /**
+   * The rest of the grant freeze by this node's count, at least 1, if `includeGrantFreeze` was set. Absent without a
+   * freeze, and if the server is older.
+   */
+  readonly grantFreezeLeftMs?: number;
   /** The sender of the call. Absent within `peers`, without an access file, and if the server is older. */
   readonly caller?: {
     readonly principal: string;

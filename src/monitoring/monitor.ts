@@ -3,6 +3,7 @@ import type { GetStatusAnswer, GetStatusCall } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import { committedMembers } from '../raft/replacement.js';
+import { freezeLeftMs } from '../replica/expiry/tracking.js';
 import type { Meter } from '../replica/metrics.js';
 import type { ClientPort } from '../replica/ports.js';
 import { statusResponse } from '../replica/reads/responses.js';
@@ -197,9 +198,10 @@ export class Monitor {
     comparison.start();
   }
 
-  /** Adds what `call` asks for, and the state of the node's files and of the comparison, to the replica's status. */
+  /** Adds what `call` asks for, and the state of the node, its files and the comparison, to the replica's status. */
   completeStatus(status: GetStatusAnswer, call = WHOLE_STATUS): GetStatusAnswer {
-    const { alarms = [], accessDigest = 'none', initRun } = this.#view();
+    const { alarms = [], accessDigest = 'none', initRun, stopping } = this.#view();
+    const context = this.#attached?.context;
     const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
     return {
       ...status,
@@ -208,6 +210,9 @@ export class Monitor {
       ...(call.includeLimitChecks === true && { limitChecks: this.#attached?.domains.checks() ?? [] }),
       accessDigest,
       ...(initRun !== undefined && { initRun }),
+      ...(stopping && { stopping }),
+      // The count may run out before the entry that ends the freeze is applied.
+      ...(context?.lease.grantsFrozen === true && { grantFreezeLeftMs: Math.max(1, Math.ceil(freezeLeftMs(context))) }),
     };
   }
 

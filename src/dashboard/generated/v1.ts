@@ -67,6 +67,8 @@ export interface GetStatusRequest {
   readonly includeWarnings?: boolean;
   readonly includeInitRun?: boolean;
   readonly includeLimitChecks?: boolean;
+  readonly includeStopping?: boolean;
+  readonly includeGrantFreeze?: boolean;
 }
 
 export interface GetStatusResponse {
@@ -93,6 +95,8 @@ export interface GetStatusResponse {
   readonly warnings?: readonly Warning[];
   readonly initRun?: string;
   readonly limitChecks?: readonly LimitCheck[];
+  readonly stopping?: boolean;
+  readonly grantFreezeLeftMs?: string;
 }
 
 export interface LimitCheck {

@@ -423,6 +423,8 @@ export const OPENAPI: object = {
           includeWarnings: { description: 'Also returns the warnings.', type: 'boolean' },
           includeInitRun: { description: 'Also returns init_run.', type: 'boolean' },
           includeLimitChecks: { description: 'Also returns the limit_checks.', type: 'boolean' },
+          includeStopping: { description: 'Also returns stopping.', type: 'boolean' },
+          includeGrantFreeze: { description: 'Also returns grant_freeze_left_ms.', type: 'boolean' },
         },
         additionalProperties: false,
       },
@@ -525,6 +527,17 @@ export const OPENAPI: object = {
               "One entry for each limit in the node's setting monitoredDomains, if include_limit_checks was set. It has only the\ndomains that the caller may read. A node returns none while it is not ready, or if it is older than this field.",
             type: 'array',
             items: { $ref: '#/components/schemas/LimitCheck' },
+          },
+          stopping: {
+            description:
+              'True if the node is shutting down, although it may still serve calls and vote. False unless include_stopping was\nset, and if the node, or the node that reports it as a peer, is older than this field.',
+            type: 'boolean',
+          },
+          grantFreezeLeftMs: {
+            description:
+              "The remaining time of the grant freeze by this node's count, and at least 1 until the freeze has ended. Only the\nleader's count decides the end. 0 unless include_grant_freeze was set, and if the node is older than this field.",
+            type: 'string',
+            pattern: '^-?[0-9]+$',
           },
         },
       },
@@ -1327,7 +1340,7 @@ export const OPENAPI: object = {
           },
           verdict: {
             description:
-              '"met", "exceeded", "unknown" if a gap in the history hides the last run, or "pending" while the node searches for it.',
+              '"met", "exceeded", "unknown" if a gap in the history or a time in the future hides the last run, or "pending" while\nthe node searches for it.',
             type: 'string',
           },
         },

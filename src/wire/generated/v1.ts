@@ -191,6 +191,8 @@ export interface GetStatusRequest {
   readonly includeWarnings: boolean;
   readonly includeInitRun: boolean;
   readonly includeLimitChecks: boolean;
+  readonly includeStopping: boolean;
+  readonly includeGrantFreeze: boolean;
 }
 
 export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
@@ -200,6 +202,8 @@ export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
     { id: 2, name: 'includeWarnings', protoName: 'include_warnings', kind: 'bool', omitDefault: true },
     { id: 3, name: 'includeInitRun', protoName: 'include_init_run', kind: 'bool', omitDefault: true },
     { id: 4, name: 'includeLimitChecks', protoName: 'include_limit_checks', kind: 'bool', omitDefault: true },
+    { id: 5, name: 'includeStopping', protoName: 'include_stopping', kind: 'bool', omitDefault: true },
+    { id: 6, name: 'includeGrantFreeze', protoName: 'include_grant_freeze', kind: 'bool', omitDefault: true },
   ],
   read: readGetStatusRequest,
   write: writeGetStatusRequest,
@@ -210,6 +214,8 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
   let $includeWarnings: boolean = false;
   let $includeInitRun: boolean = false;
   let $includeLimitChecks: boolean = false;
+  let $includeStopping: boolean = false;
+  let $includeGrantFreeze: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -225,6 +231,12 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
       case 4:
         $includeLimitChecks = from.bool();
         break;
+      case 5:
+        $includeStopping = from.bool();
+        break;
+      case 6:
+        $includeGrantFreeze = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -235,6 +247,8 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
     includeWarnings: $includeWarnings,
     includeInitRun: $includeInitRun,
     includeLimitChecks: $includeLimitChecks,
+    includeStopping: $includeStopping,
+    includeGrantFreeze: $includeGrantFreeze,
   };
 }
 
@@ -244,6 +258,9 @@ function writeGetStatusRequest(to: FieldWriter, message: runtime.Init<GetStatusR
   if (message.includeInitRun !== undefined && message.includeInitRun !== false) to.bool(3, message.includeInitRun);
   if (message.includeLimitChecks !== undefined && message.includeLimitChecks !== false)
     to.bool(4, message.includeLimitChecks);
+  if (message.includeStopping !== undefined && message.includeStopping !== false) to.bool(5, message.includeStopping);
+  if (message.includeGrantFreeze !== undefined && message.includeGrantFreeze !== false)
+    to.bool(6, message.includeGrantFreeze);
 }
 
 export interface GetStatusResponse {
@@ -270,6 +287,8 @@ export interface GetStatusResponse {
   readonly warnings: readonly Warning[];
   readonly initRun: string;
   readonly limitChecks: readonly LimitCheck[];
+  readonly stopping: boolean;
+  readonly grantFreezeLeftMs: runtime.Int64;
 }
 
 export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
@@ -314,6 +333,8 @@ export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
       many: 'list',
       omitDefault: true,
     },
+    { id: 24, name: 'stopping', protoName: 'stopping', kind: 'bool', omitDefault: true },
+    { id: 25, name: 'grantFreezeLeftMs', protoName: 'grant_freeze_left_ms', kind: 'int64', omitDefault: true },
   ],
   read: readGetStatusResponse,
   write: writeGetStatusResponse,
@@ -343,6 +364,8 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
   let $warnings: Warning[] | undefined;
   let $initRun: string = '';
   let $limitChecks: LimitCheck[] | undefined;
+  let $stopping: boolean = false;
+  let $grantFreezeLeftMs: runtime.Int64 = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -415,6 +438,12 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
       case 23:
         ($limitChecks ??= []).push(readLimitCheck(from, from.enter()));
         break;
+      case 24:
+        $stopping = from.bool();
+        break;
+      case 25:
+        $grantFreezeLeftMs = from.exactInteger();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -444,6 +473,8 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
     warnings: $warnings ?? runtime.EMPTY,
     initRun: $initRun,
     limitChecks: $limitChecks ?? runtime.EMPTY,
+    stopping: $stopping,
+    grantFreezeLeftMs: $grantFreezeLeftMs,
   };
 }
 
@@ -501,6 +532,9 @@ function writeGetStatusResponse(to: FieldWriter, message: runtime.Init<GetStatus
     writeLimitCheck(to, value);
     to.end(begun);
   }
+  if (message.stopping !== undefined && message.stopping !== false) to.bool(24, message.stopping);
+  if (message.grantFreezeLeftMs !== undefined && message.grantFreezeLeftMs !== 0)
+    to.int64(25, message.grantFreezeLeftMs, 'grantFreezeLeftMs');
 }
 
 export interface LimitCheck {

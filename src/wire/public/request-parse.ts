@@ -129,6 +129,8 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
         ...(request.message.includeWarnings && { includeWarnings: true }),
         ...(request.message.includeInitRun && { includeInitRun: true }),
         ...(request.message.includeLimitChecks && { includeLimitChecks: true }),
+        ...(request.message.includeStopping && { includeStopping: true }),
+        ...(request.message.includeGrantFreeze && { includeGrantFreeze: true }),
       };
     case 'getHistory':
       return parseHistory(request.message, problems);

@@ -263,6 +263,7 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
   const leader = message.leaderId === '' ? undefined : node('leaderId', message.leaderId);
   const appliedRevision = revision('appliedRevision', message.appliedRevision);
   const of = node('nodeId', message.nodeId);
+  const grantFreezeLeftMs = integer('grantFreezeLeftMs', message.grantFreezeLeftMs);
   return {
     header: {
       cluster: message.cluster,
@@ -292,6 +293,8 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
       }),
       ...(message.accessDigest !== '' && { accessDigest: message.accessDigest }),
       ...(message.initRun !== '' && { initRun: message.initRun }),
+      ...(message.stopping && { stopping: true }),
+      ...(grantFreezeLeftMs > 0 && { grantFreezeLeftMs }),
       ...(message.caller !== undefined && { caller: message.caller }),
       ...(message.peers.length > 0 && { peers: message.peers.map(readPeer) }),
     },

@@ -17,3 +17,11 @@ it('sends the limit checks only on request', () => {
   expect(domainsIn(requestedParts(status, { type: 'getStatus', includeWarnings: true }))).toEqual([]);
   expect(domainsIn(requestedParts(status, { type: 'getStatus', includeLimitChecks: true }))).toHaveLength(4);
 });
+
+it('tells of a shutdown and of a grant freeze only on request', () => {
+  const full = { ...status, stopping: true, grantFreezeLeftMs: 5 };
+  expect(requestedParts(full, { type: 'getStatus' })).not.toHaveProperty('stopping');
+  expect(requestedParts(full, { type: 'getStatus' })).not.toHaveProperty('grantFreezeLeftMs');
+  const asked = requestedParts(full, { type: 'getStatus', includeStopping: true, includeGrantFreeze: true });
+  expect(asked).toMatchObject({ stopping: true, grantFreezeLeftMs: 5 });
+});
