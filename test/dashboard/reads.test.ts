@@ -132,6 +132,10 @@ describe('the members', () => {
     ]);
   });
 
+  it('show a member that is shutting down', () => {
+    expect(memberRows({ ...follower, stopping: true })[0]?.state).toEqual({ text: 'stopping', tone: 'bad' });
+  });
+
   it('have no lag without a leader', () => {
     expect(rows({ ...follower, leaderId: '', role: 'ROLE_CANDIDATE' })[0]).toEqual(['candidate', undefined, '1']);
   });

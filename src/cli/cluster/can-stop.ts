@@ -21,7 +21,7 @@ export async function canStop(cluster: Cluster, node: NodeId, waitMs: number): P
   let latest: StopVerdict | undefined;
   const poll = async (endpoint: string): Promise<void> => {
     for (;;) {
-      const { answer } = await cluster.ask(endpoint, { type: 'getStatus', allMembers: true });
+      const { answer } = await cluster.ask(endpoint, { type: 'getStatus', allMembers: true, includeStopping: true });
       latest = verdictOf(answer, node) ?? latest;
       if (latest?.canStop === true || performance.now() + POLL_MS >= end) return;
       await sleep(POLL_MS);
@@ -46,11 +46,21 @@ function verdictOf(own: GetStatusAnswer, node: NodeId): StopVerdict | undefined 
   const following = answers.filter((answer) => answer.leader === leader.node).map((answer) => answer.node);
   const voters = leader.members.filter(({ voter }) => voter);
   const others = voters.filter((voter) => voter.node !== node);
-  const down = others.filter((voter) => !voter.reachable || !following.includes(voter.node));
-  const up = others.length - down.length;
+  // A node that is shutting down still votes, but is about to exit.
+  const isStopping = (name: NodeId): boolean =>
+    answers.some((answer) => answer.node === name && answer.stopping === true);
+  const stopping = others.map((voter) => voter.node).filter(isStopping);
+  const broken = others
+    .filter((voter) => !isStopping(voter.node) && (!voter.reachable || !following.includes(voter.node)))
+    .map((voter) => voter.node);
+  const up = others.length - stopping.length - broken.length;
   const needed = Math.floor(voters.length / 2) + 1;
   const count = `without it, ${up} of ${voters.length} voters are up, and a majority is ${needed}`;
   if (up >= needed) return { canStop: true, reason: `${node} can stop: ${count}` };
-  const next = down.length === 0 ? 'add members' : `repair ${down.map((voter) => voter.node).join(', ')}`;
-  return { canStop: false, reason: `do not stop ${node}: ${count}; ${next} first` };
+  const steps = [
+    ...stopping.map((name) => `${name} is shutting down, so wait until it is up again`),
+    ...(broken.length > 0 ? [`repair ${broken.join(', ')} first`] : []),
+  ];
+  const next = steps.length === 0 ? 'add members first' : steps.join('; ');
+  return { canStop: false, reason: `do not stop ${node}: ${count}; ${next}` };
 }

@@ -97,7 +97,7 @@ function problemsOf(status: ClusterStatus, leader: NodeId | undefined): string[]
   return [...new Set(problems)];
 }
 
-/** A member is up if it responds to someone, and if neither it nor the leader misses the other. */
+/** A member is up if it responds to someone, is not shutting down, and if neither it nor the leader misses the other. */
 function memberProblem(
   status: ClusterStatus,
   { node, reachable }: MemberView,
@@ -108,6 +108,7 @@ function memberProblem(
   const relayed = status.relayed.find((peer) => peer.node === node);
   if (relayed?.type === 'failed')
     return `${node} is down: it did not respond to ${relayed.via}: ${withNextStep(relayed.error)}`;
+  if (own?.stopping === true) return `${node} is down: it is shutting down; start it again once it has exited`;
   if (fromLeader && !reachable)
     return `${node} is down: the leader does not hear from it; check its log and its peer address`;
   if (own !== undefined && own.leader === undefined && leader !== undefined)

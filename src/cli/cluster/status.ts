@@ -68,6 +68,9 @@ function show(status: ClusterStatus, leader: NodeId | undefined, warnings: reado
   }
   const problems = [
     ...alarmsOf(status),
+    ...new Set(
+      answersOf(status).flatMap(({ node, stopping }) => (stopping === true ? [`${node} is shutting down`] : [])),
+    ),
     ...nodes.flatMap((node) =>
       'error' in node ? [`${node.endpoint} did not respond: ${withNextStep(node.error)}`] : [],
     ),
@@ -171,6 +174,7 @@ function nodeAsJson(answer: GetStatusAnswer, version = ''): object {
     durableRevision: String(answer.durableRevision),
     committedRevision: String(answer.committedRevision),
     appliedRevision: String(answer.appliedRevision),
+    stopping: answer.stopping,
     alarms: answer.alarms,
     warnings: answer.warnings?.map(({ message }) => message),
     accessDigest: answer.accessDigest,

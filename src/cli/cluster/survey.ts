@@ -27,6 +27,7 @@ const WHOLE_STATUS: GetStatusCall = {
   includeWarnings: true,
   includeInitRun: true,
   includeLimitChecks: true,
+  includeStopping: true,
 };
 
 /** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */

@@ -41,6 +41,7 @@ export function memberRows(status: Status): MemberRow[] {
     const reachable = !silent && (leader === undefined || own === leader || member.reachable === true);
     let state: Label = { text: member.voter === true ? 'follower' : 'learner', tone: 'plain' };
     if (!reachable) state = { text: 'unreachable', tone: 'bad' };
+    else if (own?.stopping === true) state = { text: 'stopping', tone: 'bad' };
     else if (node === status.leaderId) state = { text: 'leader', tone: 'good' };
     else if (own?.role === 'ROLE_CANDIDATE') state = { text: 'candidate', tone: 'warn' };
     else if (own?.role === 'ROLE_STOPPED') state = { text: 'stopped', tone: 'bad' };

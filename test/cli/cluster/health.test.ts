@@ -204,6 +204,17 @@ it('health warns of nodes from different runs of init, and exits with 0', async 
   expect([code, out]).toEqual([0, expect.stringContaining('runs of fencepost init (n1 has a, n2 has none)')]);
 });
 
+it('health counts a stopping node as down, and status shows it', async () => {
+  const replies = through([up('n2'), up('n3', { stopping: true })]);
+  const health = await run('health --endpoints a:1', replies);
+  expect([health.code, health.out]).toEqual([1, expect.stringContaining('n3 is down: it is shutting down')]);
+  expect(health.calls).toMatchObject([{ includeStopping: true }, { includeStopping: true }]);
+  expect((await run('status --endpoints a:1', replies)).out).toContain('n3 is shutting down');
+  expect(JSON.parse((await run('status --endpoints a:1 --json', replies)).out)).toMatchObject({
+    otherNodes: [{ node: 'n2' }, { node: 'n3', stopping: true }],
+  });
+});
+
 describe('member can-stop', () => {
   it.each([
     ['n2', [up('n2'), up('n3')], 0, 'n2 can stop'],
@@ -211,6 +222,9 @@ describe('member can-stop', () => {
     ['n2', [up('n2'), DOWN], 1, 'repair n3 first'],
     ['n1', [up('n2', { members: members('n3') }), up('n3')], 1, 'repair n3 first'],
     ['n1', [up('n2'), up('n3', { leader: undefined, members: [] })], 1, 'repair n3 first'],
+    ['n2', [up('n2'), up('n3', { stopping: true })], 1, 'n3 is shutting down'],
+    ['n3', [up('n2', { stopping: true }), up('n3')], 1, 'n2 is shutting down'],
+    ['n3', [up('n2'), up('n3', { stopping: true })], 0, 'n3 can stop'],
     ['n3', [DOWN], 1, 'no leader'],
     ['n9', [up('n2'), up('n3')], 1, 'not a member'],
   ])('judges the stop of %s in case %#', async (node, peers, exit, reason) => {
