@@ -23,7 +23,7 @@ export interface ParsedEndpoints {
 }
 
 /** Parses endpoints that are separated by commas. Empty items are ignored. */
-export function parseEndpoints(text: string): ParsedEndpoints {
+export function parseEndpoints(text: string, defaultPort = DEFAULT_PORT): ParsedEndpoints {
   const addresses = new Set<string>();
   const invalid: string[] = [];
   let secure = false;
@@ -31,7 +31,7 @@ export function parseEndpoints(text: string): ParsedEndpoints {
     if (item === '') continue;
     const [, typedScheme = '', host = '', port] = ENDPOINT.exec(item) ?? [];
     const scheme = typedScheme.toLowerCase();
-    const address = `${host === '' ? '127.0.0.1' : host}:${port ?? (scheme === 'https' ? HTTPS_PORT : DEFAULT_PORT)}`;
+    const address = `${host === '' ? '127.0.0.1' : host}:${port ?? (scheme === 'https' ? HTTPS_PORT : defaultPort)}`;
     // A lone number is more likely a port than a host.
     if ((port === undefined && /^\d*$/.test(host)) || parseAddress(address) === undefined)
       invalid.push(item.replace(/[^/]*@/, '…@'));

@@ -7,6 +7,7 @@ import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { printableJson } from '../output/printable.js';
+import { API_ENDPOINTS_OPTION, apiPortWarnings, readApiEndpoints } from './api-ports.js';
 import { initRunWarnings } from './init-runs.js';
 import { missedWorkField, printMissedWork } from './missed-work.js';
 import { ownCertificateWarnings } from './own-certificates.js';
@@ -33,6 +34,7 @@ export const spec: CommandSpec = {
   operands: '',
   options: [
     { flag: 'wait-ms', value: 'MS', about: 'wait up to this long for the cluster to become healthy (default 0s)' },
+    API_ENDPOINTS_OPTION,
     ...CLUSTER_OPTIONS,
   ],
   notes: `Checks all members, even if you give only one endpoint, and prints one line for each problem. An alarm is a problem
@@ -46,6 +48,7 @@ the call.`,
   async run(input, io) {
     const waitMs = input.integer('wait-ms', 0, MAX_WAIT_MS) ?? 0;
     const connection = readEndpoints(input, io);
+    const apiEndpoints = readApiEndpoints(input, io);
     input.finish();
     const status = await untilHealthy(waitMs, () => withCluster(io, connection, queryCluster));
     const leader = leaderOf(status.nodes);
@@ -54,6 +57,7 @@ the call.`,
       ...ownCertificateWarnings(connection.tls),
       ...warningsOf(status),
       ...initRunWarnings(status, connection.tls),
+      ...(await apiPortWarnings(apiEndpoints)),
     ];
     const healthy = problems.length === 0;
     if (input.has('json'))
