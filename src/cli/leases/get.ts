@@ -1,9 +1,11 @@
 import type { DomainView } from '../../base/api.js';
+import { roughDuration } from '../../base/rough-duration.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
 import type { Cell } from '../output/table.js';
+import { EARLIER_HOLDERS, grantFreezeLeftMs } from './grant-freeze.js';
 import { slotCount, takenSlots } from './slots.js';
 import { domainJson, leaseJson, leaseRows, waiterJson } from './views.js';
 
@@ -12,7 +14,10 @@ export const spec: CommandSpec = {
   operands: '<domain>',
   options: [LOCAL_OPTION, ...CLUSTER_OPTIONS],
   notes: `For a semaphore, which allows several holders, the command shows each slot that is held or in a cool-down. --json
-then lists those slots in "slots", and "lease" is null.`,
+then lists those slots in "slots", and "lease" is null.
+
+During the grant freeze that follows a restore, an earlier holder may still be working, so "held" is "unknown". --json
+then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
   exitCodes:
     'Exit codes: 0 success, whether the domain is held or free; 2 usage error;\n3 the cluster was unreachable or returned an error.',
   async run(input, io) {
@@ -22,6 +27,8 @@ then lists those slots in "slots", and "lease" is null.`,
       const { answer } = await cluster.call({ type: 'get', domain, freshness });
       const { lease, leftMs, queueLength, waiters, coolDownLeftMs } = answer;
       const slots = lease === undefined ? await takenSlots(cluster, domain, freshness) : [];
+      const isHeld = lease !== undefined || slots.some((slot) => slot.lease !== undefined);
+      const freezeLeftMs = isHeld ? undefined : await grantFreezeLeftMs(cluster);
       print(
         io,
         input.has('json'),
@@ -33,10 +40,14 @@ then lists those slots in "slots", and "lease" is null.`,
           waiters: waiters.map(waiterJson),
           coolDownLeftMs,
           ...(slots.length > 0 && { slots: slots.map(domainJson) }),
+          ...(freezeLeftMs !== undefined && { grantFreezeLeftMs: freezeLeftMs }),
         },
         [
           ...(lease === undefined
-            ? ([['domain', domain], ...slotRows(slots)] as const)
+            ? ([
+                ['domain', domain],
+                ...(freezeLeftMs === undefined ? slotRows(slots) : freezeRows(freezeLeftMs)),
+              ] as const)
             : ([
                 ['held', { text: 'yes', tone: 'good' }],
                 ...leaseRows(lease),
@@ -55,6 +66,13 @@ then lists those slots in "slots", and "lease" is null.`,
     });
   },
 };
+
+function freezeRows(leftMs: number): (readonly [string, Cell])[] {
+  return [
+    ['held', { text: `unknown: ${EARLIER_HOLDERS}`, tone: 'strong' }],
+    ['grant freeze', `${roughDuration(leftMs)} more`],
+  ];
+}
 
 /** Describes a name that has no lease of its own. */
 function slotRows(slots: readonly DomainView[]): (readonly [string, Cell])[] {

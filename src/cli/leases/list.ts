@@ -6,11 +6,12 @@ import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
 import { CLUSTER_OPTIONS, LOCAL_OPTION, readFreshness, runOnCluster } from '../connection/options.js';
-import { EXIT } from '../io.js';
+import { EXIT, type Io } from '../io.js';
 import { roughDuration } from '../../base/rough-duration.js';
 import { printLines } from '../output/print.js';
 import { printableJson } from '../output/printable.js';
 import { type Cell, type Column, tableLines } from '../output/table.js';
+import { EARLIER_HOLDERS, grantFreezeLeftMs } from './grant-freeze.js';
 import { domainJson } from './views.js';
 
 const COLUMNS: readonly Column[] = [
@@ -80,8 +81,10 @@ A principal is the identity under which a holder called the cluster. A lifeline 
       const rows: (readonly Cell[])[] = [];
       const pages = pagesOf(cluster, { type: 'list', prefix, pageSize, after: '', freshness, ...(query && { query }) });
       let shownOfMore: number | undefined;
+      let hasLease = false;
       const shownPages = query?.sort === undefined ? pages : merged(pages, query.sort);
       for await (const { domains, scan } of shownPages) {
+        hasLease ||= domains.some(({ lease }) => lease !== undefined);
         if (input.has('json')) {
           const lines = domains.map((view) =>
             printableJson({ ...domainJson(view), ...(scan && detailsOf(view, scan.nowUnixMs)) }),
@@ -95,10 +98,18 @@ A principal is the identity under which a holder called the cluster. A lifeline 
         io.err(
           `These are the first ${shownOfMore} domains. For others, give a longer prefix, or use --details without --sort.`,
         );
+      // A lease proves that grants are not frozen.
+      if (!hasLease) await noteGrantFreeze(cluster, io);
       return EXIT.ok;
     });
   },
 };
+
+async function noteGrantFreeze(cluster: Cluster, io: Io): Promise<void> {
+  const leftMs = await grantFreezeLeftMs(cluster);
+  if (leftMs === undefined) return;
+  io.err(`Grants are frozen for ${roughDuration(leftMs)} more. The list may be incomplete: ${EARLIER_HOLDERS}.`);
+}
 
 function readQuery(input: Input): ListQuery | undefined {
   const order = input.text('sort');
