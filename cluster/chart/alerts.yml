@@ -348,7 +348,8 @@ groups:
           summary: '{{ $labels.domain }} has been held for longer than its limit.'
           description: 'Run `fencepost get {{ $labels.domain }}`, and stop the holder if it hangs.'
       # The cluster cannot tell whether the job of a monitored domain ran on time. The lease history shows no run within
-      # the threshold, but part of that history is missing, for example after a restore.
+      # the threshold, but part of that history is missing, for example after a restore. The alert also fires if a
+      # wrong clock has dated the last run in the future.
       - alert: FencepostLastRunUnknown
         # One node that knows the last run is enough, so the lowest value counts.
         expr: min by (namespace, job, domain) (fencepost_domain_last_run_unknown) == 1

@@ -39,8 +39,10 @@ export function missedWorkText(check: LimitCheckView, duration: (ms: number) => 
   const limit = duration(check.limitMs);
   const age = duration(check.ageMs);
   if (check.verdict === 'pending') return 'is not checked yet, because the nodes are still searching the history';
+  if (!isExceeded(check) && check.limit === 'hold')
+    return `has a lease of unknown age: a clock was wrong at its grant, and its limit is ${limit}`;
   if (!isExceeded(check))
-    return `has an unknown last run: none is on record within its limit of ${limit}, but the history does not cover all of that time`;
+    return `has an unknown last run: none is on record within its limit of ${limit}, but the history does not cover all of that time, or a clock was wrong`;
   switch (check.limit) {
     case 'every':
       return `is overdue: nobody has acquired it for ${age}, and its limit is ${limit}`;

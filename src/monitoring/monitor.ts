@@ -184,6 +184,7 @@ export class Monitor {
       ready: () => !isBehind(),
       recall: (name) => lastUse(history, name),
       unixMs: Date.now,
+      monotonicMs: () => performance.now(),
     });
     addDomainGauges(this.registry, domains);
     domains.start();

@@ -17,6 +17,8 @@ interface DomainSources {
   /** Asks the history. */
   recall(name: Domain): Promise<LastUse>;
   unixMs(): number;
+  /** A clock that is never set. */
+  monotonicMs(): number;
 }
 
 /** One limit of one domain, compared with the present. */
@@ -27,7 +29,7 @@ export interface LimitCheck {
   /** The time since the last grant, or the length of the hold or vacancy. After a gap in the history, a lower bound. */
   readonly ageMs: number;
   /**
-   * `unknown`: no run within the limit is on record, but a gap in the history may hide one.
+   * `unknown`: no run within the limit is on record, but a gap in the history may hide one, or its time is wrong.
    * `pending`: the node has just loaded its state, and is still searching the history.
    */
   readonly verdict: 'met' | 'exceeded' | 'unknown' | 'pending';
@@ -44,9 +46,19 @@ interface Knowledge {
   readonly ended: Map<Domain, number>;
   readonly recalled: Map<Domain, LastUse>;
   hasSearched: boolean;
-  nextRecallUnixMs: number;
+  /** On the monotonic clock. */
+  nextRecallMs: number;
 }
 
+/** A time that this node has seen in the future. What it dates had already happened at `noticedAtMs`. */
+interface WrongTime {
+  readonly unixMs: number;
+  /** On the monotonic clock, because this node's own clock may be the wrong one. */
+  readonly noticedAtMs: number;
+}
+
+/** The members' clocks always differ a little. A time that is ahead by this much delays an alert by no more. */
+const FUTURE_TOLERANCE_MS = 60_000;
 /** The member that has the missing part of the history may be down at the first attempt. */
 const RECALL_EVERY_MS = 300_000;
 const READY_CHECK_MS = 1_000;
@@ -58,6 +70,8 @@ export class MonitoredDomains {
   readonly configured: readonly MonitoredDomain[];
   readonly #names: ReadonlySet<Domain>;
   readonly #sources: DomainSources;
+  /** By measure and name. They are remembered, because a wrong time looks recent once the clock has reached it. */
+  readonly #wrongTimes = new Map<string, WrongTime>();
   #known: Knowledge | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -68,9 +82,9 @@ export class MonitoredDomains {
     this.#sources = sources;
   }
 
-  /** Searches the history as soon as the node is ready, so that the first reader already gets the result. */
+  /** Searches the history as soon as the node is ready, and notices times in the future, without waiting for a reader. */
   start(): void {
-    if (this.#names.size > 0) this.#timer = setInterval(() => this.#refresh(), READY_CHECK_MS).unref();
+    if (this.#names.size > 0) this.#timer = setInterval(() => this.checks(), READY_CHECK_MS).unref();
   }
 
   stop(): void {
@@ -91,7 +105,7 @@ export class MonitoredDomains {
     if (known === undefined) return [];
     return this.configured.flatMap(({ name, limits }) =>
       [...limits].map(([limit, limitMs]): LimitCheck => {
-        const { recordedUnixMs, notAfterUnixMs } = startOf(limit, known, name);
+        const { recordedUnixMs, notAfterUnixMs } = this.#trustedStart(limit, known, name);
         const check = { domain: name, limit, limitMs, ageMs: this.#msSince(notAfterUnixMs) };
         if (check.ageMs > limitMs) return { ...check, verdict: 'exceeded' };
         if (this.#msSince(recordedUnixMs) <= limitMs) return { ...check, verdict: 'met' };
@@ -104,7 +118,31 @@ export class MonitoredDomains {
   ages(measure: Measure): [Domain, number][] {
     const known = this.#refresh();
     if (known === undefined) return [];
-    return this.configured.map(({ name }) => [name, this.#msSince(startOf(measure, known, name).notAfterUnixMs)]);
+    return this.configured.map(({ name }) => [
+      name,
+      this.#msSince(this.#trustedStart(measure, known, name).notAfterUnixMs),
+    ]);
+  }
+
+  /** Returns the start of a period. A start that has been in the future is unknown, but is not after it was noticed. */
+  #trustedStart(measure: Measure, known: Knowledge, name: Domain): LastTime {
+    const start = startOf(measure, known, name);
+    const unixMs = start.notAfterUnixMs;
+    const nowUnixMs = this.#sources.unixMs();
+    const nowMs = this.#sources.monotonicMs();
+    const key = `${measure} ${name}`;
+    const isFuture = (timeUnixMs: number): boolean => timeUnixMs > nowUnixMs + FUTURE_TOLERANCE_MS;
+    if (this.#wrongTimes.get(key)?.unixMs !== unixMs) {
+      if (unixMs !== NOT_BEGUN && isFuture(unixMs)) this.#wrongTimes.set(key, { unixMs, noticedAtMs: nowMs });
+      else this.#wrongTimes.delete(key);
+    }
+    const wrong = this.#wrongTimes.get(key);
+    if (wrong === undefined) return start;
+
+    const notAfterUnixMs = nowUnixMs - Math.round(nowMs - wrong.noticedAtMs);
+    // If only the end of a gap is wrong, the run on record before that gap still counts.
+    const recordedUnixMs = start.recordedUnixMs < Math.min(unixMs, notAfterUnixMs) ? start.recordedUnixMs : 0;
+    return { recordedUnixMs, notAfterUnixMs };
   }
 
   #msSince(unixMs: number): number {
@@ -126,7 +164,7 @@ export class MonitoredDomains {
         ended: new Map(),
         recalled: new Map(),
         hasSearched: false,
-        nextRecallUnixMs: 0,
+        nextRecallMs: -Infinity,
       };
     }
     return this.#known;
@@ -136,11 +174,11 @@ export class MonitoredDomains {
   #refresh(): Knowledge | undefined {
     if (!this.#sources.ready()) return undefined;
     const known = this.#knowledge;
-    if (this.#sources.unixMs() >= known.nextRecallUnixMs) {
-      known.nextRecallUnixMs = Infinity;
+    if (this.#sources.monotonicMs() >= known.nextRecallMs) {
+      known.nextRecallMs = Infinity;
       const searched = (): void => {
         known.hasSearched = true;
-        known.nextRecallUnixMs = this.#sources.unixMs() + RECALL_EVERY_MS;
+        known.nextRecallMs = this.#sources.monotonicMs() + RECALL_EVERY_MS;
       };
       this.#recall(known).then(searched, searched);
     }

@@ -36,7 +36,7 @@ export function addDomainGauges(registry: Registry, domains: MonitoredDomains): 
   gaugeBy(
     'domain',
     'fencepost_domain_last_run_unknown',
-    '1 while this node cannot tell whether the domain is overdue, because the lease history has a gap.',
+    '1 while this node cannot tell whether the domain is overdue, because the lease history has a gap or a time in the future.',
     () => unknownByDomain(domains.checks()),
   );
 }

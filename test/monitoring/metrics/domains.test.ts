@@ -15,7 +15,7 @@ const between = (recordedUnixMs: number, notAfterUnixMs = recordedUnixMs) => ({ 
 const UNKNOWN: LastUse = { grant: between(0, Infinity), end: between(0, Infinity) };
 
 /** Monitors `d` on a follower. */
-async function monitored() {
+async function monitored(setting = 'd every=1h30m') {
   const gauges = new Map<string, MonitoredDomains>();
   const made = await scene({
     meter: (name) => createMeter(new Registry(), (_, applied, command) => gauges.get(name)?.applied(applied, command)),
@@ -25,15 +25,17 @@ async function monitored() {
     followers: [node],
   } = made;
   const registry = new Registry();
-  const world = { ready: true, state: cluster.replica(node).context.lease, recalled: UNKNOWN };
-  const unixMs = () => START_UNIX_MS + cluster.now;
+  const world = { ready: true, state: cluster.replica(node).context.lease, recalled: UNKNOWN, skewMs: 0, skippedMs: 0 };
+  const monotonicMs = () => cluster.now + world.skippedMs;
+  const unixMs = () => START_UNIX_MS + monotonicMs() + world.skewMs;
   const sources = {
     state: () => world.state,
     ready: () => world.ready,
     recall: () => Promise.resolve(world.recalled),
     unixMs,
+    monotonicMs,
   };
-  const domains = new MonitoredDomains(['d every=1h30m'], sources);
+  const domains = new MonitoredDomains([setting], sources);
   addDomainGauges(registry, domains);
   gauges.set(node, domains);
   const scrape = async () => samplesOf(await registry.metrics());
@@ -93,6 +95,42 @@ it.for([
   await after(0);
   expect(domains.checks()).toMatchObject([{ domain: 'd', limit: 'every', verdict }]);
   expect((await scrape())['domain_last_run_unknown{domain="d"}']).toBe(Number(verdict === 'unknown'));
+  await granted(cluster, leader, acquireOf('d'));
+  await after(0);
+  expect(domains.checks()).toMatchObject([{ verdict: 'met' }]);
+});
+
+const HOUR_MS = 3_600_000;
+
+it.for(['every', 'hold', 'vacancy'])('never lets a time in the future silence the limit %s', async (limit) => {
+  const { cluster, leader, domains, world, after } = await monitored(`d ${limit}=25h`);
+  const verdictAfter = (hours: number) => {
+    world.skippedMs += hours * HOUR_MS;
+    return domains.checks()[0]?.verdict;
+  };
+  const lease = await granted(cluster, leader, acquireOf('d', { ttlMs: TTL_MS }));
+  if (limit === 'vacancy') await release(cluster, leader, refOf(lease));
+  await after(0);
+  expect(verdictAfter(0)).toBe('met');
+  // The clock that dated the entries was fast, and is now corrected.
+  world.skewMs = -30 * HOUR_MS;
+  expect(verdictAfter(0)).toBe('unknown');
+  expect(verdictAfter(26)).toBe('exceeded');
+  // The logged time has passed by now, and looks recent.
+  expect(verdictAfter(5)).toBe('exceeded');
+});
+
+it('trusts a clock that is seconds ahead, and the next grant after a wrong one', async () => {
+  const { cluster, leader, domains, world, after } = await monitored();
+  await release(cluster, leader, refOf(await granted(cluster, leader, acquireOf('d'))));
+  world.skewMs = -5_000;
+  await after(0);
+  expect(domains.checks()).toMatchObject([{ verdict: 'met' }]);
+  world.skewMs = -30 * HOUR_MS;
+  expect(domains.checks()).toMatchObject([{ verdict: 'unknown' }]);
+  // This node's own clock was the wrong one. Its correction is no missed run.
+  world.skewMs = 0;
+  expect(domains.checks()).toMatchObject([{ verdict: 'unknown' }]);
   await granted(cluster, leader, acquireOf('d'));
   await after(0);
   expect(domains.checks()).toMatchObject([{ verdict: 'met' }]);
