@@ -35,7 +35,7 @@ function timeUpTo(spans: readonly Span[], revision: number): number {
   return span.through <= revision ? span.toUnixMs : span.fromUnixMs;
 }
 
-/** Returns the periods that the logged times repeat, for the steps between two revisions that matter to the call. */
+/** Returns the periods that a step back makes unreliable, for the steps between two revisions that matter to the call. */
 export function clockSteps(
   spans: readonly Span[],
   lowest: number,
@@ -50,7 +50,9 @@ export function clockSteps(
     if (previous === undefined || span.after < previous.through) return [];
     const isInRange = span.through >= lowest && previous.through <= highest;
     if (!isInRange || !stepsBack(previous.toUnixMs, span.fromUnixMs)) return [];
-    const gap = gapBetween(span.fromUnixMs, previous.toUnixMs, CLOCK_STEP);
+    // If the step corrected a fast clock, the tenures that it had dated were really held before the repeated period.
+    const stepMs = previous.toUnixMs - span.fromUnixMs;
+    const gap = gapBetween(Math.max(0, span.fromUnixMs - stepMs), previous.toUnixMs, CLOCK_STEP);
     return touchesPeriod(gap, call) ? [gap] : [];
   });
 }

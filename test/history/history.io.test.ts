@@ -279,6 +279,15 @@ it('reports a gap around a tenure that ends before it starts, and for all names 
   expect(await member.ask()).toMatchObject({ names: 'job', gaps: [] });
 });
 
+it('reports a gap for the true time of a tenure that a fast clock has dated', async () => {
+  const member = new Member();
+  member.skewMs = 30 * 60 * MINUTE;
+  await member.cycle('job').restart();
+  member.skewMs = 10 * MINUTE;
+  await member.cycle('other').restart();
+  expect((await member.ask({ domain: 'job', ...moment(MINUTE) })).gaps).toMatchObject([{ reason: 'clock_step' }]);
+});
+
 it('reports a gap for a live lease whose grant is in the future', async () => {
   const member = new Member();
   const nowMs = Date.now() - START;
