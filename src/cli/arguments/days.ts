@@ -6,7 +6,8 @@ const MONTHS = 'january february march april may june july august september octo
 
 const shortOrLong = (names: readonly string[]): string => names.flatMap((name) => [name, name.slice(0, 3)]).join('|');
 const WEEKDAY = `(?:${shortOrLong(WEEKDAYS)})`;
-const MONTH = `(?:sept|${shortOrLong(MONTHS)})`;
+/** The source of a regular expression for the name of a month in lower case. */
+export const MONTH = `(?:sept|${shortOrLong(MONTHS)})`;
 const ORDINAL = /\d\d?(?:st|nd|rd|th|\.)?/.source;
 const NAMED_DATE = `(?:${MONTH} ${ORDINAL}|${ORDINAL} ${MONTH})(?: \\d{4})?`;
 const NUMERIC_DATE = /\d{4}[-/]\d\d[-/]\d\d|\d\d?[./]\d\d?[./]\d{4}/.source;

@@ -2,6 +2,7 @@
 import { DURATION_FORM, parseDuration } from '../../base/units.js';
 
 const SUFFIX = '-ms';
+const DAYS_PER_MONTH = 30;
 
 /** The value of `--wait` that has no limit. */
 export const FOREVER = 'forever';
@@ -32,6 +33,14 @@ export function inMilliseconds(
     }
   }
   return converted;
+}
+
+/** Returns a warning for a duration such as `6M`, which other tools read as months. Programs may rely on the minutes. */
+export function monthsWarning(flag: string, typed: unknown): string | undefined {
+  const amount = typeof typed === 'string' ? /^-?([\d.]+) ?M(?: ago)?$/.exec(typed.trim())?.[1] : undefined;
+  if (amount === undefined) return undefined;
+  const days = Math.round(Number(amount) * DAYS_PER_MONTH);
+  return `--${flag} ${amount}M means ${amount} minutes, not months; write ${amount}m for minutes, or ${days}d for months`;
 }
 
 function millisecondsOf(text: string): string | undefined {

@@ -1,6 +1,7 @@
 /** Reads the flags `--at` and `--since`, and decides what happens to an ambiguous time. */
 import type { Io } from '../io.js';
 import type { Reading } from './calendar-time.js';
+import { monthsWarning } from './durations.js';
 import type { Input } from './input.js';
 import { formatTime, readingsOf, TIME_FORM } from './times.js';
 
@@ -12,6 +13,8 @@ const RELEASED_FORM =
 export function readTime(input: Input, io: Io, flag: 'at' | 'since'): Reading | undefined {
   const text = input.text(flag)?.trim();
   if (text === undefined) return undefined;
+  const warning = monthsWarning(flag, text);
+  if (warning !== undefined) io.err(`Warning: ${warning}.`);
   const now = Date.now();
   const all = readingsOf(text, now);
   const readings = all.filter(({ isRange }) => flag === 'at' || isRange === undefined);

@@ -1,7 +1,8 @@
 /** Reads times as people, `date` and `journalctl` write them, and prints them with their zone. */
 import { parseDuration } from '../../base/units.js';
 import { calendarReadings, millisecondsOf, partsOf, type Reading } from './calendar-time.js';
-import { DAY_MS, formatOffset, localZone } from './zones.js';
+import { MONTH } from './days.js';
+import { DAY_MS, formatOffset, localZone, ZONE } from './zones.js';
 
 /** How a time is written, for help and error messages. */
 export const TIME_FORM = '03:12, "yesterday 11pm", "2026-05-04 03:12 UTC", "May 04 03:12:07", "2h ago" or a Unix time';
@@ -12,6 +13,14 @@ const HYPHENATED_RANGE = /^(.+(?::\d\d|[ap]m))-(\d\d?(?::| ?[ap]m).*)$/;
 const RANGE_OR_OFFSET = /^(?:.* )?\d\d?:\d\d-\d\d?:\d\d$/;
 const EXISTING_OFFSET = /-(?:(?:0?\d|1[0-2]):00|0?[239]:30)$/;
 const HALF_OF_DAY = /[ap]m$/;
+const TWO_DAYS = /(?<first>\d\d?) ?[-–] ?(?<last>\d\d?)/.source;
+const YEAR_AND_ZONE = `(?<rest>(?: \\d{4})?(?: (?:${ZONE}))?)`;
+const DAY_RANGES = [
+  new RegExp(`^(?<month>${MONTH}) ${TWO_DAYS}${YEAR_AND_ZONE}$`),
+  new RegExp(`^${TWO_DAYS} (?<month>${MONTH})${YEAR_AND_ZONE}$`),
+];
+/** Go prints the zone's name and a monotonic reading after the offset. The offset alone is exact. */
+const GO_TIME = /^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)? [+-]\d{4}) (?:[a-z]{3,5}|[+-]\d{2,4})(?: m=[+-][\d.]+)?$/;
 
 /**
  * Returns every period after 1970 that `text` may name: none if it is not a time, and several if it is ambiguous. A time
@@ -22,8 +31,9 @@ export function readingsOf(text: string, now: number): Reading[] {
     .trim()
     .toLowerCase()
     .replace(/,?\s+/g, ' ')
-    .replace(/([ap])\.m\./g, '$1m');
-  const all = allReadings(typed, now).filter(({ from }) => from > 0);
+    .replace(/([ap])\.m\./g, '$1m')
+    .replace(GO_TIME, '$1');
+  const all = allReadings(withDayRangeSpelledOut(typed), now).filter(({ from }) => from > 0);
   const distinct = all.filter(
     (each, at) => at === all.findIndex(({ from, to }) => from === each.from && to === each.to),
   );
@@ -36,6 +46,13 @@ export function formatTime(unixMs: number): string {
   const offsetMs = localZone(unixMs);
   const local = new Date(unixMs + offsetMs).toISOString().replace('T', ' ');
   return offsetMs === 0 ? local : local.replace('Z', formatOffset(offsetMs));
+}
+
+/** Rewrites "jan 13-14", whose end would otherwise be read as the zone -14:00. */
+function withDayRangeSpelledOut(typed: string): string {
+  const fields = DAY_RANGES.map((form) => form.exec(typed)?.groups).find((groups) => groups !== undefined);
+  const { month = '', first = '', last = '', rest = '' } = fields ?? {};
+  return Number(last) > Number(first) ? `${month} ${first}${rest} to ${month} ${last}${rest}` : typed;
 }
 
 function allReadings(typed: string, now: number): Reading[] {
