@@ -1,5 +1,5 @@
 /** Loads and validates a client's certificate files. */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
@@ -55,7 +55,11 @@ export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureCont
   if ((options.certFile === undefined) !== (options.keyFile === undefined))
     problems.push(`${nameOf('certFile')} and ${nameOf('keyFile')} go together: give both or neither`);
   if (key !== undefined && cert?.parsed.checkPrivateKey(key.parsed) === false)
-    problems.push(`${nameOf('keyFile')} is not the key of ${nameOf('certFile')}`);
+    problems.push(
+      hasCertificateOf(cert.pem, key.parsed)
+        ? `${nameOf('certFile')} is in the wrong order: put the client's own certificate first, and then its CAs`
+        : `${nameOf('keyFile')} is not the key of ${nameOf('certFile')}`,
+    );
   if (cert !== undefined && Date.parse(cert.parsed.validTo) < Date.now())
     problems.push(`${nameOf('certFile')} expired on ${cert.parsed.validTo}: renew it`);
   if (problems.length > 0) return problems;
@@ -72,4 +76,15 @@ export function loadContext(options: TlsOptions, nameOf = AS_OPTION): SecureCont
   } catch (error) {
     return [`${nameOf('certFile')} was rejected by OpenSSL: ${(error as Error).message}`];
   }
+}
+
+/** Whether any certificate of a chain belongs to `key`. */
+function hasCertificateOf(chain: string, key: KeyObject): boolean {
+  return chain.split(/(?=-----BEGIN CERTIFICATE-----)/).some((block) => {
+    try {
+      return new X509Certificate(block).checkPrivateKey(key);
+    } catch {
+      return false;
+    }
+  });
 }

@@ -1,5 +1,5 @@
 /** Validates the certificate, key and CAs of one port. The same rules apply at startup and at a reload. */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { errorMessage } from '../../base/error-message.js';
 import { type NodeId, nodeUri } from '../../base/ids.js';
@@ -41,12 +41,20 @@ export function checkMaterial(
 ): TlsMaterial | { readonly problems: readonly string[] } {
   const problems: string[] = [];
   const [own, ...intermediates] = certificatesIn(files.cert, problems);
-  const key = keyIn(files.key, own, problems);
+  const key = keyIn(files.key, own === undefined ? [] : [own, ...intermediates], problems);
   const authorities = files.ca === undefined ? [] : certificatesIn(files.ca, problems);
   const rooted = authorities.some((each) => signs(each, each));
   if (files.ca !== undefined && authorities.length > 0 && !rooted)
     problems.push(`${files.ca.name} contains no self-signed root certificate: add the root of the CA`);
   if (own === undefined) return { problems };
+  // The checks below would describe the CA in place of the node's own certificate.
+  if (key !== undefined && isInWrongOrder([own, ...intermediates], key.parsed))
+    return {
+      problems: [
+        ...problems,
+        `${files.cert.name} is in the wrong order: put the node's own certificate first, and then its CAs`,
+      ],
+    };
   const chain = [own, ...intermediates];
   const unfit = [...chain.flatMap(dateProblems), ...purposeProblems(own, member)];
   if (member !== undefined && rooted && !leadsTo(own, [...chain, ...authorities], authorities))
@@ -54,7 +62,7 @@ export function checkMaterial(
   problems.push(...unfit.map((problem) => `${files.cert.name} ${problem}`));
   if (problems.length > 0) return { problems };
   const ca = authorities.map(String);
-  const options: SecureContextOptions = { cert: chain.map(String).join(''), key, ca, minVersion: 'TLSv1.2' };
+  const options: SecureContextOptions = { cert: chain.map(String).join(''), key: key?.pem, ca, minVersion: 'TLSv1.2' };
   try {
     return { options, context: createSecureContext(options), own, intermediates, authorities };
   } catch (error) {
@@ -83,17 +91,26 @@ export function certificatesIn(file: FileContents, problems: string[]): X509Cert
   return [];
 }
 
-function keyIn(file: FileContents, own: X509Certificate | undefined, problems: string[]): string | undefined {
-  const text = textIn(file, problems);
-  if (text === undefined) return undefined;
+function keyIn(
+  file: FileContents,
+  chain: readonly X509Certificate[],
+  problems: string[],
+): { readonly pem: string; readonly parsed: KeyObject } | undefined {
+  const pem = textIn(file, problems);
+  if (pem === undefined) return undefined;
   try {
-    const key = createPrivateKey(text);
-    if (own?.checkPrivateKey(key) === false)
+    const parsed = createPrivateKey(pem);
+    if (chain.length > 0 && !chain.some((each) => each.checkPrivateKey(parsed)))
       problems.push(`${file.name} is not the key of the certificate: replace the two together`);
+    return { pem, parsed };
   } catch {
     problems.push(`${file.name} contains no private key in PEM format without a passphrase`);
+    return undefined;
   }
-  return text;
+}
+
+function isInWrongOrder(chain: readonly X509Certificate[], key: KeyObject): boolean {
+  return chain.findIndex((each) => each.checkPrivateKey(key)) > 0;
 }
 
 function dateProblems({ validFrom, validTo }: X509Certificate): string[] {

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { Registry } from 'prom-client';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { issue } from '../../../src/cli/cert/authority.js';
+import { tlsFileProblems } from '../../../src/client/rpc/tls-files.js';
 import { addCertificateGauges } from '../../../src/monitoring/metrics/certificates.js';
 import {
   asClient,
@@ -34,6 +35,7 @@ describe.each([
   ['a damaged certificate', { ...GOOD, cert: GOOD.cert.replace('MII', 'AAA') }, CA, /damaged certificate/],
   ['half a key', { ...GOOD, key: GOOD.key.slice(0, 100) }, CA, /peerKeyFile .* contains no private key/],
   ['the key of another certificate', { ...GOOD, key: NEXT.key }, CA, /peerKeyFile .* is not the key/],
+  ['a chain with the CA first', { ...GOOD, cert: CA + GOOD.cert }, CA, /peerCertFile .* is in the wrong order/],
   ['half a bundle', GOOD, CA + UNTRUSTED_CA.cert.slice(0, 200), /peerCaFile .* is truncated/],
   ['a CA whose key cannot be read', GOOD, ODD, /contains no self-signed root/],
   ['an empty bundle', GOOD, '', /peerCaFile .* contains no certificate/],
@@ -60,6 +62,14 @@ describe.each([
     expect(certificates.material).toBe(material);
     expect(lines).toMatchObject([{ level: 'error', port: 'peer', faults: expect.stringMatching(fault) as string }]);
   });
+});
+
+it('a client blames the order of a chain with the CA first, and not the key', () => {
+  const folder = temporaryFolder();
+  const [certFile, keyFile] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+  writeFileSync(certFile, CA + GOOD.cert);
+  writeFileSync(keyFile, GOOD.key);
+  expect(tlsFileProblems({ certFile, keyFile })).toEqual([expect.stringMatching(/certFile is in the wrong order/)]);
 });
 
 describe('certificate files', () => {
