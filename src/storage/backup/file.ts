@@ -19,6 +19,11 @@ const MAX_FRAME_BYTES = 256 * 1024 * 1024;
 /** A backup contains request ids, with which anybody could withdraw an unbound lease. */
 const OWNER_ONLY = 0o600;
 
+/** The first bytes of the formats in which people store backups, in hexadecimal. */
+const COMPRESSIONS = { gzip: '1f8b', zstd: '28b52ffd', xz: 'fd377a585a00', bzip2: '425a68', zip: '504b0304' };
+
+class Compressed extends CorruptBytes {}
+
 /** Thrown for a backup that must not be used. The message names the file, the problem and the next step. */
 export class BackupRefused extends Error {
   override readonly name = 'BackupRefused';
@@ -95,9 +100,14 @@ export async function withBackupErrors<T>(
     return await read();
   } catch (error) {
     if (!(error instanceof CorruptBytes)) throw error;
-    const advice = error instanceof NewerFormat ? 'A newer version of Fencepost wrote it; it is not damaged' : next;
-    throw new BackupRefused(path, error.message, advice, { cause: error });
+    throw new BackupRefused(path, error.message, adviceIfIntact(error) ?? next, { cause: error });
   }
+}
+
+/** Returns the next step for a file that cannot be read, but may well be intact. */
+function adviceIfIntact(error: CorruptBytes): string | undefined {
+  if (error instanceof NewerFormat) return 'A newer version of Fencepost wrote it; it is not damaged';
+  return error instanceof Compressed ? 'Decompress it, and give the name of the result' : undefined;
 }
 
 /** Like `realpath`, but the end of the path, or the target of a symbolic link, need not exist yet. */
@@ -124,16 +134,22 @@ async function replaceableFile(path: string): Promise<string> {
 async function beginsLikeBackup(path: string): Promise<boolean> {
   const file = await open(path, 'r');
   try {
-    return await readMagic(new HashingReader(file));
+    return isMagic(await new HashingReader(file).upTo(BACKUP_MAGIC.length));
   } finally {
     await file.close();
   }
 }
 
 /** A file that ends within the magic counts as a truncated backup. */
-async function readMagic(reader: HashingReader): Promise<boolean> {
-  const magic = await reader.upTo(BACKUP_MAGIC.length);
-  return Buffer.compare(magic, BACKUP_MAGIC.subarray(0, magic.length)) === 0;
+function isMagic(start: Uint8Array): boolean {
+  return Buffer.compare(start, BACKUP_MAGIC.subarray(0, start.length)) === 0;
+}
+
+function notABackup(start: Uint8Array): CorruptBytes {
+  const hex = Buffer.from(start).toString('hex');
+  const [compression] = Object.entries(COMPRESSIONS).find(([, magic]) => hex.startsWith(magic)) ?? [];
+  if (compression !== undefined) return new Compressed('the file', `is compressed with ${compression}`);
+  return new CorruptBytes('the file', 'is not a Fencepost backup');
 }
 
 async function readFile(path: string, visit: RecordVisitor | undefined): Promise<VerifiedBackup> {
@@ -146,7 +162,8 @@ async function readFile(path: string, visit: RecordVisitor | undefined): Promise
 }
 
 async function readFrames(reader: HashingReader, visit: RecordVisitor | undefined): Promise<VerifiedBackup> {
-  if (!(await readMagic(reader))) throw new CorruptBytes('the file', 'is not a Fencepost backup');
+  const start = await reader.upTo(BACKUP_MAGIC.length);
+  if (!isMagic(start)) throw notABackup(start);
   const header = decodeBackupHeader(await reader.frame());
   for (let records = 0; ;) {
     const [what, before] = [`the frame at byte ${reader.bytes}`, reader.sha256()];

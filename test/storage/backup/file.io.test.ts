@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { open, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { crc32c } from '../../../src/base/digest.js';
 import { inspectBackup } from '../../../src/backup/restore.js';
@@ -68,6 +69,12 @@ describe('reading a backup', () => {
   ])('rejects intact frames that are %s', async (_, order, problem) => {
     const bytes = Buffer.concat(order.flatMap((at) => PIECES[at] ?? []));
     expect(await rejection(await freshFile(), bytes)).toContain(problem);
+  });
+
+  it('advises to decompress a compressed file, and not to discard it', async () => {
+    const message = await rejection(await freshFile(), gzipSync(WHOLE));
+    expect(message).toMatch(/is compressed with gzip.*Decompress it/);
+    expect(message).not.toContain('Do not use');
   });
 
   it('tells another kind of file from a backup in a newer format', async () => {
