@@ -28,7 +28,7 @@ then gives the remaining time of the freeze in "grantFreezeLeftMs".`,
       const { lease, leftMs, queueLength, waiters, coolDownLeftMs } = answer;
       const slots = lease === undefined ? await takenSlots(cluster, domain, freshness) : [];
       const isHeld = lease !== undefined || slots.some((slot) => slot.lease !== undefined);
-      const freezeLeftMs = isHeld ? undefined : await grantFreezeLeftMs(cluster);
+      const freezeLeftMs = isHeld ? undefined : await grantFreezeLeftMs(cluster, io);
       print(
         io,
         input.has('json'),

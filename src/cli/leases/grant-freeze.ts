@@ -1,14 +1,30 @@
 /** Detects a grant freeze, during which a domain without a lease may still have a holder from an earlier incarnation. */
 import type { GetStatusCall } from '../../base/api.js';
+import { FencepostError } from '../../client/errors.js';
 import type { Cluster } from '../connection/cluster.js';
+import type { Io } from '../io.js';
+import { printable } from '../output/printable.js';
 
 const STATUS: GetStatusCall = { type: 'getStatus', includeGrantFreeze: true };
 
 /** Why the cluster cannot tell whether a domain is free. */
 export const EARLIER_HOLDERS = 'a holder from before the restore or bootstrap may still be working';
 
-/** Returns the remaining time of the grant freeze, or undefined if there is none or the node is too old to report it. */
-export async function grantFreezeLeftMs(cluster: Cluster): Promise<number | undefined> {
+/**
+ * Returns the remaining time of the grant freeze, or undefined if there is none or the node is too old to report it. A failure
+ * is only a warning, because the caller already has its result, and a proxy may forward only the calls for leases.
+ */
+export async function grantFreezeLeftMs(cluster: Cluster, io: Io): Promise<number | undefined> {
+  try {
+    return await askForFreeze(cluster);
+  } catch (error) {
+    if (!(error instanceof FencepostError)) throw error;
+    io.err(`warning: the cluster did not say whether grants are frozen: ${printable(error.message)}`);
+    return undefined;
+  }
+}
+
+async function askForFreeze(cluster: Cluster): Promise<number | undefined> {
   const { answer: own } = await cluster.call(STATUS);
   if (own.grantFreezeLeftMs === undefined || own.role === 'leader') return own.grantFreezeLeftMs;
 

@@ -106,7 +106,7 @@ A principal is the identity under which a holder called the cluster. A lifeline 
 };
 
 async function noteGrantFreeze(cluster: Cluster, io: Io): Promise<void> {
-  const leftMs = await grantFreezeLeftMs(cluster);
+  const leftMs = await grantFreezeLeftMs(cluster, io);
   if (leftMs === undefined) return;
   io.err(`Grants are frozen for ${roughDuration(leftMs)} more. The list may be incomplete: ${EARLIER_HOLDERS}.`);
 }

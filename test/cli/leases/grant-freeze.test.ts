@@ -1,7 +1,7 @@
 /** `get` and `list` while holders from an earlier incarnation may still work. */
 import { expect, it } from 'vitest';
 import type { GetStatusAnswer } from '../../../src/base/api.js';
-import { LEASE, type Replies, run } from '../kit.js';
+import { LEASE, NOTHING, type Replies, run } from '../kit.js';
 
 const HOUR_MS = 3_600_000;
 const FREE = { domain: LEASE.domain, lease: undefined, leftMs: 0, queueLength: 0, coolDownLeftMs: 0 };
@@ -35,6 +35,14 @@ it('get calls a domain free after the freeze, without waiting for the other memb
   const { out, calls } = await run('get orders/eu', frozen(undefined, undefined));
   expect(out).toMatch(/held +no/);
   expect(calls).not.toContainEqual(expect.objectContaining({ allMembers: true }));
+});
+
+it('get still prints its result if the call for the status fails', async () => {
+  const replies = frozen(undefined, undefined);
+  const { code, err } = await run('get orders/eu', (call, at) =>
+    (call.type === 'getStatus' ? NOTHING : replies)(call, at),
+  );
+  expect([code, err]).toEqual([0, expect.stringContaining('did not say whether grants are frozen')]);
 });
 
 it('list says that its empty result is incomplete', async () => {
