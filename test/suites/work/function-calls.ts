@@ -45,7 +45,10 @@ export async function countFunctionCalls(): Promise<{ counts: Counts; byFunction
     const cycles = load.width * load.rounds * load.seconds;
     counts[`${name}: function calls`] = Object.values(calls).reduce((sum, each) => sum + each) / cycles;
     counts[`${name}: fsyncs outside the log`] = syncs / cycles;
-    byFunction[name] = Object.fromEntries(Object.entries(calls).map(([key, each]) => [key, each / cycles]));
+    // Sorted and rounded, so that the files of two commits differ only where the work does.
+    const perCycle = Object.entries(calls).map(([key, each]) => [key, Math.round(each / cycles)] as const);
+    const frequent = perCycle.filter(([, each]) => each > 0);
+    byFunction[name] = Object.fromEntries(frequent.toSorted(([left], [right]) => left.localeCompare(right)));
   }
   return { counts, byFunction };
 }

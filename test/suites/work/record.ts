@@ -32,7 +32,7 @@ export function problemsOf(counts: Counts, recorded: Counts): string[] {
     if (limit === undefined) return `${name} has no record. Run npm run fix:work.`;
     if (!(count > 0) && limit > 0) return `${name} was not counted.`;
     if (count <= limit * MAX_GROWTH) return [];
-    return `${name} has grown from ${limit} to ${count}. Remove the work, or run npm run fix:work and say why in the commit.`;
+    return `${name} has grown from ${limit} to ${count}. Remove the work, or run npm run fix:work and say why in the commit. See test/suites/work/README.md.`;
   });
 }
 
