@@ -11,6 +11,7 @@ import {
   Wait,
 } from 'testcontainers';
 import { errorMessage } from '../base/error-message.js';
+import { withHostPorts } from './host-ports.js';
 import { DEFAULT_TIMEOUT_MS, untilReady } from './probes.js';
 import { API_PORT, CLIENT_PORT, StartedCluster, type StartedFencepostContainer } from './started.js';
 
@@ -22,6 +23,9 @@ const LOOPBACK = '127.0.0.1';
 const LABEL = 'fencepost.testcontainers.cluster';
 const BUILT_IN_NETWORK = /^(bridge|default|host|none|container:.*)$/;
 
+/** The engine's `PortBindings`: the host's addresses for each port of a container. */
+type Bindings = Record<string, { readonly HostIp?: string; readonly HostPort: string }[]>;
+
 /** What the nodes of one cluster share. */
 interface Layout {
   /** The value of {@link LABEL}. */
@@ -29,6 +33,8 @@ interface Layout {
   readonly network: string;
   /** The address at which this process reaches published ports. Undefined on an internal network, which has none. */
   readonly host: string | undefined;
+  /** Returns another port to publish on the engine's host. */
+  readonly nextPort: () => number;
 }
 
 /**
@@ -72,9 +78,9 @@ export class FencepostContainer extends GenericContainer {
       network === this.networkMode ? undefined : await new Network({ nextUuid: () => network }).start();
     try {
       const host = await publishingHost(runtime, network);
-      const nodes = await this.#startNodes({ label, network, host });
+      const nodes = await withHostPorts((nextPort) => this.#startNodes(runtime, { label, network, host, nextPort }));
       await untilReady(nodes, this.#startupTimeoutMs());
-      return new StartedCluster(nodes, host, ownNetwork);
+      return new StartedCluster(nodes, host, ownNetwork, this.#startupTimeoutMs());
     } catch (cause) {
       const problem = await describeExit(runtime, label).catch(() => undefined);
       await removeContainers(runtime, label);
@@ -108,7 +114,9 @@ export class FencepostContainer extends GenericContainer {
     }
   }
 
-  async #startNodes(layout: Layout): Promise<Map<string, StartedTestContainer>> {
+  async #startNodes(runtime: ContainerRuntimeClient, layout: Layout): Promise<Map<string, StartedTestContainer>> {
+    // An attempt that met a taken port has left containers with the same names.
+    await removeContainers(runtime, layout.label);
     const starts = this.#ids.map(async (id) => [id, await super.start.call(this.#copyFor(id, layout))] as const);
     // The cleanup after a failure would miss a container whose creation is still in flight.
     await Promise.allSettled(starts);
@@ -116,7 +124,7 @@ export class FencepostContainer extends GenericContainer {
   }
 
   /** Returns a copy of this builder with the settings of one node. The original can then start further clusters. */
-  #copyFor(id: string, { label, network, host }: Layout): GenericContainer {
+  #copyFor(id: string, { label, network, host, nextPort }: Layout): GenericContainer {
     const nameOf = (node: string): string => `${this.createOpts.name ?? label}-${node}`;
     const apiHosts = [this.environment['FENCEPOST_API_HOSTS'], host, ...this.networkAliases];
     const copy = Object.create(this) as this;
@@ -135,18 +143,27 @@ export class FencepostContainer extends GenericContainer {
       // For commands in a container, such as `fencepost status`.
       FENCEPOST_ENDPOINTS: this.#ids.map((node) => `${nameOf(node)}:${CLIENT_PORT}`).join(),
     });
-    if (host !== undefined) copy.withExposedPorts(CLIENT_PORT, API_PORT);
-    // The nodes accept any caller, so a local engine must not offer them to other machines.
-    if (host === LOOPBACK) {
-      const bindings = copy.hostConfig.PortBindings as Record<string, object[]>;
-      for (const port of [CLIENT_PORT, API_PORT]) {
-        // Testcontainers 10 omits the protocol from the key.
-        for (const key of [`${port}`, `${port}/tcp`])
-          if (key in bindings) bindings[key] = [{ HostIp: LOOPBACK, HostPort: '0' }];
-      }
+    if (host !== undefined) {
+      copy.withExposedPorts(CLIENT_PORT, API_PORT);
+      copy.hostConfig.PortBindings = fixedBindings(copy.hostConfig.PortBindings as Bindings, host, nextPort);
     }
     return copy;
   }
+}
+
+/** Replaces each host port 0, which the engine would choose anew at every restart. */
+function fixedBindings(bindings: Bindings, host: string, nextPort: () => number): Bindings {
+  const fixed: Bindings = {};
+  for (const [key, targets] of Object.entries(bindings)) {
+    // The key is `7101/tcp`, or `7101` in Testcontainers 10.
+    const servesClients = [CLIENT_PORT, API_PORT].includes(parseInt(key));
+    // The nodes accept any caller, so a local engine must not offer them to other machines.
+    const address = servesClients && host === LOOPBACK ? { HostIp: LOOPBACK } : {};
+    fixed[key] = targets.map((target) =>
+      target.HostPort === '0' ? { ...address, HostPort: String(nextPort()) } : target,
+    );
+  }
+  return fixed;
 }
 
 async function publishingHost(runtime: ContainerRuntimeClient, network: string): Promise<string | undefined> {

@@ -3,19 +3,21 @@ import { inspect } from 'node:util';
 import {
   AbstractStartedContainer,
   getContainerRuntimeClient,
+  type RestartOptions,
   type StartedNetwork,
   type StartedTestContainer,
   type StopOptions,
   type StoppedTestContainer,
 } from 'testcontainers';
-import { type Nodes, untilLeader } from './probes.js';
+import { errorMessage } from '../base/error-message.js';
+import { type Nodes, untilLeader, untilRestarted } from './probes.js';
 
 export const CLIENT_PORT = 7101;
 export const API_PORT = 7401;
 
 /**
  * A running cluster. Each list of endpoints has one for every node, also for a killed one, in the order of the node ids.
- * The inherited methods, such as `exec` and `logs`, apply to `n1`.
+ * A node keeps its endpoints when it restarts. The inherited methods, such as `exec` and `logs`, apply to `n1`.
  */
 export interface StartedFencepostContainer extends StartedTestContainer {
   /** Returns the gRPC endpoints for `connect` on the host, as `host:port`. Throws on an internal network. */
@@ -26,15 +28,20 @@ export interface StartedFencepostContainer extends StartedTestContainer {
   getNetworkEndpoints(): string[];
   /** Returns the JSON API's endpoints for other containers on the network of `withNetwork`, as `name:port`. */
   getNetworkApiEndpoints(): string[];
-  /**
-   * Returns the container of a node, such as `n1`. Its `restart` brings a killed node back with its data, but with new
-   * endpoints for the host. Throws a `RangeError` for an unknown id.
-   */
+  /** Returns the container of a node, such as `n1`. Throws a `RangeError` for an unknown id. */
   getContainer(id: string): StartedTestContainer;
   /** Waits for a leader, and resolves with its node id. Rejects if a majority has exited, or after 60 000 ms. */
   leader(): Promise<string>;
   /** Sends SIGKILL to the leader, and resolves with its node id once it is dead. Rejects as {@link leader} does. */
   killLeader(): Promise<string>;
+  /**
+   * Starts a node again with its data and its endpoints, and resolves when it serves requests. Kills the node first if it
+   * still runs. If a majority is still down, no node can serve, and the call resolves as soon as this node responds.
+   * Rejects for an unknown id, if the node exits, or after the startup timeout, by default 60 000 ms.
+   */
+  restart(id: string): Promise<void>;
+  /** Without a node id, restarts the container of `n1`, and does not wait until the node serves requests. */
+  restart(options?: Partial<RestartOptions>): Promise<void>;
   /** Removes all nodes with their data, and the network unless it came from `withNetwork`. Idempotent. */
   stop(options?: Partial<StopOptions>): Promise<StoppedTestContainer>;
 }
@@ -43,13 +50,20 @@ export class StartedCluster extends AbstractStartedContainer implements StartedF
   readonly #nodes: Nodes;
   readonly #host: string | undefined;
   readonly #ownNetwork: StartedNetwork | undefined;
+  readonly #startupTimeoutMs: number;
   #stopping: Promise<StoppedTestContainer> | undefined;
 
-  constructor(nodes: Nodes, host: string | undefined, ownNetwork: StartedNetwork | undefined) {
+  constructor(
+    nodes: Nodes,
+    host: string | undefined,
+    ownNetwork: StartedNetwork | undefined,
+    startupTimeoutMs: number,
+  ) {
     super(containerOf(nodes, 'n1'));
     this.#nodes = nodes;
     this.#host = host;
     this.#ownNetwork = ownNetwork;
+    this.#startupTimeoutMs = startupTimeoutMs;
   }
 
   getEndpoints(): string[] {
@@ -73,7 +87,7 @@ export class StartedCluster extends AbstractStartedContainer implements StartedF
   }
 
   async leader(): Promise<string> {
-    if (this.#stopping !== undefined) throw new Error('The cluster was stopped. Start a new one.');
+    this.#rejectIfStopped();
     return untilLeader(this.#nodes);
   }
 
@@ -85,6 +99,19 @@ export class StartedCluster extends AbstractStartedContainer implements StartedF
     await container.kill();
     await container.wait();
     return id;
+  }
+
+  override async restart(idOrOptions?: string | Partial<RestartOptions>): Promise<void> {
+    if (typeof idOrOptions !== 'string') return super.restart(idOrOptions);
+    const id = idOrOptions;
+    const container = this.getContainer(id);
+    this.#rejectIfStopped();
+    try {
+      await container.restart();
+      await untilRestarted(this.#nodes, id, this.#startupTimeoutMs);
+    } catch (cause) {
+      throw new Error(`The node ${id} did not restart: ${errorMessage(cause)}`, { cause });
+    }
   }
 
   override stop(options?: Partial<StopOptions>): Promise<StoppedTestContainer> {
@@ -99,6 +126,10 @@ export class StartedCluster extends AbstractStartedContainer implements StartedF
     await this.#ownNetwork?.stop();
     await Promise.all(stops);
     return super.stop(options);
+  }
+
+  #rejectIfStopped(): void {
+    if (this.#stopping !== undefined) throw new Error('The cluster was stopped. Start a new one.');
   }
 
   #hostAddresses(port: number): string[] {

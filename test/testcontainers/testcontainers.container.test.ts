@@ -1,5 +1,7 @@
 /** Tests `fencepost/testcontainers` as a user's tests would use it. `attack.container.test.ts` runs it on an internal network. */
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { connect } from 'fencepost';
 import { FencepostContainer } from 'fencepost/testcontainers';
 import { Network } from 'testcontainers';
@@ -10,6 +12,7 @@ import { blocksIn, UserProject } from '../support/snippets.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, RUN } from '../suites/deploy/docker/engine.js';
 
 const NAME = `${RUN}-module`;
+const NODES = ['n1', 'n2', 'n3'];
 const GET = '/fencepost.v1.LeaseService/Get';
 const FULL = { tags: ['full'] };
 
@@ -53,8 +56,54 @@ describe('leaving nothing behind, the module', () => {
 
     expect(await cluster.killLeader()).toBe('n1');
     await expect(cluster.leader()).rejects.toThrow('No leader can be elected without n1');
+    await expect(cluster.restart('n2')).rejects.toThrow("no node 'n2'");
     await cluster.stop();
+    await expect(cluster.restart('n1')).rejects.toThrow('was stopped');
     await expect(cluster.killLeader()).rejects.toThrow('was stopped');
+  });
+
+  async function keepsLeaseThrough(rounds: number): Promise<void> {
+    await using cluster = await container().withNodes(3).start();
+    const endpoints = [cluster.getEndpoints(), cluster.getApiEndpoints()];
+    await using client = connect({ endpoints: cluster.getEndpoints() });
+    const lease = await client.acquire('orders');
+    for (let round = 1; round <= rounds; round++) {
+      const killed = await cluster.killLeader();
+      await cluster.restart(killed);
+      expect(await cluster.getContainer(killed).exec(['fencepost-probe', '/readyz'])).toHaveProperty('exitCode', 0);
+      expect([cluster.getEndpoints(), cluster.getApiEndpoints()]).toEqual(endpoints);
+      expect((await client.get('orders')).lease?.token, `round ${round}`).toBe(lease.token);
+    }
+    expect(lease.signal.reason).toBeUndefined();
+    await lease.release();
+  }
+
+  it('keeps a lease while the leader is killed and restarted twice', () => keepsLeaseThrough(2));
+
+  it('keeps a lease while the leader is killed and restarted twenty times', FULL, () => keepsLeaseThrough(20));
+
+  it('restarts a dead cluster one node at a time, and then a running node', FULL, async () => {
+    await using cluster = await container().withNodes(3).start();
+    await using client = connect({ endpoints: cluster.getEndpoints() });
+    const lease = await client.acquire('orders', { ttlMs: 300_000 });
+    await docker('kill', ...NODES.map((id) => cluster.getContainer(id).getId()));
+    for (const id of [...NODES, 'n1']) await cluster.restart(id);
+    expect((await client.get('orders')).lease?.token).toBe(lease.token);
+  });
+
+  it('chooses other ports if one is taken', FULL, async () => {
+    await using occupant = createServer();
+    /** Takes the client port of the first attempt, between its choice and the container's start. */
+    class Unlucky extends FencepostContainer {
+      protected override async beforeContainerCreated(): Promise<void> {
+        if (occupant.listening) return;
+        const bindings = this.hostConfig.PortBindings as Record<string, { HostPort: string }[]>;
+        await once(occupant.listen(Number(bindings['7101/tcp']?.[0]?.HostPort), '127.0.0.1'), 'listening');
+      }
+    }
+    await using cluster = await new Unlucky(IMAGE).withName(NAME).start();
+    expect(occupant.listening).toBe(true);
+    expect(await cluster.leader()).toBe('n1');
   });
 
   it("serves the host and a user's network from three nodes, which can be killed and restarted", FULL, async () => {
@@ -72,17 +121,16 @@ describe('leaving nothing behind, the module', () => {
     const killed = await cluster.killLeader();
     const leader = await cluster.leader();
     expect(leader).not.toBe(killed);
-    await using before = connect({ endpoints: cluster.getEndpoints() });
+    await using client = connect({ endpoints: cluster.getEndpoints() });
     // A leader hint is a node id, so it must lead to one of the host's endpoints.
-    const statuses = (await before.status()).map((each) => each.type === 'answered' && each.status);
-    expect(statuses).toMatchObject(['n1', 'n2', 'n3'].map((node) => node !== killed && { node, leader }));
+    const statuses = (await client.status()).map((each) => each.type === 'answered' && each.status);
+    expect(statuses).toMatchObject(NODES.map((node) => node !== killed && { node, leader }));
 
     await cluster.getContainer(leader).stop();
     await expect(cluster.leader()).rejects.toThrow('No leader can be elected');
     await cluster.getContainer(killed).restart();
     expect(await cluster.leader()).not.toBe(leader);
-    await using after = connect({ endpoints: cluster.getEndpoints() });
-    expect((await after.get('orders')).lease).toBeDefined();
+    expect((await client.get('orders')).lease).toBeDefined();
   });
 
   it('runs the example of the manual', FULL, async () => {

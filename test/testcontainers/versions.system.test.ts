@@ -32,6 +32,8 @@ const VERSIONS = [
   { name: 'version 10', Container: OnVersion10 },
 ];
 
+const CHOSEN_PORT: unknown = expect.stringMatching(/^1\d{4}$/);
+
 let bindings: object;
 let exitCode: number;
 
@@ -50,8 +52,20 @@ beforeEach(() => {
 
 it.each(VERSIONS)('publishes the ports only on loopback with $name', async ({ Container }) => {
   await new Container('fencepost').withNetworkMode('mine').start();
-  const loopback = [{ HostIp: '127.0.0.1', HostPort: '0' }];
+  const loopback = [{ HostIp: '127.0.0.1', HostPort: CHOSEN_PORT }];
   expect(Object.values(bindings)).toEqual([loopback, loopback]);
+});
+
+it("chooses the host's port for a further exposed port, unless the user has chosen it", async () => {
+  const container = new FencepostContainer('fencepost').withNetworkMode('mine');
+  await container.withExposedPorts(7301, { container: 9229, host: 9229 }).start();
+  expect(bindings).toMatchObject({ '7301/tcp': [{ HostPort: CHOSEN_PORT }], '9229/tcp': [{ HostPort: '9229' }] });
+});
+
+it('says what to do if the ports are taken at every attempt', async () => {
+  vi.spyOn(GenericContainer.prototype, 'start').mockRejectedValue(new Error('Bind failed: port is already allocated'));
+  const start = new FencepostContainer('fencepost').withNetworkMode('mine').start();
+  await expect(start).rejects.toThrow(/no free ports.*between 12000 and 19999.*already allocated/);
 });
 
 it.each(VERSIONS)('honours the startup timeout with $name', async ({ Container }) => {
