@@ -1,7 +1,7 @@
 /**
  * `npm run release -- [FOLDER] [--runtime NODE]`: writes the artefacts that CONTRIBUTING.md lists into a new folder, by
  * default `release/VERSION`. It publishes nothing. It uses the `helm` in FENCEPOST_KUBERNETES_BIN, or else the one on
- * the PATH. The server's default runtime is the `node` in FENCEPOST_NODE_24_BIN, or else the running one.
+ * the PATH.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -10,32 +10,28 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
   renameSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { version } from './package-version.js';
 import { checkNode, install, installSiteTools, recordCommit, root } from './prepare.js';
-import { filesIn } from './release/files.js';
+import { messageOf, readCommandLine } from './release/command-line.js';
+import { filesIn, temporaryFolder } from './release/files.js';
 import { buildGoProxy } from './release/go-proxy.js';
 import { buildMavenRepository, hasJavaToolchain } from './release/maven.js';
-import { writeRuntime } from './release/runtime.js';
 import { buildServerWheel } from './release/server-wheel.js';
-import { buildServerArchive, SERVER } from './release/server.js';
+import { buildServerArchive, SERVER, writeServerRuntime } from './release/server.js';
 import { buildSite } from './site/build.js';
 
 const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 const TOOLS = [
   { program: 'git', args: ['rev-parse'], remedy: 'Install git, and build the release in a clone.' },
   { program: 'python3', args: ['-m', 'pip', '--version'], remedy: 'Install Python 3.10 or newer, with pip.' },
-  { program: HELM, args: ['version'], remedy: 'Install Helm, or name its folder in FENCEPOST_KUBERNETES_BIN.' },
 ];
 
 /**
@@ -45,13 +41,11 @@ const TOOLS = [
 const warnings = [];
 
 checkNode();
-const { target, runtime } = options();
+const { folder: target = join(root, 'release', version), runtime } = readCommandLine('release', { hasRuntime: true });
 checkPrerequisites();
 install();
 installSiteTools();
 
-// Without a handler, a signal would skip the removal of the temporary folders.
-for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
 const server = startServerFolder();
 const source = temporaryFolder(join(tmpdir(), 'fencepost-release-'));
 copySources(source);
@@ -72,38 +66,18 @@ renameSync(partial, target);
 console.log(`${sums.replace(/^.*\/.*\n/gm, '')}Fencepost ${version} is in ${target}`);
 for (const warning of warnings) console.error(`WARNING: ${warning}`);
 
-/** Parses the command line. Exits with code 2 if it is invalid. */
-function options() {
-  // npm runs scripts in the root, and names the caller's directory in INIT_CWD.
-  const absolute = (/** @type {string} */ path) => resolve(process.env['INIT_CWD'] ?? '', path);
-  try {
-    const { values, positionals } = parseArgs({ options: { runtime: { type: 'string' } }, allowPositionals: true });
-    const [folder = join(root, 'release', version), ...rest] = positionals;
-    if (rest.length > 0) throw new Error('A release has only one folder.');
-    return { target: absolute(folder), runtime: values.runtime === undefined ? undefined : absolute(values.runtime) };
-  } catch (error) {
-    console.error(`${messageOf(error)}\nusage: npm run release -- [FOLDER] [--runtime NODE]`);
-    process.exit(2);
-  }
-}
-
 /**
  * Creates the server's folder with its runtime. An unusable runtime fails the release only if `--runtime` names it.
  * @returns {string | undefined} the folder, unless the server is left out
  */
 function startServerFolder() {
   const folder = join(temporaryFolder(join(tmpdir(), 'fencepost-server-')), SERVER);
-  const node24 = process.env['FENCEPOST_NODE_24_BIN'];
-  const node = runtime ?? (node24 === undefined ? process.execPath : join(node24, 'node'));
-  const remedy = 'On Linux, name the bin/node of an official or conda-forge Node 24 with --runtime.';
   try {
-    const bundled = writeRuntime(node, join(folder, 'runtime')).version;
-    if (parseInt(bundled) < 24)
-      warnings.push(`The server has Node ${bundled}. Node 24 is faster, and SQLite needs 22.13 or newer. ${remedy}`);
+    warnings.push(...writeServerRuntime(folder, runtime));
     return folder;
   } catch (error) {
-    if (runtime !== undefined) fail(`${messageOf(error)} ${remedy}`);
-    warnings.push(`The server archive and its wheel are LEFT OUT. ${messageOf(error)} ${remedy}`);
+    if (runtime !== undefined) fail(messageOf(error));
+    warnings.push(`The server archive and its wheel are LEFT OUT. ${messageOf(error)}`);
     return undefined;
   }
 }
@@ -135,10 +109,12 @@ function copySources(to) {
  * @param {string} to
  */
 function buildArtefacts(from, to) {
-  console.log('Building the chart …');
-  run(from, HELM, 'package', 'cluster/chart', '--destination', to);
-  // Helm and npm choose the same file name.
-  renameSync(join(to, `fencepost-${version}.tgz`), join(to, `fencepost-chart-${version}.tgz`));
+  if (spawnSync(HELM, ['version']).status === 0) {
+    console.log('Building the chart …');
+    run(from, HELM, 'package', 'cluster/chart', '--destination', to);
+    // Helm and npm choose the same file name.
+    renameSync(join(to, `fencepost-${version}.tgz`), join(to, `fencepost-chart-${version}.tgz`));
+  } else warnings.push('The chart is LEFT OUT. Install Helm, or name its folder in FENCEPOST_KUBERNETES_BIN.');
 
   console.log('Building the wheel …');
   run(from, 'python3', '-m', 'pip', 'wheel', '--no-deps', '--wheel-dir', to, './clients/python');
@@ -185,20 +161,6 @@ function checksums(folder) {
 }
 
 /**
- * Creates a folder that is removed when this process exits.
- * @param {string} prefix
- * @returns {string}
- */
-function temporaryFolder(prefix) {
-  mkdirSync(dirname(prefix), { recursive: true });
-  const folder = mkdtempSync(prefix);
-  process.on('exit', () => {
-    rmSync(folder, { recursive: true, force: true });
-  });
-  return folder;
-}
-
-/**
  * Runs a program and returns its standard output. If it fails, prints all its output and exits.
  * @param {string} cwd
  * @param {string} program
@@ -209,11 +171,6 @@ function run(cwd, program, ...args) {
   const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: 'utf8', maxBuffer: Infinity });
   if (status !== 0) fail(`\`${program} ${args.join(' ')}\` failed:\n${error?.message ?? (stdout + stderr).trim()}`);
   return stdout;
-}
-
-/** @param {unknown} error */
-function messageOf(error) {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /**

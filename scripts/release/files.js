@@ -1,5 +1,5 @@
 /** File operations that the artefacts of a release share. */
-import { chmodSync, lstatSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /**
@@ -20,6 +20,22 @@ export function filesIn(folder) {
 export function put(path, content, mode = 0o644) {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, content, { mode });
+}
+
+/**
+ * Creates a folder that is removed when this process exits.
+ * @param {string} prefix
+ * @returns {string}
+ */
+export function temporaryFolder(prefix) {
+  mkdirSync(dirname(prefix), { recursive: true });
+  const folder = mkdtempSync(prefix);
+  process.on('exit', () => {
+    rmSync(folder, { recursive: true, force: true });
+  });
+  // Without a handler, a signal would skip the removal.
+  for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+  return folder;
 }
 
 /**

@@ -1,11 +1,15 @@
-/** Selects the files of a built repository that the `fencepost` command needs at run time, and the alert rules. */
+/** Selects the files of a built repository that the `fencepost` command needs at run time, the alert rules and the manual. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { filesIn, normaliseModes, put } from './files.js';
 
 /** `src/guard` contains the SQL files of `fencepost fence`, and `cluster/systemd` the unit of `fencepost init`. */
-const OWN = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard', 'cluster/systemd', 'cluster/monitoring'];
+const PROGRAM = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard', 'cluster/systemd', 'cluster/monitoring'];
+/** Messages name pages of the manual, and an operator's host has no other copy of it. */
+const MANUAL = ['docs', 'README.md', 'CHANGELOG.md', 'SECURITY.md'];
+/** The repository's own files and folders that are shipped. `.dockerignore` must admit each of them. */
+export const OWN = [...PROGRAM, ...MANUAL];
 /** Files that only compilers, debuggers and checks read, the CommonJS build, and npm's links to commands. */
 const UNUSED = /\.([cm]?ts|map|cc|h)$|^dist.(\.tsbuild|cjs)$|^proto.baseline$|node_modules.\.bin$/;
 

@@ -2,8 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { basename, dirname, join } from 'node:path';
 import { version } from '../package-version.js';
+import { messageOf } from './command-line.js';
 import { put } from './files.js';
 import { writeProgram } from './program.js';
+import { writeRuntime } from './runtime.js';
 
 /** The name of the archive and of its top folder. */
 export const SERVER = `fencepost-${version}-linux-${process.arch}`;
@@ -19,6 +21,25 @@ export function launcher(path) {
 set -- "$(command -p readlink -f -- "$0")" "$@"
 exec "\${1%/*/*}${path}/runtime/bin/node" "\${1%/*/*}${path}/dist/cli/main.js" "\${@:2}"
 `;
+}
+
+/**
+ * Starts the server's folder with its runtime. Throws if that Node.js cannot be bundled.
+ * @param {string} server
+ * @param {string | undefined} chosen the default is the `node` in FENCEPOST_NODE_24_BIN, or else the running one
+ * @returns {string[]} warnings
+ */
+export function writeServerRuntime(server, chosen) {
+  const node24 = process.env['FENCEPOST_NODE_24_BIN'];
+  const node = chosen ?? (node24 === undefined ? process.execPath : join(node24, 'node'));
+  const remedy = 'On Linux, name the bin/node of an official or conda-forge Node 24 with --runtime.';
+  try {
+    const bundled = writeRuntime(node, join(server, 'runtime')).version;
+    if (parseInt(bundled) >= 24) return [];
+    return [`The server has Node ${bundled}. Node 24 is faster, and SQLite needs 22.13 or newer. ${remedy}`];
+  } catch (cause) {
+    throw new Error(`${messageOf(cause)} ${remedy}`, { cause });
+  }
 }
 
 /**

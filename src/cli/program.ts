@@ -1,4 +1,5 @@
 /** The `fencepost` program: its commands, its help and its error handling. */
+import { fileURLToPath } from 'node:url';
 import { Command, CommanderError, Option } from 'commander';
 import { FencepostError } from '../client/errors.js';
 import { ResourceError } from '../guard/admin/resource-error.js';
@@ -135,6 +136,8 @@ const ENCODE_OPTION: OptionSpec = {
 
 const DURATION_NOTE = 'A DURATION has a unit, as in 500ms, 30s, 1h30m or 7d.';
 
+const MANUAL_NOTE = `The manual, whose pages messages name as docs/…, is in ${fileURLToPath(new URL('../../docs', import.meta.url))}`;
+
 const EXIT_CODES = `Exit codes: 0 success; 1 a negative result, such as a denied lease or an unhealthy cluster; 2 usage or configuration
 error (one message lists all problems); 3 the cluster was unreachable or returned an error.`;
 
@@ -214,7 +217,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     .version(ownVersion(), '-V, --version', 'print the version')
     .addHelpText(
       'after',
-      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.\nlist, watch and elect print one JSON document per line. run and drill have no --json.`,
+      `\n${EXIT_CODES}\nSome commands, such as run and start, have other exit codes.\n\nSee fencepost <command> --help for details. In scripts, add --json: the result is JSON, with tokens as strings.\nlist, watch and elect print one JSON document per line. run and drill have no --json.\n\n${MANUAL_NOTE}`,
     );
   let run: (() => Promise<number>) | undefined;
   for (const entry of COMMANDS) {

@@ -7,6 +7,7 @@ import { execute } from '../../support/processes/child.js';
 import { ROOT } from '../../support/processes/package.js';
 import { pythonMissing } from '../clients/python/environment.js';
 import { hashOfFiles, LIST_SOURCES } from '../../support/file-hash.js';
+import { loadScript } from '../../support/scripts.js';
 
 export const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 
@@ -37,16 +38,8 @@ renameSync(partial, target);`;
 
 /** Returns the path of a server archive with the checkout's `dist`. Test files share it, so do not change it. */
 export async function serverArchive(): Promise<string> {
-  const inputs = [
-    'dist',
-    'proto',
-    'src/guard',
-    'cluster/systemd',
-    'cluster/monitoring',
-    'scripts',
-    'package.json',
-    'package-lock.json',
-  ];
+  const { OWN } = await loadScript<{ OWN: string[] }>('release/program.js');
+  const inputs = [...OWN, 'scripts', 'package-lock.json'];
   const list = ['find', ...inputs, '-type', 'f', '!', '-name', '*.tsbuildinfo', '-print0'];
   const folder = await builtOnce('archive', list, ['--input-type=module', '--eval', BUILD_ARCHIVE, RUNTIME]);
   return join(folder, ...readdirSync(folder));

@@ -1,6 +1,7 @@
 /** Uses the server archive as a host without Node.js does: from a path with spaces, through chained symbolic links. */
 import { spawnSync } from 'node:child_process';
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -75,6 +76,14 @@ it('has one folder, which root owns and everyone can read', async () => {
   expect(lines.filter((line) => !expected.test(line))).toEqual([]);
   expect(lines.join('\n')).toContain('/cluster/systemd/fencepost.service');
   expect(lines.join('\n')).toContain('/cluster/monitoring/alerts.yml');
+});
+
+it('has the pages that its messages name, and says where they are', async () => {
+  expect(await fencepost('--help')).toContain(`is in ${server}/docs\n`);
+  // The command's bundle has no comments, so only messages match.
+  const search = ['-rhoE', '--include=main*.js', '--include=*.sh', 'docs/[a-z/-]+\\.md', 'dist/cli', 'cluster'];
+  const pages = (await execute('grep', search, { cwd: server })).stdout.trim().split('\n');
+  expect(pages.filter((page) => !existsSync(join(server, page)))).toEqual([]);
 });
 
 it('has the licences of the packages, the runtime and their libraries', () => {

@@ -126,22 +126,21 @@ describe('npm run release', () => {
     );
   });
 
-  it('says what it leaves out without Maven, Go and a runtime', { timeout: 300_000 }, async () => {
+  it('says what it leaves out without Helm, Maven, Go and a runtime', { timeout: 300_000 }, async () => {
     const folder = mkdtempSync(join(project.home, 'few-tools-'));
-    for (const name of ['mvn', 'go']) symlinkSync('/bin/false', join(folder, name));
-    const env = { ...process.env, PATH: `${folder}:${process.env['PATH'] ?? ''}`, FENCEPOST_NODE_24_BIN: folder };
+    for (const name of ['helm', 'mvn', 'go']) symlinkSync('/bin/false', join(folder, name));
+    const env = {
+      ...process.env,
+      PATH: `${folder}:${process.env['PATH'] ?? ''}`,
+      FENCEPOST_NODE_24_BIN: folder,
+      FENCEPOST_KUBERNETES_BIN: folder,
+    };
     const { stderr } = await execute('npm', ['run', 'release', '--', join(folder, 'release')], { env });
-    expect(stderr).toMatch(/server archive and its wheel are LEFT OUT.*Maven repository is LEFT OUT/s);
+    expect(stderr).toMatch(
+      /server archive and its wheel are LEFT OUT.*chart is LEFT OUT.*Maven repository is LEFT OUT/s,
+    );
     const files = readdirSync(join(folder, 'release')).map((name) => `release/${name}`);
-    expect(files.sort()).toEqual([
-      'release/SHA256SUMS',
-      WHEEL,
-      TARBALL,
-      CHART,
-      CLIENT_TARBALL,
-      'release/go',
-      'release/site',
-    ]);
+    expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CLIENT_TARBALL, 'release/go', 'release/site']);
   });
 
   it('fails if Maven cannot build', { timeout: 300_000 }, async () => {
@@ -184,8 +183,8 @@ describe('npm run release', () => {
   });
 
   it('names every missing tool', async () => {
-    const errors = await failedRelease('other', { PATH: project.home, FENCEPOST_KUBERNETES_BIN: '' });
-    expect(errors).toMatch(/Install git.*\n.*Install Python.*\n.*Install Helm/);
+    const errors = await failedRelease('other', { PATH: project.home });
+    expect(errors).toMatch(/Install git.*\n.*Install Python/);
   });
 
   it('does not overwrite a release', async () => {
