@@ -1,4 +1,4 @@
-# The only change that the tests make to the compose files. Without it, the name of a stopped node would be sent to an
+# Every test adds this file to the compose files. Without it, the name of a stopped node would be sent to an
 # external DNS resolver.
 services:
   n1: { dns: 127.0.0.1 }

@@ -1,10 +1,13 @@
 /** Tests the image and the compose files as `docs/operations/containers.md` describes them, but on free ports. */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import { connect } from 'fencepost';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { freePorts } from '../../../../src/testing/processes/ports.js';
 import { post } from '../../../server/http/kit.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
+import { blocksIn } from '../../../support/snippets.js';
 import { until } from '../../../support/until.js';
 import { buildImage, docker, ENGINE_MISSING, IMAGE, inspect, output, RUN, works } from './engine.js';
 import { sweep } from './sweep.js';
@@ -62,7 +65,41 @@ async function project({ program, words }: NonNullable<typeof COMPOSE>, more: st
     }
     return containers;
   };
-  return { compose, up, clients: addresses.slice(0, 3), http: addresses.slice(3, 6), api: addresses.slice(6) };
+  const clients = addresses.slice(0, 3);
+  const home = temporaryFolder();
+  /** Runs the commands under a heading of the page, against this project and with a short grant freeze. */
+  const follow = (heading: string, changed = {}): Promise<string> => {
+    const script = commandsUnder(heading)
+      .replaceAll('docker compose -f cluster/compose.yaml', [program, ...words, '-p', PROJECT, ...files].join(' '))
+      .replaceAll('npx fencepost', `'${process.execPath}' dist/cli/main.js`)
+      .replaceAll('~/', `'${home}'/`)
+      .replace('freeze=62s', 'freeze=2s');
+    return output('bash', ['-c', script], { ...environment, FENCEPOST_ENDPOINTS: clients.join(), ...changed });
+  };
+  return { compose, up, follow, clients, http: addresses.slice(3, 6), api: addresses.slice(6) };
+}
+
+function commandsUnder(heading: string): string {
+  const sections = readFileSync('docs/operations/containers.md', 'utf8').split(/^## /m);
+  const blocks = blocksIn(sections.find((section) => section.startsWith(`${heading}\n`)) ?? '', 'sh');
+  expect(blocks).toHaveLength(1);
+  return blocks.join('');
+}
+
+/** Returns the lowest number of nodes that run at once until `work` ends. */
+async function fewestRunning(http: readonly string[], work: Promise<unknown>): Promise<number> {
+  let ended = false;
+  const ending = work.finally(() => (ended = true));
+  let fewest = http.length;
+  const sample = async (): Promise<boolean> => {
+    const probes = await Promise.allSettled(
+      http.map(async (address) => (await fetch(`http://${address}/livez`)).text()),
+    );
+    fewest = Math.min(fewest, probes.filter(({ status }) => status === 'fulfilled').length);
+    return ended;
+  };
+  await Promise.all([ending, until('the commands to end', sample, { everyMs: 100, limitMs: 280_000 })]);
+  return fewest;
 }
 
 it('the image requires TLS or --insecure, and a node without a majority is healthy but not ready', async () => {
@@ -73,6 +110,15 @@ it('the image requires TLS or --insecure, and a node without a majority is healt
   await docker(...run, '--detach', ...start, '--insecure');
   await until('health', async () => (await inspect(PROJECT, '.State.Health.Status')) === 'healthy');
   await expect(docker('exec', PROJECT, 'fencepost-probe', '/readyz')).rejects.toMatchObject({ code: 1, stderr: '' });
+});
+
+it('the image has the manual, and says where', async () => {
+  expect(await docker('run', '--name', PROJECT, '--network=none', IMAGE, '--help')).toMatch(
+    /in \/opt\/fencepost\/docs$/,
+  );
+  const copy = temporaryFolder();
+  await docker('cp', `${PROJECT}:/opt/fencepost/docs`, copy);
+  expect(readFileSync(join(copy, 'docs/operations/containers.md'), 'utf8')).toMatch(/^# /);
 });
 
 it('the image builds and runs with Node 24', async (context) => {
@@ -104,6 +150,45 @@ it('compose.yaml runs three non-root nodes that stop on SIGTERM and keep a lease
   await compose('down');
   await up();
   for (const endpoint of clients) await fencepost('verify', 'a', lease.token, '--endpoints', endpoint);
+});
+
+it("the page's upgrade replaces one node at a time, and a holder keeps its lease", async (context) => {
+  const { compose, up, follow, clients, http } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
+  const newImage = `${RUN}:next`;
+  const buildContext = temporaryFolder();
+  writeFileSync(join(buildContext, 'Dockerfile'), `FROM ${IMAGE}\nLABEL release=next\n`);
+  await docker('build', '--network=none', '--tag', newImage, buildContext);
+  context.onTestFinished(async () => {
+    await docker('image', 'rm', newImage);
+  });
+  await up();
+  await using client = connect({ endpoints: clients });
+  const lease = await client.acquire('orders');
+
+  expect(await fewestRunning(http, follow('Upgrade', { FENCEPOST_IMAGE: newImage }))).toBe(2);
+  const containers = (await compose('ps', '-q')).split('\n');
+  expect(await Promise.all(containers.map((id) => inspect(id, '.Config.Image')))).toEqual(NODES.map(() => newImage));
+  expect(lease.signal.reason).toBeUndefined();
+  expect((await client.get('orders')).lease?.token).toBe(lease.token);
+});
+
+it("the page's restore needs its backup, keeps the saved state, and raises the tokens", async (context) => {
+  const kept = ['test/suites/deploy/docker/compose.kept.yaml'];
+  const { up, follow, clients } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING), kept);
+  const onCluster = (line: string) => fencepost(...line.split(' '), '--json', '--endpoints', clients.join());
+  await up();
+  await onCluster('acquire saved --slots 3 --ttl 5m');
+  await expect(follow('Restore')).rejects.toThrow('compose.backup');
+  await follow('Back up');
+  await onCluster('acquire later --slots 3 --ttl 5m');
+  const old = leaseIn(await onCluster('acquire orders --ttl 5m'));
+
+  await follow('Restore', { REQUIRE_HOLD: 'true' });
+  const semaphores = await onCluster('semaphore list');
+  expect(semaphores).toContain('"saved"');
+  expect(semaphores).not.toContain('"later"');
+  const fresh = leaseIn(await onCluster('acquire orders --wait 1m'));
+  expect(BigInt(fresh.token)).toBeGreaterThan(BigInt(old.token));
 });
 
 it('compose.tls.yaml serves only clients with a certificate', async (context) => {
