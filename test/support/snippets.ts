@@ -1,4 +1,5 @@
 /** Finds the code blocks in a page of the docs, and type-checks and runs them in a project that uses the package. */
+import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -111,4 +112,18 @@ export class UserProject implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.home, { recursive: true, force: true });
   }
+}
+
+/** Reads a page, or with `PAGE # Heading` only that section and its subsections. Throws if the heading is missing. */
+export function readPlace(place: string): string {
+  const [path = '', title] = place.split(' # ');
+  const page = readFileSync(path, 'utf8');
+  if (title === undefined) return page;
+  // Code blocks are matched too, so that a comment in one is not taken for a heading.
+  const headings = [...page.matchAll(/^```[^]*?^```$|^(#+) (.*)$/gm)].filter(([, marks]) => marks !== undefined);
+  const start = headings.find(([, , text]) => text === title);
+  if (start === undefined) throw new Error(`${path} has no heading "${title}"`);
+  const depthOf = ([, marks = '']: RegExpExecArray): number => marks.length;
+  const end = headings.find((heading) => heading.index > start.index && depthOf(heading) <= depthOf(start));
+  return page.slice(start.index, end?.index);
 }

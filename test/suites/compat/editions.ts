@@ -1,7 +1,6 @@
 /** Lets a test of a page's examples also run those that a release has published. */
-import { readFileSync } from 'node:fs';
 import type { Row } from '../../support/gate.js';
-import { blocksIn } from '../../support/snippets.js';
+import { blocksIn, readPlace } from '../../support/snippets.js';
 import { releasedFiles } from './history.js';
 import { RELEASES } from './releases.js';
 
@@ -17,9 +16,13 @@ export interface Edition extends Row {
 /** A page with examples in four languages is asked for four times, and each read starts git. */
 const releasedPages = new Map<string, string>();
 
-/** The further pages that today have the examples of a released page. */
-const SPLIT_INTO: Readonly<Record<string, readonly string[]>> = {
+/**
+ * Where the examples of a released page are today, if that page has been split or merged. A place is a page, or a page and one
+ * of its headings after ` # `.
+ */
+const PLACES: Readonly<Record<string, readonly string[]>> = {
   'docs/guides/migrations.md': [
+    'docs/guides/migrations.md',
     'docs/frameworks/alembic.md',
     'docs/frameworks/django.md',
     'docs/frameworks/prisma.md',
@@ -28,9 +31,12 @@ const SPLIT_INTO: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Returns today's page, and then the page of each release that has a block in `languages` which no later one has. */
+/**
+ * Returns today's text, and then the page of each release that has a block in `languages` which no later one has. `page` is the
+ * path in those releases.
+ */
 export async function editionsOf(page: string, ...languages: readonly string[]): Promise<Edition[]> {
-  const parts = [page, ...(SPLIT_INTO[page] ?? [])].map((path) => readFileSync(path, 'utf8'));
+  const parts = (PLACES[page] ?? [page]).map(readPlace);
   const editions: Edition[] = [{ version: TODAY, text: parts.join('\n') }];
   for (const release of RELEASES.toReversed()) {
     const key = `${release.commit}:${page}`;
