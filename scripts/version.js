@@ -13,7 +13,7 @@ const MAVEN = /<artifactId>fencepost[a-z-]*<\/artifactId>\s*<version>/;
 /** The files that hold a copy, each with a pattern for the text before it. */
 const COPIES = {
   'clients/go/otelfencepost/go.mod': /fencepost v/,
-  'README.md': /is at version /,
+  'README.md': /is at version |fencepost-/,
   'clients/go/README.md': /GONOSUMDB\)"\n.*fencepost@v/,
   'clients/go/version.go': /Version = "/,
   'clients/java/pom.xml': MAVEN,

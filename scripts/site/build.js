@@ -1,9 +1,10 @@
-/** Builds the site with VitePress, from a converted copy of every page that a reader can reach from the README. */
+/** Builds the site with VitePress, from a converted copy of every page that a reader can reach from the home page. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { version } from '../package-version.js';
 import { put } from '../release/files.js';
+import { HOME, homePage } from './home.js';
 import { CONTENTS, navigationOf } from './navigation.js';
 import { convertPage, sitePath } from './page.js';
 
@@ -34,8 +35,11 @@ export function buildSite(from, to) {
  * @param {string} to
  */
 function copyPages(from, to) {
+  const home = convertPage(from, HOME, homePage(from));
+  put(join(to, 'index.md'), home.text);
+  put(join(to, 'public/icon.svg'), readFileSync(join(from, 'src/dashboard/static/icon.svg')));
   // The loop also visits the paths that it adds.
-  const paths = new Set(['README.md']);
+  const paths = new Set(home.linked);
   for (const path of paths) {
     const content = readFileSync(join(from, path));
     if (path.endsWith('.md')) {

@@ -5,16 +5,18 @@ import { join, posix } from 'node:path';
 const CODE_BLOCK = '^```.*\\n(?:(?!```).*\\n)*```\\n';
 const LABEL = '^\\*\\*(TypeScript|Python|Go|Java)\\*\\*$';
 /** At least two labels in a row, each followed only by code blocks. A `text` block is the output of all of them. */
-const LANGUAGE_RUN = new RegExp(`(?:${LABEL}\\n\\n(?:(?!\`{3}text)${CODE_BLOCK}\\n?)+){2,}`, 'gm');
+export const LANGUAGE_RUN = new RegExp(`(?:${LABEL}\\n\\n(?:(?!\`{3}text)${CODE_BLOCK}\\n?)+){2,}`, 'gm');
 /** Matches code too, so that a link's syntax within code is left alone. */
 const CODE_OR_LINK = new RegExp(`${CODE_BLOCK}|\`[^\`]+\`|\\[([^\\]]+)\\]\\((?!https?:|#)([^)#]+)(#[^)]+)?\\)`, 'gm');
+
+/** These pages are read in the repository, and would crowd the user's manual out of the search. */
+const FOR_CONTRIBUTORS = /^(CONTRIBUTING\.md|docs\/(internals|testing)\/)/;
 
 /**
  * Returns where the site has a file of the repository. A browser shows a source file only if its name ends in `.txt`.
  * @param {string} path
  */
 export function sitePath(path) {
-  if (path === 'README.md') return '/index.md';
   return /\.(md|png|svg)$/.test(path) ? `/${path}` : `/${path}.txt`;
 }
 
@@ -33,7 +35,7 @@ export function convertPage(repository, path, markdown) {
     if (!existsSync(join(repository, target))) throw new Error(`${path} links to ${link}, which does not exist.`);
     const file = statSync(join(repository, target)).isDirectory() ? posix.join(target, 'README.md') : target;
     // The site has no listings of folders.
-    if (!existsSync(join(repository, file))) return title;
+    if (!existsSync(join(repository, file)) || FOR_CONTRIBUTORS.test(file)) return title;
     linked.push(file);
     return `[${title}](${sitePath(file)}${anchor})`;
   });

@@ -13,10 +13,11 @@ export default defineConfig({
   lang: 'en-GB',
   srcDir: '.cache/pages',
   cacheDir: '.cache/vite',
-  head: [['link', { rel: 'icon', href: 'data:,' }]],
+  head: [['link', { rel: 'icon', href: '/icon.svg' }]],
   // Otherwise, every page would contain the list of all pages.
   metaChunk: true,
   themeConfig: {
+    logo: '/icon.svg',
     nav: [
       { text: 'Contents', link: '/docs/README' },
       { text: 'Glossary', link: '/docs/glossary' },

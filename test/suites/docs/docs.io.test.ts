@@ -20,6 +20,8 @@ const FILES = [
 ];
 const PAGES = FILES.filter((file) => file.endsWith('.md'));
 
+const FOR_CONTRIBUTORS = /^(CONTRIBUTING\.md|docs\/(internals|testing)\/)/;
+
 const withoutCode = (text: string): string => text.replace(/^```.*?^```$/gms, '');
 
 /** The anchors that GitHub generates for the headings of a page. */
@@ -62,15 +64,18 @@ describe('links', () => {
     const isPacked = (target: string): boolean => packed.some((path) => `${path}/`.startsWith(`${target}/`));
     const pages = packed.filter((path) => path.endsWith('.md'));
     expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/guards/postgres.md']));
-    expect(pages.flatMap((page) => brokenLinks(page, read(page), isPacked))).toEqual([]);
+    expect(pages.filter((page) => FOR_CONTRIBUTORS.test(page))).toEqual([]);
+    // The README is also the repository's front page.
+    const isLinkable = (page: string) => (target: string) =>
+      isPacked(target) || (page === 'README.md' && FOR_CONTRIBUTORS.test(target));
+    expect(pages.flatMap((page) => brokenLinks(page, read(page), isLinkable(page)))).toEqual([]);
   });
 });
 
 it('the table of contents lists every page of the manual', () => {
   const contents = read('docs/README.md');
-  const manual = PAGES.filter((page) => page.startsWith('docs/')).map((page) => page.slice('docs/'.length));
-  // The second page only points to another one, for the messages that name its path.
-  expect(manual.filter((page) => !contents.includes(`](${page})`))).toEqual(['README.md', 'guards/mysql-orms.md']);
+  const manual = PAGES.filter((page) => page.startsWith('docs/') && !FOR_CONTRIBUTORS.test(page));
+  expect(manual.filter((page) => !contents.includes(`](${page.slice('docs/'.length)})`))).toEqual(['docs/README.md']);
 });
 
 it('comments and messages name only headings that exist', () => {

@@ -74,6 +74,46 @@ it('keeps the chosen language on the next page, and finds a term', async () => {
   expect(tab.problems).toEqual([]);
 });
 
+/** Returns the texts that reach beyond the window, or beyond an element that hides its overflow. Scrolling sideways is not clipping. */
+const CLIPPED_TEXTS = `(() => {
+  const clipped = [];
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  for (let text; (text = texts.nextNode()); ) {
+    const element = text.parentElement;
+    if (text.data.trim() === '' || !element.checkVisibility({ opacityProperty: true, visibilityProperty: true })) continue;
+    if (element.closest('.visually-hidden, svg')) continue;
+    const range = new Range();
+    range.selectNode(text);
+    let frame = element;
+    while (frame.parentElement && getComputedStyle(frame).overflowX === 'visible') frame = frame.parentElement;
+    if (getComputedStyle(frame).overflowX === 'auto') continue;
+    const edge = Math.min(frame.getBoundingClientRect().right, innerWidth);
+    if (range.getBoundingClientRect().right > edge + 1) clipped.push(text.data);
+  }
+  return clipped;
+})()`;
+
+it.each([PHONE.width, 1280, 1440, 1536, 1920])('clips no text in a window of %i px', async (width) => {
+  await using tab = await openTab(origin, { viewport: { width, height: 900 } });
+  // A phone has the most pages with a word that is too wide, and a laptop the same sidebar on all of them.
+  for (const page of width === PHONE.width ? pages() : ['index.html', 'docs/guides/sql.html', 'docs/commands.html']) {
+    await tab.page.goto(`${origin}/${page}`);
+    await tab.page.evaluate(
+      `document.querySelectorAll('.collapsed').forEach((part) => part.classList.remove('collapsed'))`,
+    );
+    expect(await tab.page.evaluate(CLIPPED_TEXTS), page).toEqual([]);
+  }
+});
+
+it("opens with the logo, the problem, an example and the quick starts, and leaves out the contributors' pages", async () => {
+  await using tab = await openTab(origin);
+  await tab.untilText('.diagram svg', /rejected as stale/);
+  await tab.untilText('[role=tabpanel]', /guard\.fenced/);
+  expect(await tab.texts('.starts a')).toEqual(['TypeScript', 'Python', 'Go', 'Java']);
+  expect(await tab.page.evaluate(`document.querySelector('.hero img').naturalWidth`)).toBeGreaterThan(0);
+  expect(pages().filter((page) => /internals|testing|CONTRIBUTING/.test(page))).toEqual([]);
+});
+
 it('draws every diagram, and fits those pages on a phone', async () => {
   await using tab = await openTab(origin, { viewport: PHONE });
   const illustrated = pages().filter((page) => htmlOf(page).includes('class="diagram"'));
