@@ -184,7 +184,8 @@ if [ -n "$archive" ]; then
   release=$(ls "$unpacked")
   program=$unpacked/$release/bin/fencepost
 fi
-"$program" version >/dev/null || fail "The command $name does not run. Give the server archive for $(uname -m)."
+version=$("$program" version 2>&1) || fail "The command $name does not run ($version). Give the server archive for $(uname -m)."
+[ -z "$archive" ] || echo "The archive has version $(echo "$version" | paste -sd ' ')."
 [ $name != fencepost ] || "$program" config check "$here/node.yaml" >/dev/null || fail "Correct the node's folder."
 id $name >/dev/null 2>&1 || useradd --system --user-group --home-dir $data --shell /usr/sbin/nologin $name
 

@@ -47,10 +47,16 @@ the cluster is not ready for the task, or a step failed. Only --ssh exits with 1
       ssh === undefined
         ? printSteps(input, io, changes, pathIn(dir))
         : carryOut(input, { io, changes, path: pathIn(dir), ssh });
+    const onLocked = (notice: string): void => {
+      // After the wait, a second --ssh would do the task again, and a second rebuild would drop the new leases.
+      if (ssh !== undefined)
+        throw new Error(
+          'another run of fencepost init is using it: wait for its end. If there is none, delete .fencepost-lock there',
+        );
+      io.err(notice);
+    };
     try {
-      return await Changes.apply(resolve(io.folder, dir), work, (text) => {
-        io.err(text);
-      });
+      return await Changes.apply(resolve(io.folder, dir), work, onLocked);
     } catch (error) {
       if (error instanceof UsageError) throw error;
       throw new UsageError(`fencepost init cannot use ${dir}`, [errorMessage(error)]);

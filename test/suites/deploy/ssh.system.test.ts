@@ -79,6 +79,10 @@ test('one command deploys and records the start, and a task that cannot work cha
   renameSync(join(folder, ARCHIVE), join(folder, 'elsewhere'));
   await refuses('--upgrade', /archive fencepost-\S+ is missing/);
 
+  writeFileSync(join(folder, 'shop/.fencepost-lock'), '');
+  await refuses('', /another run of fencepost init is using it/);
+  rmSync(join(folder, 'shop/.fencepost-lock'));
+
   cpSync(join(folder, 'shop'), join(folder, 'older'), { recursive: true });
   expect(await init('--revoke billing --ssh')).toMatchObject({ code: 0 });
   expect(read('c.test/etc/fencepost/access.yaml')).not.toContain('billing');
@@ -119,6 +123,9 @@ test('a continued rebuild keeps its token floor, and a finished one gets a highe
   const { read, init, starts } = await site(context);
   const rebuild = '--bootstrap --grant-freeze 1s --ssh --yes';
   const floors = (): string[] => read('a.test/etc/fencepost/installed.command').match(/\d+/g) ?? [];
+  expect((await init('--bootstrap --grant-freeze 1s --ssh', ['n'])).out).toMatch(
+    /will stop.*As a time, that token floor/s,
+  );
   expect(await init(rebuild, undefined, () => 3)).toMatchObject({ code: 3 });
   const [floor] = floors();
   const { code, out } = await init(rebuild);

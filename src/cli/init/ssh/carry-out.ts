@@ -3,14 +3,19 @@ import { Input } from '../../arguments/input.js';
 import { EXIT } from '../../io.js';
 import { type Progress, readDeployment } from '../deployment.js';
 import { fillFolders } from '../folders.js';
+import type { Plan } from '../plan.js';
 import { flagsOf, readRun, replanLatest } from '../run.js';
 import { heading, titleOf } from '../steps/heading.js';
 import { fateOfHistory } from '../steps/report.js';
 import { initLine } from '../steps/shell.js';
 import type { Flag, LaterRun } from '../steps/step.js';
+import { isRebuild } from '../task.js';
 import { confirms } from './consent.js';
 import { saveProgress } from './progress.js';
 import { type Attempt, carryOutRun, type Context } from './run.js';
+
+/** The flags with which a task goes on after a pause. */
+const LATER_FLAGS = ['switch-ca', 'drop-old', 'started'];
 
 /** Returns the exit code. Throws a usage error for a problem of the flags or of the directory. */
 export async function carryOut(typed: Input, context: Context): Promise<number> {
@@ -46,7 +51,8 @@ async function firstAttempt(typed: Input, context: Context): Promise<Attempt> {
   // A renewal is cheap, and the certificates of an unfinished one may be old by now.
   const continues = command !== '' && (progress?.command === command || latest?.flags === command);
   if (progress === undefined || !continues) {
-    if (progress !== undefined && progress.command !== '')
+    const isLaterRun = LATER_FLAGS.some((flag) => typed.has(flag));
+    if (progress !== undefined && progress.command !== '' && !isLaterRun)
       changes.warnings.push(`this run ends the unfinished task of: ${initLine(path, [])} ${progress.command} --ssh`);
     return await newAttempt(typed, { command, chores: [] }, context);
   }
@@ -54,9 +60,7 @@ async function firstAttempt(typed: Input, context: Context): Promise<Attempt> {
   const run = await replanLatest(input, changes, io.folder);
   for (const each of [input, typed]) each.finish();
   io.out(titleOf(run.plan));
-  io.out(
-    '\nThis command continues that unfinished task. To begin it again instead, first run the command without --ssh.',
-  );
+  io.out('\nAn earlier attempt has not finished this task, so this command continues it.');
   return { run, isRecorded: true, progress };
 }
 
@@ -67,9 +71,15 @@ async function newAttempt(
 ): Promise<Attempt> {
   const run = await readRun(input, changes, io.folder);
   await fillFolders(input, changes, run);
-  io.out([...heading(run), ...fateOfHistory(run.plan.task)].join('\n\n'));
+  io.out([...heading(run, meaningOfRepetition), ...fateOfHistory(run.plan.task)].join('\n\n'));
   const progress: Progress = { ...task, repeats: run.repeats, fingerprint: '', done: 0 };
   return { run, isRecorded: false, progress };
+}
+
+function meaningOfRepetition({ task }: Plan): string {
+  return isRebuild(task)
+    ? 'It begins a new attempt with a higher token floor, which drops all leases again.'
+    : 'It carries out every step again.';
 }
 
 /** `--yes` does not answer this question, because only the operator knows when the clients have their files. */

@@ -9,12 +9,12 @@ import { describeAction } from './perform.js';
 /** Lists the steps, and marks the actions that an earlier attempt has done. */
 export function planOf(steps: readonly Step[], done: readonly Action[], path: Path): string {
   const lineOf = (action: Action): string => {
-    const text = action.type === 'init' ? initLine(path, action.flags) : describeAction(action);
+    const text = action.type === 'init' ? initLine(path, [...action.flags, ['ssh']]) : describeAction(action);
     return printable(done.includes(action) ? `${text} (done)` : text);
   };
   const paragraphs = steps.map((step, at) => {
     if (step.type === 'actions') return withLines(`${at + 1}. ${step.title}:`, step.actions.map(lineOf));
-    return `${at + 1}. ${step.type === 'chore' ? 'For you: ' : ''}${step.title}`;
+    return `${at + 1}. ${step.type === 'chore' ? 'For you' : 'Note'}: ${step.title}`;
   });
   return ['The plan:', ...paragraphs].join('\n');
 }

@@ -35,6 +35,8 @@ export interface Stage {
   readonly survey: Survey;
   /** The variables with which a command calls the cluster as an operator. */
   readonly asOperator: Io['environment'];
+  /** Whether no later run of `init` belongs to the task. */
+  readonly isLastRun: boolean;
 }
 
 /** Returns a line for the plan and for the progress. */
@@ -175,7 +177,8 @@ function check(where: string, { code, errors }: Outcome): void {
 }
 
 async function requireSuccess(command: Command, stage: Stage, consequence?: string): Promise<void> {
-  const code = await callCluster(command, stage);
+  // Until its end, `health` would warn of the unfinished task itself. Only a guard has a consequence.
+  const code = await callCluster(command, stage, { warns: stage.isLastRun && consequence === undefined });
   if (code === EXIT.ok) return;
   const failure = `"${commandLine(command)}" failed${consequence === undefined ? '' : `, so ${consequence}`}`;
   const ports = '. This machine must reach port 7101 of the nodes, and they must reach port 7201 of each other';
@@ -183,11 +186,11 @@ async function requireSuccess(command: Command, stage: Stage, consequence?: stri
 }
 
 /** Runs a `fencepost` command as an operator, and returns its exit code. */
-export async function callCluster(command: Command, stage: Pick<Stage, 'io' | 'asOperator'>): Promise<number> {
+export async function callCluster(command: Command, stage: Stage, { warns = true } = {}): Promise<number> {
   const { io, asOperator } = stage;
   assert(io.runCommand !== undefined, 'the program gives every command this function');
   const show = (text: string): void => {
-    for (const line of text.split('\n')) report(stage, line);
+    for (const line of text.split('\n')) if (warns || !line.startsWith('warning:')) report(stage, line);
   };
   return await io.runCommand(command, { ...io, environment: asOperator, colour: false, out: show, err: show });
 }

@@ -47,6 +47,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
 
   const steps = listSteps(changes, path, run);
   const actions = steps.flatMap((step) => (step.type === 'actions' ? step.actions : []));
+  const next = actions.find((action) => action.type === 'init');
   const fingerprint = fingerprintOf(changes, plan.after, actions);
   const done = actions.slice(0, fingerprint === attempt.progress.fingerprint ? attempt.progress.done : 0);
   const remaining = onHosts(actions.slice(done.length));
@@ -59,7 +60,15 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   const findings: Findings = { plan, actions: remaining, survey, changes, cwd: io.folder };
   const operator = operatorOf(changes, plan.after);
   const asOperator = environmentOf(context, operator);
-  const stage: Stage = { io, remote, changes, cluster: plan.after.cluster, survey, asOperator };
+  const stage: Stage = {
+    io,
+    remote,
+    changes,
+    cluster: plan.after.cluster,
+    survey,
+    asOperator,
+    isLastRun: next === undefined,
+  };
   const problems = [...hostProblems(findings), ...operatorProblems(context, operator)];
   if (problems.length === 0 && changes.existed(`${operator}/token`))
     problems.push(...(await majorityProblems(findings, stage)));
@@ -68,7 +77,8 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   io.out(`\n${planOf(steps, done, path)}`);
   for (const warning of warningsOf(changes, plan)) io.err(`warning: ${warning}`);
   changes.warnings.length = 0;
-  if (!(await agrees(context, consequences(findings)))) return { type: 'ended', code: EXIT.no };
+  const notices = steps.flatMap((step) => (step.type === 'notice' ? step.title : []));
+  if (!(await agrees(context, [...consequences(findings), ...notices]))) return { type: 'ended', code: EXIT.no };
 
   const record = (count: number): void => {
     saveProgress(changes, { ...attempt.progress, fingerprint, done: count });
@@ -76,6 +86,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   };
   if (!isRecorded) logSteps(changes, path, run);
   record(done.length);
+  io.out('\nIf the task is interrupted, repeat this command to continue it.');
   const succeeded = await follow(steps, done, stage, (action) => {
     // A later action may start the node again without being recorded, and a repetition must then stop it again.
     if (action.type !== 'stop') record(actions.indexOf(action) + 1);
@@ -84,7 +95,6 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
 
   const chores = steps.flatMap((step) => (step.type === 'chore' ? withLines(step.title, step.lines) : []));
   const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path, [['ssh']])]);
-  const next = actions.find((action) => action.type === 'init');
   return { type: 'done', chores: [...new Set([...attempt.progress.chores, ...chores, ...welcome])], next };
 }
 

@@ -17,6 +17,7 @@ export function clientSteps(plan: Plan, path: Path): Step[] {
   const endpoints = before !== undefined && [...nodes.added, ...nodes.former, ...nodes.removed].length > 0;
   const roots = task?.type === 'rotate-ca' || task?.type === 'drop-old ca';
   const lockedOut = [...clients.revoked, ...rotated.filter(({ name }) => clients.kept.has(name))];
+  const until = task?.type === 'drop-old ca' ? ' Until then they keep working, but still trust the old CA too.' : '';
   const chores: string[] = [];
   if (added.length > 0)
     chores.push(`Give each client its own folder, and set FENCEPOST_CLIENT_DIR to its path: ${namesOf(added)}.`);
@@ -27,7 +28,9 @@ export function clientSteps(plan: Plan, path: Path): Step[] {
       'Give each client its folder again, and restart it. The files endpoints, api-endpoints and env changed.',
     );
   if (roots)
-    chores.push('Give each client its folder again, and each browser the new ca.pem. All have the same ca.pem.');
+    chores.push(
+      `Give each client its folder again, and each browser the new ca.pem. All have the same ca.pem.${until}`,
+    );
   return [
     ...chores.map(chore),
     ...typedChore(

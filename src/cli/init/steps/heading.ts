@@ -11,8 +11,8 @@ export function titleOf(plan: Plan): string {
   return `Task for the cluster ${plan.after.cluster}: ${parts.join('; ')}.`;
 }
 
-/** Returns paragraphs. */
-export function heading({ plan, repeats, remaining }: Run): string[] {
+/** Returns paragraphs. `adviceFor` says what a repetition means for the part of the task that remains. */
+export function heading({ plan, repeats, remaining }: Run, adviceFor = adviceForPrintedSteps): string[] {
   const repetition = repeats && !plan.renews ? [`This command repeats the previous run. ${adviceFor(remaining)}`] : [];
   return [titleOf(plan), ...repetition, ...doubts(plan)];
 }
@@ -31,7 +31,7 @@ function doubts({ nodes, task }: Plan): string[] {
     });
 }
 
-function adviceFor({ task, clients }: Plan): string {
+function adviceForPrintedSteps({ task, clients }: Plan): string {
   if (isRebuild(task)) {
     const advice =
       'It begins a new attempt with a higher token floor, which drops all leases again, so follow every step.';
