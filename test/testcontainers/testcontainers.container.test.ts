@@ -134,7 +134,7 @@ describe('leaving nothing behind, the module', () => {
   });
 
   it('runs the example of the manual', FULL, async () => {
-    const blocks = blocksIn(readFileSync('docs/guides/test-clusters.md', 'utf8'), 'ts');
+    const blocks = blocksIn(readFileSync('docs/test-your-application.md', 'utf8'), 'ts');
     const example = blocks.find((block) => block.includes('fencepost/testcontainers')) ?? '';
     const code = example.replace(`Container('fencepost')`, `Container('${IMAGE}').withName('${NAME}')`);
     expect(code).toContain(IMAGE);

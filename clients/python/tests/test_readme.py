@@ -11,7 +11,9 @@ import pytest
 from support import ENDPOINTS, LIMIT, SERVERS
 
 PAGES = [Path(__file__).parents[1] / "README.md", Path(__file__).parents[3] / "docs/test-your-application.md"]
-BLOCKS = [code for page in PAGES for code in re.findall(r"^```python\n(.*?)^```$", page.read_text(), re.M | re.S)]
+# test_recipes.py runs the blocks whose first line names a test file.
+BLOCK = re.compile(r"^```python\n(?!# test_\w+\.py\n)(.*?)^```$", re.M | re.S)
+BLOCKS = [code for page in PAGES for code in BLOCK.findall(page.read_text())]
 OUTPUTS = [r"", r"balance \d+0\n", r"balance \d+0\n", r"\[\d+\]\n\d+\n", r"(?s).*\n1 passed in .*"]
 
 

@@ -1,9 +1,8 @@
 /** Runs the recipes for migrations and rolled-back tests in TypeScript, Go and Java. */
-import { readFileSync } from 'node:fs';
 import { copyFile, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { blocksIn, UserProject } from '../../support/snippets.js';
+import { blocksIn, readPlace, UserProject } from '../../support/snippets.js';
 import { DRIVER_TESTS, goMissing, goTest, MODULE, run } from '../../suites/clients/go/toolchain.js';
 import { execute } from '../../support/processes/child.js';
 import { ENVIRONMENT, ROOT } from '../../support/processes/package.js';
@@ -12,8 +11,8 @@ import { javaMissing } from '../../suites/clients/java/toolchain.js';
 import { type Database, SERVERS } from './database.js';
 
 const NPM = join(ROOT, 'test/support/third-party/node_modules');
-const PAGES = ['docs/frameworks/prisma.md', 'docs/frameworks/flyway.md', 'docs/guides/rolled-back-tests.md'];
-const BLOCKS = PAGES.flatMap((page) => blocksIn(readFileSync(join(ROOT, page), 'utf8'), 'sql', 'ts', 'go', 'java'));
+const PLACES = ['docs/guides/migrations.md # Recipes', 'docs/test-your-application.md # Tests that roll back'];
+const BLOCKS = PLACES.flatMap((place) => blocksIn(readPlace(place), 'sql', 'ts', 'go', 'java'));
 /** The first line of each block names its file. */
 const block = (name: string): string =>
   BLOCKS.find((code) => code.split('\n')[0]?.endsWith(name)) ?? expect.unreachable(`The pages have no ${name}.`);

@@ -1,4 +1,4 @@
-/** Runs the TypeORM recipe of docs/frameworks/typeorm.md with TypeORM's own command. */
+/** Runs the TypeORM recipe of examples/typeorm/README.md with TypeORM's own command. */
 import { readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -9,7 +9,7 @@ import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js'
 import { blocksIn, UserProject } from '../../support/snippets.js';
 
 const TYPEORM = join(ROOT, 'test/support/third-party/node_modules/typeorm');
-const RECIPE = readFileSync('docs/frameworks/typeorm.md', 'utf8');
+const RECIPE = readFileSync('examples/typeorm/README.md', 'utf8');
 const GUARD = blocksIn(readFileSync('docs/guards/orms.md', 'utf8'), 'ts').find((code) => code.includes('DataSource'));
 
 const DATA_SOURCE = `// source.ts

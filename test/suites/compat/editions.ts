@@ -25,9 +25,8 @@ const PLACES: Readonly<Record<string, readonly string[]>> = {
     'docs/guides/migrations.md',
     'docs/frameworks/alembic.md',
     'docs/frameworks/django.md',
-    'docs/frameworks/prisma.md',
-    'docs/frameworks/typeorm.md',
-    'docs/guides/rolled-back-tests.md',
+    'examples/typeorm/README.md',
+    'docs/test-your-application.md # Tests that roll back',
   ],
 };
 

@@ -9,7 +9,7 @@ import { createLocalRepository, javaMissing, QUICK_JAVA } from '../clients/java/
 import { pythonMissing, pythonWith, sitePackages } from '../clients/python/environment.js';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { temporaryFolder } from '../../support/cleanup.js';
-import { blocksIn } from '../../support/snippets.js';
+import { blocksIn, readPlace } from '../../support/snippets.js';
 import { commitWorkingTree, withoutToolSettings } from '../package/clone.js';
 import { pathWithout, pathWithoutNode, releaseFolder, releaseMissing } from '../package/release-tools.js';
 import { editionsOf } from '../compat/editions.js';
@@ -20,7 +20,7 @@ const DEV_ON_FREE_PORTS = String.raw`coproc fencepost dev --control --nodes 1
 read -r ready <&"$COPROC"
 export FENCEPOST_ENDPOINTS=$(grep -oP '"endpoints":\["\K[^"]+' <<<"$ready")
 export FENCEPOST_API_ENDPOINTS=$(grep -oP '"apiEndpoints":\["\K[^"]+' <<<"$ready")`;
-const TESTS = readFileSync('docs/test-your-application.md', 'utf8');
+const TESTS = readPlace('docs/test-your-application.md # A cluster in your tests');
 const GO_TEST_HEAD = `package main
 import ("context"; "errors"; "testing"; "fencepost.invalid/fencepost"; "fencepost.invalid/fencepost/fenceposttest")
 `;
