@@ -27,7 +27,7 @@ const PROGRAMS: Record<string, () => string[] | Promise<string[]>> = {
   ruby: () => ['ruby', '-rpg', '-e', `PG.connect.exec('${UPDATE}')`],
   php: () => ['php', '-r', `(new PDO('pgsql:'))->exec('${UPDATE}');`],
 };
-const GUIDE = readFileSync('docs/guides/unchanged-programs.md', 'utf8');
+const GUIDE = readFileSync('docs/guides/run.md', 'utf8');
 const NAMED_UPDATE = `${UPDATE} returning current_setting('application_name') as name`;
 /** The drivers that ignore `PGOPTIONS`. Each program prints the name of its session. */
 const WITH_GUIDE = {

@@ -7,7 +7,7 @@ import { javaMissing, QUICK_JAVA } from '../../suites/clients/java/toolchain.js'
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { FenceStage } from './fence-stage.js';
 
-const [, GUIDED = ''] = /'(flyway .*)'/.exec(readFileSync('docs/guides/unchanged-programs.md', 'utf8')) ?? [];
+const [, GUIDED = ''] = /'(flyway .*)'/.exec(readFileSync('docs/guides/run.md', 'utf8')) ?? [];
 
 describe.each(POSTGRES.slice(0, 1))('$name', (kind) => {
   describe.skipIf(javaMissing !== undefined || kind.bin === undefined)('Flyway under --fence', () => {

@@ -9,7 +9,7 @@ import { blocksIn } from '../../support/snippets.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { FenceStage } from './fence-stage.js';
 
-const [FENCED = ''] = blocksIn(readFileSync('docs/guides/unchanged-programs.md', 'utf8'), 'ruby');
+const [FENCED = ''] = blocksIn(readFileSync('docs/guides/run.md', 'utf8'), 'ruby');
 const hasActiveRecord = spawnSync('ruby', ['-rpg', '-ractive_record', '-e', '']).status === 0;
 
 const ruby = (url: string, code: string) => [

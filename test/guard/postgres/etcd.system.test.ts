@@ -1,4 +1,4 @@
-/** Fences PostgreSQL with a real etcd lock, taken by the code in `docs/guards/other-issuers.md`. */
+/** Fences PostgreSQL with a real etcd lock, taken by the code in `docs/guides/coming-from.md`. */
 import { copyFile, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { expect, it } from 'vitest';

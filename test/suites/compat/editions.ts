@@ -21,6 +21,13 @@ const releasedPages = new Map<string, string>();
  * of its headings after ` # `.
  */
 const PLACES: Readonly<Record<string, readonly string[]>> = {
+  'docs/guards/other-issuers.md': ['docs/guides/coming-from.md # Take the token from etcd'],
+  'docs/guides/one-job-per-key.md': [
+    'docs/guides/one-job-per-key.md',
+    'examples/asynq/README.md # Rules for asynq',
+    'examples/celery/README.md # Rules for Celery',
+  ],
+  'docs/guides/services.md': ['docs/guides/services.md # Example'],
   'docs/guides/migrations.md': [
     'docs/guides/migrations.md',
     'docs/frameworks/alembic.md',

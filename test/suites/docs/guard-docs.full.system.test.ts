@@ -16,11 +16,16 @@ import { MINIO } from '../../support/third-party/s3.js';
 import { SQLITE } from '../../support/third-party/sqlite.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../../support/guard-examples.js';
 import { MailServer } from '../../support/mail-server.js';
-import { blocksIn, snippetsIn, UserProject } from '../../support/snippets.js';
+import { blocksIn, readPlace, snippetsIn, UserProject } from '../../support/snippets.js';
 
 /** These pages have tests of their own, which pause a holder: see `test/guard/postgres` and `test/guard/mysql`. */
 const TESTED_ELSEWHERE = ['orms.md', 'mysql-orms.md', 'other-issuers.md'];
-const CURRENT_PAGES = [...readdirSync('docs/guards').map((name) => `docs/guards/${name}`), 'README.md'];
+const CURRENT_PAGES = [
+  ...readdirSync('docs/guards').map((name) => `docs/guards/${name}`),
+  'docs/guides/services.md # An HTTP service',
+  'docs/guides/services.md # A gRPC service',
+  'README.md',
+];
 
 /** The pages of the working tree or of one release. */
 interface Edition {
@@ -39,7 +44,7 @@ function blocksOf({ pages }: Edition, ...languages: readonly string[]): string[]
 
 const CURRENT = editionOf(
   'the working tree',
-  CURRENT_PAGES.map((page) => [page, readFileSync(page, 'utf8')] as const),
+  CURRENT_PAGES.map((page) => [page, readPlace(page)] as const),
 );
 /** A release runs only if it has a block of its own. All its blocks run then, because they share tables and fences. */
 const EDITIONS = [CURRENT];

@@ -9,7 +9,7 @@ import { postgresFence } from '../../../../src/guard/postgres/index.js';
 import { refused } from '../../../guard/postgres/database.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
 import { endWithTest, temporaryFolder } from '../../../support/cleanup.js';
-import { blocksIn } from '../../../support/snippets.js';
+import { blocksIn, readPlace } from '../../../support/snippets.js';
 import { until } from '../../../support/until.js';
 import { scratchDatabase } from '../../../cli/drill/database.js';
 import { Child } from '../../../support/processes/child.js';
@@ -69,8 +69,10 @@ it('the adoption guide fails no writer and loses no update', async (context) => 
 it('psql writes in maintenance, or under a lease that the fence checks', async (context) => {
   const { owner, env, cluster, balance } = await prepare(context);
   await owner.query(ENFORCE);
-  const page = readFileSync('docs/frameworks/psql.md', 'utf8');
-  const [maintenance = '', script = '', leased = ''] = blocksIn(page, 'sh', 'sql');
+  const [, variable = ''] = /`(PGOPTIONS=.*?)`/.exec(readFileSync('docs/guides/migrations.md', 'utf8')) ?? [];
+  const maintenance = `${variable} psql -v ON_ERROR_STOP=1 -f change.sql`;
+  const recipe = readPlace('docs/guides/run.md # psql through a pooler, or on unprotected tables');
+  const [script = '', leased = ''] = blocksIn(recipe, 'sh', 'sql');
   const cwd = temporaryFolder();
   writeFileSync(join(cwd, 'fence.sql'), script);
   writeFileSync(join(cwd, 'change.sql'), 'update accounts set balance = balance + 1;');

@@ -102,7 +102,8 @@ for (const program of PROGRAMS) {
   for (const guide of Object.keys(GUIDES))
     for (const { version, text } of await editionsOf(`docs/guides/${guide}.md`, program.language))
       pagesByVersion.set(version, { ...pagesByVersion.get(version), [guide]: text });
-  for (const [version, pages] of pagesByVersion) runs.push({ ...program, version, pages });
+  for (const [version, pages] of pagesByVersion)
+    runs.push({ ...program, version, pages: { ...pagesByVersion.get(TODAY), ...pages } });
 }
 
 function guidesIn(language: string): typeof GUIDES {
