@@ -74,10 +74,8 @@ export interface TransactionFence<Tx> {
   advance(tx: Tx, lease: LeaseInput | readonly LeaseInput[]): Promise<void>;
 }
 
-/** The page with a PostgreSQL adapter for each library. It links to {@link MYSQL_RECIPES}. */
+/** The page with an adapter for each library and database. */
 export const RECIPES = 'docs/guards/orms.md in the fencepost package';
-/** The page with a MySQL adapter for each library. */
-export const MYSQL_RECIPES = 'docs/guards/mysql-orms.md in the fencepost package';
 
 /** Reports a library's error that follows a commit. Throwing it would make the caller believe that the write failed. */
 export function warnAfterCommit(error: unknown): void {
@@ -101,18 +99,16 @@ export function libraryOf(value: unknown): string | undefined {
 }
 
 /** Returns the pointer to the recipe for the library of `value`, for an error message. */
-export function recipeFor(value: unknown, page = RECIPES): string {
+export function recipeFor(value: unknown): string {
   const library = libraryOf(value);
-  return `see the recipe for ${library ?? 'your library'} in ${page}`;
+  return `see the recipe for ${library ?? 'your library'} in ${RECIPES}`;
 }
 
 /** Throws a TypeError that names the recipe unless `adapter` is a {@link TransactionAdapter}. */
-export function checkAdapter(guard: string, adapter: unknown, page = RECIPES): void {
+export function checkAdapter(guard: string, adapter: unknown): void {
   // Drizzle's database object has both methods, with other meanings.
   if (libraryOf(adapter) === undefined && hasMethod(adapter, 'transaction') && hasMethod(adapter, 'execute')) return;
-  throw new TypeError(
-    `${guard} takes an adapter with the functions transaction and execute: ${recipeFor(adapter, page)}`,
-  );
+  throw new TypeError(`${guard} takes an adapter with the functions transaction and execute: ${recipeFor(adapter)}`);
 }
 
 /** Throws if the work returned a Kysely or TypeORM query that was never sent. `applied` would hide that mistake. */

@@ -1,4 +1,10 @@
-/** Stores the fences of an in-process guard in one file. docs/guards/memory.md describes the format. */
+/**
+ * Stores the fences of an in-process guard in one file. The file is UTF-8 text in three parts:
+ *
+ * 1. The first line is `fencepost-fences 1`, the name and version of the format.
+ * 2. Each fence is one line of JSON, with the lease's `domain`, `token`, `issuer` and `incarnation` as strings.
+ * 3. The last line is `sha256`, a space, and the hexadecimal digest of all bytes before that line.
+ */
 import { createHash } from 'node:crypto';
 import { lstat, readFile, realpath, rmdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';

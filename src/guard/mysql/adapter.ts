@@ -2,7 +2,7 @@
 import {
   checkAdapter,
   checkExecuted,
-  MYSQL_RECIPES,
+  RECIPES,
   type TransactionAdapter,
   type TransactionFence,
   type TransactionTenure,
@@ -50,8 +50,8 @@ export interface MysqlTransactionsOptions extends ObserverOptions {
 
 /**
  * Creates a guard for the transactions of your own library, such as Kysely, Drizzle or Prisma. It uses the same fences
- * as {@link mysqlFence}. `docs/guards/mysql-orms.md` has an adapter for each library. Throws a TypeError if the adapter
- * or an option is invalid.
+ * as {@link mysqlFence}. `docs/guards/orms.md` has an adapter for each library. Throws a TypeError if the adapter or
+ * an option is invalid.
  *
  * `run` commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
  * `advance` sets no time limits, because these servers have no settings that end with the transaction.
@@ -60,7 +60,7 @@ export function mysqlTransactions<Tx>(
   adapter: TransactionAdapter<Tx>,
   options: MysqlTransactionsOptions = {},
 ): TransactionFence<Tx> {
-  checkAdapter('mysqlTransactions', adapter, MYSQL_RECIPES);
+  checkAdapter('mysqlTransactions', adapter);
   const { limitMs = DEFAULT_LIMIT_MS } = options;
   checkOptions(limitMs, 'repeatable read', MIN_LIMIT_MS);
   const observe = observerOf(options);
@@ -144,7 +144,7 @@ async function attempt<Tx, T>(
   }
   if (progress.committed !== undefined) return progress.committed;
   throw new TypeError(
-    `the adapter's transaction must begin a new transaction, await the work and pass its error on: see ${MYSQL_RECIPES}`,
+    `the adapter's transaction must begin a new transaction, await the work and pass its error on: see ${RECIPES}`,
   );
 }
 

@@ -1,6 +1,6 @@
 /** The arguments, results and errors of the procedures that begin and end a guarded transaction. */
 import { codesOf } from '../../base/error-codes.js';
-import { MYSQL_RECIPES, REPORT_PREFIX, reportIn, type TransactionAdapter } from '../core/adapter.js';
+import { RECIPES, REPORT_PREFIX, reportIn, type TransactionAdapter } from '../core/adapter.js';
 import { admit, issuerOf } from '../core/fence.js';
 import { checkReached, type Reached } from '../core/moved-back.js';
 import type { FencedLease, Rejected, Stale } from '../core/types.js';
@@ -80,7 +80,7 @@ export async function joinThrough<Tx>(adapter: TransactionAdapter<Tx>, tx: Tx, c
     await withSetupAdvice(adapter.execute(tx, call));
   } catch (cause) {
     if (!hasCode(cause, [NO_TRANSACTION])) throw cause;
-    const message = `the adapter's execute must run on the handle of an open transaction, not on the pool: see ${MYSQL_RECIPES}`;
+    const message = `the adapter's execute must run on the handle of an open transaction, not on the pool: see ${RECIPES}`;
     throw new TypeError(message, { cause });
   }
   // Without the cast, the binary collation of JSON makes some drivers return bytes.

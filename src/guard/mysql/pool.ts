@@ -1,5 +1,5 @@
 /** Rejects database clients that the guards for `mysql2/promise` cannot use. */
-import { libraryOf, MYSQL_RECIPES, recipeFor } from '../core/adapter.js';
+import { libraryOf, recipeFor } from '../core/adapter.js';
 import { hasMethod } from '../core/has-method.js';
 import type { MysqlPool } from './transaction.js';
 
@@ -8,7 +8,7 @@ export function checkPool(guard: string, pool: unknown, needed: readonly (keyof 
   const mistake = mistakeOf(pool, needed);
   if (mistake === undefined) return;
   throw new TypeError(
-    `${guard} takes a pool of mysql2/promise${mistake}. For another library, use mysqlTransactions: ${recipeFor(pool, MYSQL_RECIPES)}`,
+    `${guard} takes a pool of mysql2/promise${mistake}. For another library, use mysqlTransactions: ${recipeFor(pool)}`,
   );
 }
 

@@ -321,7 +321,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
 
   it('decides like the update expression that is documented for other languages', async () => {
     const [, set = '', condition = ''] =
-      /\n```text\n(SET #token[^\n]+)\n\n([^`]+)\n```/.exec(readFileSync('docs/guards/dynamodb.md', 'utf8')) ?? [];
+      /\n```text\n(SET #token[^\n]+)\n\n([^`]+)\n```/.exec(readFileSync('docs/guards/other-stores.md', 'utf8')) ?? [];
     const fenceOf = fresh(1_000_000_000_000_000n);
     const advance = async (token: bigint, cluster = 'test', incarnation = INCARNATION): Promise<string> => {
       const values = {

@@ -17,7 +17,7 @@ import { FencedDatabase } from './database.js';
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];
 const PAGE = await readFile('docs/guards/orms.md', 'utf8');
-/** Earlier releases had these recipes on a page of their own, which today only links to them. */
+/** Earlier releases had these recipes on a page of their own. */
 const SEPARATE_PAGES = await editionsOf('docs/guards/mysql-orms.md', 'ts');
 const EDITIONS = [
   ...(await editionsOf('docs/guards/orms.md', 'ts')),
@@ -209,7 +209,7 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
 
         it("names the recipe when a guard gets the library's own object", async () => {
           for (const misuse of ['misuseFence', 'misuseRows', 'misuseAdapter'])
-            expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/mysql-orms.md`);
+            expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
         });
       });
     });

@@ -271,7 +271,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
     });
 
     it('decides like the statement that is documented for other languages', () => {
-      const sql = /```sql\n(.*?)```/s.exec(readFileSync('docs/guards/sqlite.md', 'utf8'))?.[1] ?? '';
+      const sql = /```sql\n(.*?)```/s.exec(readFileSync('docs/guards/other-stores.md', 'utf8'))?.[1] ?? '';
       const statement = (of: FencedLease) => {
         const values = { domain: of.domain, token: of.token.toString(), incarnation: of.incarnation };
         const text = Object.entries({ ...values, issuer: `fencepost:${of.cluster}` }).reduce(

@@ -21,6 +21,7 @@ const releasedPages = new Map<string, string>();
  * of its headings after ` # `.
  */
 const PLACES: Readonly<Record<string, readonly string[]>> = {
+  'docs/guards/mysql-orms.md': ['docs/guards/orms.md'],
   'docs/guards/other-issuers.md': ['docs/guides/coming-from.md # Take the token from etcd'],
   'docs/guides/one-job-per-key.md': [
     'docs/guides/one-job-per-key.md',
