@@ -71,9 +71,17 @@ export const spec: CommandSpec = {
   ],
   notes: `Shows the live leases, and then the ended ones, starting with the most recently ended. The output calls each lease a
 tenure. The name of a semaphore matches all its slots, and the domain of a shared lease matches all its readers.
+If a node other than the leader responds, the result can lag slightly behind the leader's state.
 
 Write a TIME like ${TIME_FORM}.
-Timestamps copied from date or journalctl work too. The default time zone is the local one (TZ).`,
+Timestamps copied from date, journalctl or a Go program work too. The default time zone is the local one (TZ).
+A TIME may name a weekday or a zone, as in "friday 3am" or "03:12 Asia/Tokyo". Names of months and days must be English.
+A date alone means the whole day, and a time alone means its most recent occurrence. A Unix time is in seconds or
+milliseconds. Only --at takes a range, such as "yesterday 11pm..1am" or "May 3-4".
+
+The command rejects a time that has two meanings, and shows how to write each. In a script, it accepts two such forms
+with a warning: 02:00-04:00 means 02:00 in the zone UTC-04:00, and a minute that occurs twice means its first
+occurrence. The command assumes a script if it writes to a pipe or a file, if you give --json, or if NO_COLOR is set.`,
   exitCodes: `Exit codes: 0 success, even if no lease matches or the history has gaps; 2 usage error; 3 the cluster was
 unreachable or returned an error.`,
   async run(input, io) {

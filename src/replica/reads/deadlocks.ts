@@ -1,6 +1,6 @@
 /**
  * Finds holders that wait for each other. A holder's name stands for a whole process, whose tasks may be independent, so
- * a cycle is only a possible deadlock. docs/operations/stuck.md lists the rules that keep healthy programs unmarked.
+ * a cycle is only a possible deadlock. {@link waitGraph} leaves out the waits that healthy programs have too.
  */
 import type { Domain } from '../../base/ids.js';
 import { blockingLeases, queuedNames, queueOf, slotsOf } from '../../lease/lookup.js';
