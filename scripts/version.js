@@ -29,6 +29,7 @@ const COPIES = {
   'cluster/chart/Chart.yaml': /^(?:version|appVersion): /,
   'cluster/chart/values.yaml': /fencepost:/,
   'examples/java/pom.xml': MAVEN,
+  'examples/spring/README.md': MAVEN,
   'cluster/kubernetes/stateful-set.yaml': /fencepost:/,
   'cluster/kubernetes/updater.yaml': /fencepost:/,
   'docs/client.md': /fencepost-/,

@@ -10,7 +10,7 @@ import (
 )
 
 // lifeline keeps a stream open while a lease with a crash grace is held or awaited. The stream's close tells the cluster
-// that the process has died. docs/other-languages.md states the rules for all clients.
+// that the process has died. docs/internals/client-protocol.md states the rules.
 type lifeline struct {
 	transport *transport
 	renewer   *renewer

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { root } from '../prepare.js';
 
 const SOURCE = 'docs/start/python.md';
-const COPIES = ['typescript', 'go', 'java', 'grpc'].map((name) => `docs/start/${name}.md`);
+const COPIES = ['typescript', 'go', 'java'].map((name) => `docs/start/${name}.md`);
 const PASSAGE = /<!-- shared ([\w-]+):[^]*?<!-- end \1 -->/g;
 
 /** @returns {Record<string, Buffer>} the content of each file, by its path */

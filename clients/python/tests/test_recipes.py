@@ -16,7 +16,7 @@ from support import ENDPOINTS, LIMIT
 import fencepost
 
 ROOT = Path(__file__).parents[3]
-PAGES = ["docs/frameworks/django.md", "docs/frameworks/alembic.md", "docs/test-your-application.md"]
+PAGES = ["docs/python/django.md", "docs/python/sqlalchemy.md", "docs/test-your-application.md"]
 RECIPES = "".join((ROOT / page).read_text() for page in PAGES)
 FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", RECIPES, re.M | re.S))
 [MIGRATE] = re.findall(r"^.* python manage.py migrate$", RECIPES, re.M)

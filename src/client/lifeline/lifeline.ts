@@ -1,4 +1,4 @@
-/** Keeps a client's lifeline open while a lease needs it. `docs/other-languages.md` states the rules for all clients. */
+/** Keeps a client's lifeline open while a lease needs it. `docs/internals/client-protocol.md` states the rules. */
 import type { RequestId } from '../../base/ids.js';
 import { LIFELINE_LINGER_MS, LIFELINE_START_MS } from '../../base/protocol-times.js';
 import type { TrackedLease } from '../lease/renewer.js';

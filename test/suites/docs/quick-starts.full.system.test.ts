@@ -38,6 +38,8 @@ type Variables = Record<string, string>;
 
 const save = (file: string, code: string): string => `cat >${file} <<'END'\n${code}END\n`;
 
+const pathOf = (page: string): string => (page === 'grpc' ? 'examples/grpc/README.md' : `docs/start/${page}.md`);
+
 function stepsOf(page: string): string[] {
   return [...readFileSync(page, 'utf8').matchAll(STEP)].map(([, file, code = '']) =>
     file === undefined ? code : save(file, code),
@@ -123,7 +125,7 @@ function variablesFor(page: string): Variables {
 
 it.for(QUICK_STARTS)('$page, with its drill', SLOW, async ({ page, missing }, context) => {
   if (missing !== undefined) context.skip(missing);
-  const printed = stepsOf(`docs/start/${page}.md`);
+  const printed = stepsOf(pathOf(page));
   const steps = page === 'python' ? printed : withoutBuild(printed);
   const drill = `${steps.pop()?.trim() ?? ''} && grep -qi stale workers.log || { cat workers.log; exit 1; }`;
   await expectPayments(context, [...steps, 'kill %1\n', drill], variablesFor(page));
@@ -138,7 +140,7 @@ for (const { page, language, missing } of QUICK_STARTS) {
 it.for(releasedWorkers)('the $page worker of $version', SLOW, async ({ page, language, missing, text }, context) => {
   if (missing !== undefined) context.skip(missing);
   // The released commands would install that release, so today's steps run its worker.
-  const path = `docs/start/${page}.md`;
+  const path = pathOf(page);
   const [current = ''] = blocksIn(readFileSync(path, 'utf8'), language);
   const [released = ''] = blocksIn(text, language);
   const withoutDrill = withoutBuild(stepsOf(path).slice(0, -1));
@@ -155,7 +157,7 @@ function followFromRelease(
   test: string,
   variables: Variables,
 ): Promise<string> {
-  const steps = [install, ...stepsOf(`docs/start/${page}.md`).slice(1, -1), 'kill %1\n', test];
+  const steps = [install, ...stepsOf(pathOf(page)).slice(1, -1), 'kill %1\n', test];
   return expectPayments(context, steps, { ...variables, PATH: pathWithoutNode(temporaryFolder()) });
 }
 

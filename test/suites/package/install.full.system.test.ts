@@ -23,7 +23,7 @@ import { commitWorkingTree, withoutToolSettings } from './clone.js';
 import { releaseMissing } from './release-tools.js';
 
 const TIMEOUT_MS = 900_000;
-const MANUAL = readFileSync(join(ROOT, 'docs/client.md'), 'utf8');
+const MANUAL = readFileSync(join(ROOT, 'docs/start/install.md'), 'utf8');
 
 const env = withoutToolSettings(process.env);
 

@@ -1,4 +1,4 @@
-"""Keeps a client's lifeline open while a lease needs it. docs/other-languages.md states the rules for all clients."""
+"""Keeps a client's lifeline open while a lease needs it. docs/internals/client-protocol.md states the rules."""
 
 import asyncio
 import contextlib

@@ -17,7 +17,7 @@ import { createLocalRepository, javaMissing, QUICK_JAVA } from './toolchain.js';
 const RELEASE = '/path/to/release';
 const PAGES = [
   'docs/start/install.md',
-  'docs/guides/spring.md',
+  'examples/spring/README.md',
   'docs/test-your-application.md',
   'clients/java/README.md',
 ];

@@ -9,6 +9,7 @@ it.for([
   { language: 'ts', page: GUIDE, file: 'examples/bullmq/worker.ts' },
   { language: 'python', page: 'examples/celery/README.md', file: 'examples/celery/tasks.py' },
   { language: 'go', page: 'examples/asynq/README.md', file: 'examples/asynq/worker/main.go' },
+  { language: 'java', page: 'docs/guides/spring.md', file: 'examples/spring/README.md' },
 ])('the $language blocks of $page are parts of $file', ({ language, page, file }) => {
   const blocks = blocksIn(readFileSync(page, 'utf8'), language);
   expect(blocks).not.toEqual([]);

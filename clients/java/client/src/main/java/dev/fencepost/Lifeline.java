@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Keeps a stream open while a lease with a crash grace is held or awaited. The stream's close tells the cluster that
- * the process has died. docs/other-languages.md states the rules for all clients.
+ * the process has died. docs/internals/client-protocol.md states the rules.
  */
 final class Lifeline {
   /** Tests shorten it. */
