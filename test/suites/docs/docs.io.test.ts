@@ -101,7 +101,7 @@ it('pages and messages start the command with npx only where the package is inst
   const allowed = [
     'README.md',
     'examples/README.md',
-    'docs/cli.md',
+    'docs/commands.md',
     'docs/operations/containers.md',
     'scripts/postprepare.js',
     'src/cli/dev/command-name.ts',

@@ -24,6 +24,9 @@ interface Help {
 /** A flag's line in the help, and the further indented lines that continue it. */
 const FLAG = /^ {2}((?:-\w, )?(--[\w-]+)(?: <.+?>)?) {2,}(.+(?:\n {3,}.+)*)/gm;
 
+/** The exit codes that most commands share, in the words of their help. */
+const COMMON_EXIT_CODES = ['0 success', '2 usage error', '3 the cluster was unreachable or returned an error'];
+
 async function helpOf(command: string): Promise<Help> {
   const { out } = await run(`${command} --help`);
   const flags = [...out.matchAll(FLAG)].map(([, term = '', name = '', about = '']) => ({
@@ -56,18 +59,43 @@ function notesOf(notes: string): string[] {
   return blocks.map((block) => (block.startsWith(' ') ? `\`\`\`text\n${block.trimEnd()}\n\`\`\`` : asProse(block)));
 }
 
-/** The first sentence of `text` lists the codes. Any further sentences concern all of them. */
-function exitCodeList(text: string): string {
-  const [codes = '', ...remarks] = asProse(text).split(/(?<=\.) (?=[A-Z])/);
-  const items = codes.replace(/\.$/, '').split(/; (?=\d)/);
-  const list = items.map((item) => `- ${item.replace(/^(\d+(?:\+N)?) /, '`$1`: ')}`);
-  return `${list.join('\n')}\n\n${remarks.join(' ')}`;
+/** Says which of the common flags are among `flags`, or returns '' if none is. */
+function commonFlagsIn(flags: readonly Flag[], common: readonly Flag[]): string {
+  const isTaken = ({ name }: Flag): boolean => flags.some((flag) => flag.name === name);
+  const taken = common.filter(isTaken);
+  const others = common.filter((flag) => !isTaken(flag));
+  if (taken.length === 0) return '';
+  if (taken.length <= others.length) return `[Common flags](#common-flags): ${namesOf(taken)}.`;
+  return `[Common flags](#common-flags): all${others.length === 0 ? '' : ` except ${namesOf(others)}`}.`;
 }
 
-async function subcommandSection(command: string, { name, about, takes }: SubcommandSpec): Promise<string> {
+const exitCodeItems = (codes: readonly string[]): string =>
+  codes.map((code) => `- ${code.replace(/^(\d+(?:\+N)?) /, '`$1`: ')}`).join('\n');
+
+/** The first sentence of `text` lists the codes. Any further sentences concern all of them. */
+function exitCodeList(text: string): string {
+  const [sentence = '', ...remarks] = asProse(text).split(/(?<=\.) (?=[A-Z])/);
+  const codes = sentence.replace(/\.$/, '').split(/; (?=\d)/);
+  const common = codes.filter((code) => COMMON_EXIT_CODES.includes(code));
+  // A reference to a single code would be no shorter than the code's meaning.
+  if (common.length < 2) return ['Exit codes:', exitCodeItems(codes), remarks.join(' ')].join('\n\n');
+  const own = codes.filter((code) => !common.includes(code));
+  const numbers = common.map((code) => asCode(code.slice(0, code.indexOf(' '))));
+  return [
+    `[Common exit codes](#common-exit-codes): ${numbers.join(', ')}.`,
+    own.length === 0 ? '' : 'Further exit codes:',
+    exitCodeItems(own),
+    remarks.join(' '),
+  ].join('\n\n');
+}
+
+async function subcommandSection(command: string, spec: SubcommandSpec, common: readonly Flag[]): Promise<string> {
+  const { name, about, takes } = spec;
   const { usage, flags } = await helpOf(`${command} ${name}`);
-  const ownFlags = takes === undefined || flags.length === 0 ? '' : `Flags: ${namesOf(flags)}.`;
-  return [`#### ${command} ${name}`, asSentence(about), usage, ownFlags].join('\n\n');
+  const listed = takes === undefined ? [] : flags;
+  const own = listed.filter((flag) => !common.some((other) => other.name === flag.name));
+  const ownFlags = own.length === 0 ? '' : `Flags: ${namesOf(own)}. `;
+  return [`#### ${command} ${name}`, asSentence(about), usage, ownFlags + commonFlagsIn(listed, common)].join('\n\n');
 }
 
 async function commandSection(command: (typeof COMMANDS)[number], common: readonly Flag[]): Promise<string> {
@@ -84,10 +112,9 @@ async function commandSection(command: (typeof COMMANDS)[number], common: readon
     ...notesOf(notes),
     flagTable(flags.filter((flag) => !isAmong([...shared, ...inherited], flag))),
     inherited.length === 0 ? '' : 'The command accepts every flag of [`start`](#start).',
-    shared.length === 0 ? '' : `[Common flags](#common-flags): ${namesOf(shared)}.`,
-    'Exit codes:',
+    commonFlagsIn(flags, common),
     exitCodeList(exitCodes),
-    ...(await Promise.all(subcommands.map((subcommand) => subcommandSection(command.name, subcommand)))),
+    ...(await Promise.all(subcommands.map((subcommand) => subcommandSection(command.name, subcommand, common)))),
   ].join('\n\n');
 }
 
@@ -100,5 +127,9 @@ export async function draftCommands(): Promise<Draft> {
     sections.push(await commandSection(command, common));
   }
   const commands = sections.join('\n\n').replace(/`docs\/([\w/-]+\.md)`/g, '[$&]($1)');
-  return draftPage('docs/commands.md', { 'common flags': flagTable(common), commands });
+  return draftPage('docs/commands.md', {
+    'common flags': flagTable(common),
+    'common exit codes': exitCodeItems(COMMON_EXIT_CODES),
+    commands,
+  });
 }

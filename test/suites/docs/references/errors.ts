@@ -1,4 +1,4 @@
-/** Generates the lists of docs/errors.md from the error tables of the server and of the client. */
+/** Generates the tables of docs/errors.md from the error tables of the server and of the client. */
 import { status } from '@grpc/grpc-js';
 import { ERRORS } from '../../../../src/base/errors.js';
 import { CLIENT_ERRORS } from '../../../../src/client/error-codes.js';
@@ -21,34 +21,34 @@ const OTHER_NAMES: Readonly<Record<OwnCode, readonly [string, string, string]>> 
   INVALID_OPTIONS: ['InvalidOptionsError', '*Error', 'IllegalArgumentException'],
 };
 
-const listItem = (name: string, text: string): string => `- **${asCode(name)}:** ${asProse(text)}`;
-
 function clusterErrors(): string {
-  const errors = Object.entries(ERRORS);
-  const rows = errors.map(([reason, { code, retryable, outcome }]) => [
-    asCode(reason),
-    String(status[code]),
+  const rows = Object.entries(ERRORS).map(([reason, { code, retryable, outcome, remedy }]) => [
+    `${asCode(reason)} (${String(status[code])})`,
     retryable ? 'yes' : 'no',
     outcome,
+    asProse(remedy),
   ]);
-  const table = markdownTable([['Reason', 'gRPC code', 'Retry', 'Outcome'], ...rows]);
-  return table + errors.map(([reason, { remedy }]) => listItem(reason, remedy)).join('\n');
+  return markdownTable([['Reason and gRPC code', 'Retry', 'Outcome', 'What to do'], ...rows]);
 }
 
 function clientErrors(): string {
   const errors = Object.entries(CLIENT_ERRORS);
-  const rows = errors.map(([code, { name, retryable, outcome }]) => [
-    ...[code, name, ...OTHER_NAMES[code as OwnCode]].map(asCode),
+  const meanings = errors.map(([code, { retryable, outcome, meaning }]) => [
+    asCode(code),
     retryable ? 'yes' : 'no',
     outcome,
+    asProse(meaning),
   ]);
+  const names = errors.map(([code, { name }]) => [code, name, ...OTHER_NAMES[code as OwnCode]].map(asCode));
   const fromCluster = ['ClusterError', 'ClusterError', '*Error', 'FencepostException'].map(asCode);
-  const table = markdownTable([
-    ['Code', 'TypeScript', 'Python', 'Go', 'Java', 'Retry', 'Outcome'],
-    ...rows,
-    ['Any reason from a node', ...fromCluster, 'varies', 'varies'],
-  ]);
-  return table + errors.map(([code, { meaning }]) => listItem(code, meaning)).join('\n');
+  return (
+    markdownTable([['Code', 'Retry', 'Outcome', 'Meaning'], ...meanings]) +
+    markdownTable([
+      ['Code', 'TypeScript', 'Python', 'Go', 'Java'],
+      ...names,
+      ['Any reason from a node', ...fromCluster],
+    ])
+  );
 }
 
 export function draftErrors(): Promise<Draft> {

@@ -1,6 +1,6 @@
-/** Generates the tables of docs/operations/configuration.md, and the JSON Schema of a configuration file. */
+/** Generates the table of docs/operations/configuration.md, and the JSON Schema of a configuration file. */
 import { readFileSync } from 'node:fs';
-import { environmentName, FIELD_NAMES, FIELDS, flagName } from '../../../../src/config/fields.js';
+import { FIELD_NAMES, FIELDS } from '../../../../src/config/fields.js';
 import type { NodeConfig } from '../../../../src/config/types.js';
 import { draftPage, formatted } from '../../../support/generated-docs.js';
 import { asCode, asSentence, markdownTable } from '../../../support/markdown.js';
@@ -25,11 +25,6 @@ function settingsTable(): string {
   return markdownTable([['Setting', 'Default', 'Meaning'], ...rows]);
 }
 
-function spellingsTable(): string {
-  const rows = FIELD_NAMES.map(mainName).map((name) => [name, environmentName(name), flagName(name)].map(asCode));
-  return markdownTable([['Setting', 'Variable', 'Flag'], ...rows]);
-}
-
 const keysIn = (schema: string): string[] => Object.keys((JSON.parse(schema) as { properties: object }).properties);
 
 async function draftSchema(): Promise<Draft> {
@@ -40,5 +35,5 @@ async function draftSchema(): Promise<Draft> {
 }
 
 export async function draftSettings(): Promise<Draft[]> {
-  return [await draftPage(PAGE, { settings: settingsTable(), spellings: spellingsTable() }), await draftSchema()];
+  return [await draftPage(PAGE, { settings: settingsTable() }), await draftSchema()];
 }
