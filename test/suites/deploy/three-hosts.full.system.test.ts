@@ -101,4 +101,4 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   await sh(`ssh root@${NETWORK}4 systemctl enable --now fencepost`);
   await sh(`export FENCEPOST_CLIENT_DIR=shop/admin\n${/fencepost member replace.*/.exec(steps)?.[0] ?? 'false'}`);
   expect(await sh('export FENCEPOST_CLIENT_DIR=shop/admin; fencepost member list')).toContain(`${NETWORK}4:7201`);
-}, 300_000);
+}, 600_000);

@@ -45,7 +45,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   const impossible = planProblems(plan);
   if (impossible.length > 0) return refuse(io, impossible, EXIT.usage);
 
-  const steps = listSteps(changes, path, run);
+  const steps = listSteps(changes, path, run, { throughSsh: true });
   const actions = steps.flatMap((step) => (step.type === 'actions' ? step.actions : []));
   const next = actions.find((action) => action.type === 'init');
   const fingerprint = fingerprintOf(changes, plan.after, actions);

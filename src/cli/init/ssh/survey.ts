@@ -1,7 +1,6 @@
 /** Compares what the hosts run with what the actions of a task expect, before the task records or changes anything. */
 import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
 import type { Changes } from '../../cert/changes.js';
-import { isLocal } from '../deployment.js';
 import type { Plan } from '../plan.js';
 import { quorumAdvice } from '../steps/nodes.js';
 import { archiveName, CONFIG, DATA } from '../steps/on-host.js';
@@ -51,12 +50,11 @@ export function planProblems(plan: Plan): string[] {
   const { nodes } = plan.after;
   const advice = quorumAdvice(plan);
   if (advice !== undefined) return [advice];
-  if (nodes.some(isLocal)) return ['nodes on this machine need no ssh: leave out --ssh, and run the printed commands'];
   return nodes
     .filter(({ portOffset }) => portOffset > 0)
     .map(({ name, hosts: [host] }) => {
       const neighbour = nodes.find((node) => node.name !== name && node.hosts[0].toLowerCase() === host.toLowerCase());
-      return `${name} would share ${host} with ${neighbour?.name ?? 'another node'}, but --ssh installs one node on each host: check the address`;
+      return `${name} would share ${host} with ${neighbour?.name ?? 'another node'}, but --ssh installs one node on each host: check the address, or leave out --ssh`;
     });
 }
 

@@ -19,11 +19,11 @@ export function pathIn(dir: string): Path {
   return (name) => pathWord(join(dir, name));
 }
 
-export function listSteps(changes: Changes, path: Path, run: Run): Step[] {
+export function listSteps(changes: Changes, path: Path, run: Run, { throughSsh = false } = {}): Step[] {
   const { plan, stamp } = run;
   const { after, task } = plan;
-  // The unit runs one node for each host.
-  const shared = after.nodes.some((node) => isLocal(node) || node.portOffset > 0);
+  // The unit runs one node for each host. Nodes on this machine run from their folders, unless the operator asks for ssh.
+  const shared = after.nodes.some((node) => (isLocal(node) && !throughSsh) || node.portOffset > 0);
   // `fencepost cert` may have added client certificates, which the new CA has now issued again.
   const reissues = task?.type === 'switch-ca' && changes.foldersWith('client.pem').length > 0;
   return [
