@@ -45,7 +45,8 @@ describe('the alert rules', () => {
   });
 
   it('each have a test', () => {
-    expect(names(readFileSync(ALERT_TESTS, 'utf8'), /- alertname: (\w+)/g)).toEqual(alerts);
+    const tested = names(readFileSync(ALERT_TESTS, 'utf8'), /- alertname: (\w+)/g);
+    expect([...new Set(tested)]).toEqual(alerts);
   });
 
   it('name only errors that exist', () => {
