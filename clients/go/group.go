@@ -16,7 +16,7 @@ import (
 	"fencepost.invalid/fencepost/internal/times"
 )
 
-// This file has a worker's life in a group, from the join to the leave. docs/group-protocol.md specifies the steps.
+// This file has a worker's life in a group, from the join to the leave. docs/internals/group-protocol.md specifies the steps.
 
 // maxGroupBytes leaves room for "/members/" and a UUID.
 const maxGroupBytes = 210

@@ -14,7 +14,7 @@ imagePullSecrets: []
 
 # The cluster's name. Guards store it with their fences, so it must never change.
 cluster: production
-# The number of pods. Changing it does not change the membership; see docs/operations/membership.md.
+# The number of pods. Changing it does not change the membership; see docs/operations/by-hand.md.
 replicas: 3
 # Lets empty members bootstrap a cluster. Once it has existed, they also need a restored backup or a grant freeze.
 form: true

@@ -11,7 +11,7 @@ metadata:
     checksum/members: 61f0ea29414e2e2bc2766fc236d9f632976cd13c559cf3b68e4525ec3b95f821
 spec:
   serviceName: fencepost
-  # Changing this number does not change the membership. See docs/operations/membership.md.
+  # Changing this number does not change the membership. See docs/operations/by-hand.md.
   replicas: 3
   # With OrderedReady, the first pod would wait for a quorum while the second pod waits for the first.
   podManagementPolicy: Parallel

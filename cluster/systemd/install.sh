@@ -66,7 +66,7 @@ $(runs "$here" | grep -vFf - $config/runs.txt | sed -n 's/^[0-9]/  &/p')
 
 Repeat your command in the copy of the directory that has them. If that copy is lost, make their changes again in yours,
 above all each --revoke, --rotate and --drop-old. Then delete $config/runs.txt on every host, and install the folders.
-See \"An older copy of the directory\" in docs/operations/deploy.md."
+See \"An older copy of the directory\" in docs/operations/change.md."
 }
 
 # A second move would separate the node from its peers, and a second rebuild with one floor could lower the tokens.

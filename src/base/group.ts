@@ -1,5 +1,5 @@
 /**
- * The names and labels of a group's leases. docs/group-protocol.md specifies them, and they must never change. The
+ * The names and labels of a group's leases. docs/internals/group-protocol.md specifies them, and they must never change. The
  * dashboard loads this module in the browser.
  */
 import { domainProblem, MAX_DOMAIN_BYTES, MAX_SLOTS } from './domain.js';

@@ -1,4 +1,4 @@
-/** Maps any text to a domain. docs/lock-names.md specifies the mapping, which must never change. */
+/** Maps any text to a domain. docs/internals/client-protocol.md specifies the mapping, which must never change. */
 import { createHash } from 'node:crypto';
 import { MAX_SEMAPHORE_NAME_BYTES } from '../base/domain.js';
 import { InvalidOptionsError } from './errors.js';

@@ -21,7 +21,7 @@ import { nodeStorage, type StoragePorts } from './ports.js';
 import { DirectoryRefused } from './refused.js';
 import { retireDirectory, retiredError } from './retired.js';
 
-const PROCEDURE = 'see "Move a whole cluster" in docs/operations/membership.md';
+const PROCEDURE = 'see "Move a whole cluster" in docs/operations/by-hand.md';
 
 /**
  * Writes the member in `from` into the empty directory `to`, retires `from`, and returns the new identity. After a

@@ -10,7 +10,7 @@ metadata:
     checksum/members: {{ include "fencepost.checksum" . }}
 spec:
   serviceName: {{ $name }}
-  # Changing this number does not change the membership. See docs/operations/membership.md.
+  # Changing this number does not change the membership. See docs/operations/by-hand.md.
   replicas: {{ .Values.replicas }}
   # With OrderedReady, the first pod would wait for a quorum while the second pod waits for the first.
   podManagementPolicy: Parallel

@@ -29,7 +29,7 @@ Stop all members, and run this command on each of them with the same --members. 
 history are kept. The moved cluster gets a new incarnation, which is the id that tells it from the old cluster. It
 therefore rejects any member that was not moved. After the move, no node can start on the --from directory.
 
-See docs/operations/membership.md.`,
+See docs/operations/by-hand.md.`,
   exitCodes: 'Exit codes: 0 success; 1 a directory was rejected, or cannot be read or written; 2 usage error.',
   async run(input, io) {
     const from = resolve(io.folder, required(input, 'from', "give the member's data directory"));

@@ -26,6 +26,6 @@ export function initRunWarnings(status: ClusterStatus, { caFile }: TlsOptions = 
   return [
     known.includes(run)
       ? `no node has the latest run of fencepost init in ${directory}, so its change is not in effect; repeat its command with --ssh, or follow the last steps in steps.log there`
-      : `${directory} is out of date, because it lacks the run ${run} of fencepost init that the nodes have; see docs/operations/deploy.md#an-older-copy-of-the-directory`,
+      : `${directory} is out of date, because it lacks the run ${run} of fencepost init that the nodes have; see docs/operations/change.md#an-older-copy-of-the-directory`,
   ];
 }

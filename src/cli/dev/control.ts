@@ -1,4 +1,7 @@
-/** `fencepost dev --control`: a throw-away cluster that takes commands as JSON lines (docs/guides/test-clusters.md). */
+/**
+ * `fencepost dev --control`: a throw-away cluster that takes commands as JSON lines. See
+ * docs/test-your-application.md#a-test-cluster-from-any-language.
+ */
 import { createInterface } from 'node:readline';
 import { errorMessage } from '../../base/error-message.js';
 import type { Client, Lease } from '../../client/index.js';

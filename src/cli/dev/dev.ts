@@ -27,7 +27,8 @@ export const spec: CommandSpec = {
   notes: `Uses the default ports (7101–7103, 7201–7203, 7301–7303, 7401–7403) if they are free. Otherwise the command chooses
 free ports, and prints the environment variables that point clients to them.
 
-Ctrl-C stops the nodes. With --control, closing standard input also stops them. See docs/guides/test-clusters.md.`,
+Ctrl-C stops the nodes. With --control, closing standard input also stops them. See
+docs/test-your-application.md#a-test-cluster-from-any-language.`,
   exitCodes: `Exit codes: 0 stopped by a signal; 2 usage error, invalid configuration or a port in use; 3 with --control, a
 node cannot start. If all nodes exit by themselves, the command exits with the highest of their codes (see
 fencepost start --help).`,

@@ -101,7 +101,7 @@ async function readBackup(
   }
 }
 
-/** Applies "The token floor" in docs/operations/restore.md. A cluster starts less than two margins above its floor. */
+/** Applies "The token floor" in docs/operations/backup.md. A cluster starts less than two margins above its floor. */
 function readFloor(input: Input, { before, changes }: Directory, backup: InspectedBackup | undefined): number {
   // An unset shell variable must not silently remove the floor.
   if (input.value('floor') === '') input.addProblem('--floor needs a value');

@@ -1,4 +1,4 @@
-/** A worker's life in a group, from the join to the leave. docs/group-protocol.md specifies the steps. */
+/** A worker's life in a group, from the join to the leave. docs/internals/group-protocol.md specifies the steps. */
 import { errorMessage } from '../../base/error-message.js';
 import { membersPrefix, shardsName } from '../../base/group.js';
 import { MAX_GROUP_PERIOD_MS } from '../../base/protocol-times.js';

@@ -1,4 +1,4 @@
-/** Maps a key to a shard. docs/group-protocol.md specifies the mapping, which must never change. */
+/** Maps a key to a shard. docs/internals/group-protocol.md specifies the mapping, which must never change. */
 import { createHash } from 'node:crypto';
 import { MAX_SLOTS } from '../../base/domain.js';
 import { throwIfInvalid } from '../options.js';

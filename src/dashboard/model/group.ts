@@ -1,4 +1,4 @@
-/** The leases of a group. docs/group-protocol.md specifies their names and labels. */
+/** The leases of a group. docs/internals/group-protocol.md specifies their names and labels. */
 import { type Assignment, assignmentOf, membersPrefix, roleIn, shardsName } from '../../base/group.js';
 import type { Lease } from '../api/types.js';
 import { type Problem, problemOf, REFRESH_MS, type Source } from './reads.js';

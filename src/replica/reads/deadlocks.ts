@@ -106,7 +106,7 @@ function holderOf({ owner, holder }: Lease | Waiter): string {
   return `${owner}\0${holder}`;
 }
 
-/** A group's worker waits for shards while it works on others. docs/group-protocol.md specifies these labels. */
+/** A group's worker waits for shards while it works on others. docs/internals/group-protocol.md specifies these labels. */
 function isGroupWorker({ metadata }: Waiter): boolean {
   return ['member', 'shards'].every((label) => metadata.some(([key]) => key === label));
 }

@@ -1,4 +1,4 @@
-/** Runs a worker that has only the core of docs/group-protocol.md, on plain calls, beside the bundled ones. */
+/** Runs a worker that has only the core of docs/internals/group-protocol.md, on plain calls, beside the bundled ones. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { LeaseView } from '../../../src/base/api.js';

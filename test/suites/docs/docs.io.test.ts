@@ -88,8 +88,10 @@ it('comments and messages name only headings that exist', () => {
 
 it('pages, comments and messages name only files that exist', () => {
   const mention = /(?<![\w/.-])(?:docs|src|test|scripts)\/[\w./-]+\.(?:md|ts|txt|sql|pml|json|js)\b/g;
-  // Tests invent paths, a lock file lists those of other packages, and last-release those of a release.
-  const missing = FILES.filter((file) => !/\.test\.ts$|package-lock|\/last-release\//.test(file)).flatMap((file) =>
+  // Tests invent paths, a lock file lists those of other packages, and last-release and editions those of a release.
+  const missing = FILES.filter(
+    (file) => !/\.test\.ts$|package-lock|\/last-release\/|\/editions\.ts$/.test(file),
+  ).flatMap((file) =>
     (read(file).match(mention) ?? []).filter((path) => !existsSync(path)).map((path) => `${file}: ${path}`),
   );
   expect(missing).toEqual([]);

@@ -1,4 +1,7 @@
-"""Maps any text to a domain (docs/lock-names.md) or a shard (docs/group-protocol.md). Neither mapping may change."""
+"""Maps any text to a domain or a shard. Neither mapping may change.
+
+docs/internals/client-protocol.md and docs/internals/group-protocol.md specify them.
+"""
 
 import hashlib
 import re

@@ -121,8 +121,7 @@ function installProblem(action: Install, facts: Facts, findings: Findings): stri
   const { cluster, nodes } = findings.plan.after;
   const isOurs = facts.node?.cluster === cluster;
   if (action.effect === 'check') return isOurs ? directoryProblem(host, facts, findings) : undefined;
-  if (!facts.hasSystemd)
-    return `${host} has no systemd, which the installer needs: see docs/operations/without-init.md`;
+  if (!facts.hasSystemd) return `${host} has no systemd, which the installer needs: see docs/operations/by-hand.md`;
   if (action.program === true && findArchive(findings.cwd, facts.architecture) === undefined)
     return `the server archive ${archiveName(facts.architecture)} is missing: put it into ${findings.cwd}`;
   const isBackupFolder = !nodes.some((node) => node.name === name);
@@ -155,7 +154,7 @@ function directoryProblem(host: string, { runs, roots }: Facts, { changes, plan 
     return `the node on ${host} was deployed from another directory, with other CAs: check the address and --dir. If the host has missed a change of the CAs, delete ${CONFIG}/peer-ca.pem there`;
   const missed = runs.at(-1);
   if (isRelated && missed !== undefined && !ownRuns.includes(missed))
-    return `this directory is out of date, because it lacks the run ${missed} of fencepost init that the nodes have: see docs/operations/deploy.md#an-older-copy-of-the-directory`;
+    return `this directory is out of date, because it lacks the run ${missed} of fencepost init that the nodes have: see docs/operations/change.md#an-older-copy-of-the-directory`;
   return undefined;
 }
 

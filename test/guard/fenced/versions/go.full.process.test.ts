@@ -1,4 +1,4 @@
-/** Runs the suite on the ends of the version ranges in docs/guards/versions.md. */
+/** Runs the suite on the ends of the version ranges in docs/guards/README.md#tested-versions. */
 import { describe } from 'vitest';
 import { buildGuardAdapterWith, goMissing } from '../../../suites/clients/go/toolchain.js';
 import { FIRST_SERVERS } from '../database.js';

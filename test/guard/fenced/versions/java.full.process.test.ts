@@ -1,4 +1,4 @@
-/** Runs the suite on the ends of the version ranges in docs/guards/versions.md. */
+/** Runs the suite on the ends of the version ranges in docs/guards/README.md#tested-versions. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { execute } from '../../../support/processes/child.js';
 import { ENVIRONMENT } from '../../../support/processes/package.js';

@@ -1,4 +1,4 @@
-/** Runs the suite on the ends of the version ranges in docs/guards/versions.md. */
+/** Runs the suite on the ends of the version ranges in docs/guards/README.md#tested-versions. */
 import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';

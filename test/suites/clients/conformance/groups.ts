@@ -1,4 +1,4 @@
-/** The rules of docs/group-protocol.md against bad workers. The observer plays the other members with plain leases. */
+/** The rules of docs/internals/group-protocol.md against bad workers. The observer plays the other members with plain leases. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';

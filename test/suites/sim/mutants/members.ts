@@ -146,7 +146,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     text: 'if (follower.match >= since && lag <= CAUGHT_UP_ENTRIES) return undefined;',
     replacement: 'if (lag <= CAUGHT_UP_ENTRIES) return undefined;',
     rule: 'A learner is promoted only after it has caught up with the leader.',
-    source: 'Raft thesis §4.2.1; docs/operations/membership.md',
+    source: 'Raft thesis §4.2.1; docs/operations/by-hand.md',
     code: 'MEMBER',
   },
   {
@@ -156,7 +156,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     text: 'if (force || 2 * unresponsive.length < voters.length) return undefined;',
     replacement: 'if (force || unresponsive.length < voters.length) return undefined;',
     rule: 'Unless it is forced, a change is rejected if the leader would not hear a majority of the new voters.',
-    source: 'docs/operations/membership.md',
+    source: 'docs/operations/by-hand.md',
   },
   {
     name: 'address-of-the-outgoing-half-lost',

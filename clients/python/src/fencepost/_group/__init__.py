@@ -1,1 +1,1 @@
-"""A worker of a group. docs/group-protocol.md specifies its steps, its names and its labels."""
+"""A worker of a group. docs/internals/group-protocol.md specifies its steps, its names and its labels."""

@@ -19,7 +19,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** One worker of a group: its member lease and its view of the other workers. See docs/group-protocol.md. */
+/** One worker of a group: its member lease and its view of the other workers. See docs/internals/group-protocol.md. */
 final class Group implements Acquire.Listener {
   private static final int MAX_NAME_BYTES = 210;
 

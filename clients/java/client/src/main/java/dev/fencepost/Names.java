@@ -17,7 +17,7 @@ public final class Names {
   private Names() {}
 
   /**
-   * Turns any text into a domain, as docs/lock-names.md specifies. Encode a text exactly once.
+   * Turns any text into a domain, as docs/internals/client-protocol.md specifies. Encode a text exactly once.
    *
    * @throws IllegalArgumentException if the text has a lone surrogate
    */

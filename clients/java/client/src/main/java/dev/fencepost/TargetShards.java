@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Computes how many shards a worker claims. docs/group-protocol.md explains the size and the formula. */
+/** Computes how many shards a worker claims. docs/internals/group-protocol.md explains the size and the formula. */
 final class TargetShards {
   private final GroupOptions options;
   private final Consumer<Integer> resize;
