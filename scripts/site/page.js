@@ -2,7 +2,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
-const CODE_BLOCK = '^```.*\\n(?:(?!```).*\\n)*```\\n';
+/** A block in a list item is indented. */
+const CODE_BLOCK = '^ *```.*\\n(?:(?! *```).*\\n)* *```\\n';
 const LABEL = '^\\*\\*(TypeScript|Python|Go|Java)\\*\\*$';
 /** At least two labels in a row, each followed only by code blocks. A `text` block is the output of all of them. */
 export const LANGUAGE_RUN = new RegExp(`(?:${LABEL}\\n\\n(?:(?!\`{3}text)${CODE_BLOCK}\\n?)+){2,}`, 'gm');

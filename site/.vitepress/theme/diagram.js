@@ -34,7 +34,9 @@ export const Diagram = defineComponent({
     const draw = async () => {
       loading ??= loadMermaid();
       const mermaid = await loading;
-      mermaid.initialize({ startOnLoad: false, theme: isDark.value ? 'dark' : 'neutral' });
+      // With narrow columns, the home page's diagram fits a phone.
+      const sequence = { width: 90, actorMargin: 10, diagramMarginX: 4, mirrorActors: false };
+      mermaid.initialize({ startOnLoad: false, theme: isDark.value ? 'dark' : 'neutral', sequence });
       svg.value = (await mermaid.render(`diagram-${drawings++}`, props.source)).svg;
     };
     onMounted(draw);

@@ -107,7 +107,7 @@ it.each([PHONE.width, 1280, 1440, 1536, 1920])('clips no text in a window of %i 
 
 it("opens with the logo, the problem, an example and the quick starts, and leaves out the contributors' pages", async () => {
   await using tab = await openTab(origin);
-  await tab.untilText('.diagram svg', /rejected as stale/);
+  await tab.untilText('div.diagram', /rejected as stale/);
   await tab.untilText('[role=tabpanel]', /guard\.fenced/);
   expect(await tab.texts('.starts a')).toEqual(['TypeScript', 'Python', 'Go', 'Java']);
   expect(await tab.page.evaluate(`document.querySelector('.hero img').naturalWidth`)).toBeGreaterThan(0);
