@@ -7,7 +7,8 @@ import { resolveOptions } from '../../../../src/client/environment.js';
 import { throwIfRejected } from '../../../../src/client/errors.js';
 import { type Client, connect, FencepostError, type Lease } from '../../../../src/client/index.js';
 import { until } from '../../../support/until.js';
-import { note, SHOP } from './operator.js';
+import { note } from './note.js';
+import { SHOP } from './operator.js';
 import { type Credentials, credentialsIn } from './probe.js';
 
 const FOLDER = 'application';

@@ -4,7 +4,7 @@
  */
 import { symlinkSync } from 'node:fs';
 import { basename } from 'node:path';
-import { note } from './operator.js';
+import { note } from './note.js';
 import { drawAccidents, drawYear } from './plan.js';
 import { Sshd } from './sshd.js';
 import { type Programs, Year } from './year.js';

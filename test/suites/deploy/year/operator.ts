@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Child, type Result } from '../../../support/processes/child.js';
-import type { Outage, Outages } from './outages.js';
-import type { Interruption } from './plan.js';
+import { note } from './note.js';
+import type { Outages } from './outages.js';
+import type { Interruption, Outage } from './plan.js';
 import { REAL_SSH } from './sshd.js';
 
 /** The directory of `init`. */
@@ -34,11 +35,6 @@ const COMMAND_LIMIT_MS = 400_000;
 /** The exit code of ssh and scp. */
 const HOST_IS_DOWN = 255;
 const NEW_ADDRESS = /(?<=^--node \w+=).*/;
-
-/** Adds a line to the transcript, with the time in the form of the nodes' logs. */
-export function note(text: string): void {
-  console.log(`${new Date().toISOString().slice(11)} ${text}`);
-}
 
 export class Operator {
   program: Program;

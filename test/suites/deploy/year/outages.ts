@@ -2,17 +2,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Machine, Network } from './network.js';
-import { note } from './operator.js';
+import { note } from './note.js';
+import type { Outage } from './plan.js';
 import { CONNECTIONS } from './sshd.js';
-
-export interface Outage {
-  /** A silent connection stays open, but the host sends nothing. Its command goes on when the attempt has ended. */
-  readonly type: 'dropped' | 'silent' | 'host dies' | 'init killed';
-  /** Counts from 1. An attempt with fewer connections is not struck. */
-  readonly connection: number;
-  /** The time from the start of that connection. The outage then strikes the newest one. */
-  readonly delayMs: number;
-}
 
 type Repair = () => Promise<void> | void;
 

@@ -2,7 +2,6 @@
 import { nextInt, type Random } from '../../../../src/base/random.js';
 import { pickSome } from '../../chaos/fault.js';
 import { chance, pick, skewedInt, stream, weighted } from '../../sim/random.js';
-import type { Outage } from './outages.js';
 
 const EVENTS = 12;
 
@@ -17,6 +16,16 @@ export interface Interruption {
   /** The share of the printed commands that have run by then. At 1, a finished task is repeated. */
   readonly share: number;
   readonly resume: 'same command' | 'same steps';
+}
+
+/** What strikes a running `init --ssh`. */
+export interface Outage {
+  /** A silent connection stays open, but the host sends nothing. Its command goes on when the attempt has ended. */
+  readonly type: 'dropped' | 'silent' | 'host dies' | 'init killed';
+  /** Counts from 1. An attempt with fewer connections is not struck. */
+  readonly connection: number;
+  /** The time from the start of that connection. The outage then strikes the newest one. */
+  readonly delayMs: number;
 }
 
 /** What goes wrong in the first task of an event. */

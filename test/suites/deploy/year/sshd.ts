@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Machine } from './network.js';
+import type { Host } from '../host.js';
 
 /** The folder of the real `ssh`, for the front of the path. */
 export const REAL_SSH = 'real-ssh';
@@ -39,7 +39,7 @@ exec '${openssh}/bin/ssh' -F '${resolve('ssh-config')}' "$@"
   }
 
   /** Starts the daemon on a host that has just been switched on. */
-  startOn(machine: Machine): void {
+  startOn(machine: Host & { readonly address: string }): void {
     const path = `/usr/local/bin:${process.env['PATH'] ?? ''}`;
     if (!readFileSync(machine.path('etc/passwd'), 'utf8').includes('sshd')) addUsers(machine, path);
     // The stand-in for systemctl needs HOST. A banner must not confuse `init`.
@@ -59,7 +59,7 @@ SetEnv HOST=${machine.folder} PATH=${path}
   }
 }
 
-function addUsers(machine: Machine, path: string): void {
+function addUsers(machine: Host, path: string): void {
   appendFileSync(machine.path('etc/passwd'), 'sshd:x:74:74::/var/empty:/bin/false\nops:x:1000:1000::/:/bin/bash\n');
   appendFileSync(machine.path('etc/group'), 'sshd:x:74:\nops:x:1000:\n');
   writeFileSync(machine.path('etc/banner'), 'Authorised users only.\n');
