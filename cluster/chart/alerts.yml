@@ -194,7 +194,7 @@ groups:
           severity: warning
         annotations:
           summary: 'A certificate of the {{ $labels.port }} port of {{ $labels.instance }} expires soon.'
-          description: 'Replace the certificate file. The node reloads the file without a restart.'
+          description: 'Renew the certificates with fencepost init, or replace the certificate file. The node reloads the file without a restart.'
       # A node has a warning, which announces a future problem, such as the expiry of a client's certificate.
       - alert: FencepostWarning
         expr: max by (namespace, job) (fencepost_warnings) > 0
@@ -274,7 +274,7 @@ groups:
   # These rules need the metrics of fencepost outbox run.
   - name: fencepost-outbox
     rules:
-      # The same cause, such as a read-only database, keeps delaying the messages of a queue. Failures of single messages
+      # One cause, such as a read-only database, keeps delaying the messages of a queue. Failures of single messages
       # do not count, because FencepostOutboxStuck and FencepostOutboxParked cover them.
       - alert: FencepostOutboxStalled
         expr: max by (namespace, job, queue, cause) (fencepost_outbox_stalled{cause!~"failing|parked"}) == 1

@@ -54,7 +54,7 @@ export const ERRORS = {
     outcome: 'unknown',
     retryDelayMs: 0,
     remedy:
-      'The request is so old that the cluster may have forgotten whether it was granted. If you sent this request id before, withdraw it first. Then acquire with a new id, and set seen_revision to the value of the fencepost-revision trailer.',
+      'The request is so old that the cluster may have forgotten whether it was granted. If you sent this request id before, withdraw it first. Then acquire with a new id. If you call gRPC directly, copy the trailer fencepost-revision of this error into seen_revision.',
   },
   NO_LEADER: {
     code: UNAVAILABLE,
@@ -92,7 +92,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision comes from another cluster or incarnation, or the nodes were rolled back to older data. In that case, restart a Watch from the revision that a new List call returns. If an Acquire keeps failing, check the log of the leader, and take seen_revision only from a response of this cluster.',
+      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision comes from another cluster or incarnation, or the nodes were rolled back to older data. In that case, restart a Watch from the revision that a new List call returns. If an Acquire keeps failing, set its seen_revision only to a value that this cluster has returned. The log of the leader has the details.',
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,

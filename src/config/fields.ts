@@ -198,7 +198,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: revision,
     fallback: ZERO_REVISION,
     about:
-      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; if an existing cluster raises an alarm because its tokens are ahead of the clock, set the value that the alarm names, to acknowledge it',
+      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; on an existing cluster, it only acknowledges the alarm that tokens are ahead of the clock, which names the value to set',
     protective: true,
   },
   holdMs: {
@@ -214,7 +214,8 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'allow a bootstrap only with a grant freeze or from a restored backup; turn this on once the cluster exists',
+    about:
+      'keep nodes with empty disks from starting a second cluster: a bootstrap then needs a grant freeze or a restored backup; turn this on once the cluster exists',
     protective: true,
   },
   maxClusterVersion: {
