@@ -166,11 +166,17 @@ export function consequences({ actions, survey, plan }: Findings): string[] {
     const facts = survey.get(host);
     if (facts?.type !== 'known') {
       if (action.type === 'stop backups')
-        return [`${host} counts as down. Unless it responds in time, its backups will not be stopped.`];
+        return [
+          `${host} counts as down. If it responds later, its backups will be stopped. Otherwise the host will be skipped.`,
+        ];
       if (action.type !== 'stop') return [];
       const danger =
-        plan.task === undefined ? '' : ' It must never start there again, or two clusters may grant the same lease.';
-      return [`${host} counts as down. Unless it responds in time, ${name} will not be stopped there.${danger}`];
+        plan.task === undefined
+          ? ''
+          : ' Its node must then never start again, or two clusters may grant the same lease.';
+      return [
+        `${host} counts as down. If it responds later, ${name} will be stopped there. Otherwise the host will be skipped.${danger}`,
+      ];
     }
     const isRunning = hasNode(facts, cluster, name) && facts.isRunning;
     if (action.type === 'stop') return isRunning ? [`${name} on ${host} will stop.`] : [];
