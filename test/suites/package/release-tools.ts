@@ -7,7 +7,6 @@ import { execute } from '../../support/processes/child.js';
 import { ROOT } from '../../support/processes/package.js';
 import { pythonMissing } from '../clients/python/environment.js';
 import { hashOfFiles, LIST_SOURCES } from '../../support/file-hash.js';
-import { loadScript } from '../../support/scripts.js';
 
 export const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 
@@ -36,10 +35,13 @@ buildServerArchive(process.cwd(), server, partial, 1);
 rmSync(server, { recursive: true });
 renameSync(partial, target);`;
 
+/** This runs in a process of its own, because the step that prebuilds the archive cannot import a module late. */
+const LIST_SHIPPED = "import { OWN } from './scripts/release/program.js'; console.log(JSON.stringify(OWN));";
+
 /** Returns the path of a server archive with the checkout's `dist`. Test files share it, so do not change it. */
 export async function serverArchive(): Promise<string> {
-  const { OWN } = await loadScript<{ OWN: string[] }>('release/program.js');
-  const inputs = [...OWN, 'scripts', 'package-lock.json'];
+  const { stdout } = await execute(process.execPath, ['--input-type=module', '--eval', LIST_SHIPPED], { cwd: ROOT });
+  const inputs = [...(JSON.parse(stdout) as string[]), 'scripts', 'package-lock.json'];
   const list = ['find', ...inputs, '-type', 'f', '!', '-name', '*.tsbuildinfo', '-print0'];
   const folder = await builtOnce('archive', list, ['--input-type=module', '--eval', BUILD_ARCHIVE, RUNTIME]);
   return join(folder, ...readdirSync(folder));
