@@ -151,7 +151,7 @@ export class FencepostContainer extends GenericContainer {
   }
 }
 
-/** Replaces each host port 0, which the engine would choose anew at every restart. */
+/** Replaces each host port 0, which the engine would choose again at every restart. */
 function fixedBindings(bindings: Bindings, host: string, nextPort: () => number): Bindings {
   const fixed: Bindings = {};
   for (const [key, targets] of Object.entries(bindings)) {

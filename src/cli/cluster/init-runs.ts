@@ -14,7 +14,7 @@ export function initRunWarnings(status: ClusterStatus, { caFile }: TlsOptions = 
   if (others.length > 0) {
     const each = [...runOfNode].map(([node, id]) => `${node} has ${id}`).sort();
     return [
-      `the nodes have folders from different runs of fencepost init (${each.join(', ')}); repeat its latest command with --ssh, or finish the last steps in steps.log of its directory`,
+      `the nodes have folders from different runs of fencepost init (${each.join(', ')}); if the latest run had --ssh, repeat its command, and otherwise finish the last steps in steps.log of its directory`,
     ];
   }
   if (run === NO_RUN || caFile === undefined) return [];
@@ -25,7 +25,7 @@ export function initRunWarnings(status: ClusterStatus, { caFile }: TlsOptions = 
   if (known.length === 0 || known.at(-1) === run) return [];
   return [
     known.includes(run)
-      ? `no node has the latest run of fencepost init in ${directory}, so its change is not in effect; repeat its command with --ssh, or follow the last steps in steps.log there`
+      ? `no node has the latest run of fencepost init in ${directory}, so its change is not in effect; if that run had --ssh, repeat its command, and otherwise follow the last steps in steps.log there`
       : `${directory} is out of date, because it lacks the run ${run} of fencepost init that the nodes have; see docs/operations/change.md#an-older-copy-of-the-directory`,
   ];
 }

@@ -44,10 +44,15 @@ export function describeAction(action: Exclude<Action, LaterRun>): string {
   if (action.type === 'fencepost') return commandLine(action.command);
   const { name, host } = action.target;
   switch (action.type) {
-    case 'install':
-      return `${action.effect === 'check' ? 'check' : 'install'} the folder ${name}${action.program === true ? ' and the program' : ''} on ${host}`;
-    case 'stop':
-      return `${action.after === undefined ? '' : `${commandLine(action.after)}, and then `}stop ${name} on ${host}`;
+    case 'install': {
+      const verb = action.effect === 'check' ? 'check' : 'install';
+      const files = action.program === true ? `the folder ${name} and the program` : `the folder ${name}`;
+      return `${verb} ${files} on ${host}`;
+    }
+    case 'stop': {
+      const stopping = `stop ${name} on ${host}`;
+      return action.after === undefined ? stopping : `${commandLine(action.after)}, and then ${stopping}`;
+    }
     case 'copy data':
       return `copy the data of ${name} from ${host} to ${action.to}`;
     case 'stop backups':
@@ -142,7 +147,7 @@ async function copyData(action: CopyData, stage: Stage): Promise<void> {
   if (copied.code === NO_CONNECTION) check(host, copied);
   const sender = remote.start(host, `${onHost.hasNode(cluster, name)} && ${onHost.PACK_DATA}`);
   const receiver = remote.start(action.to, onHost.unpackData(action));
-  check(`${host} or ${action.to}`, await pipePrograms(sender, receiver, false));
+  check(`${host} or ${action.to}`, await pipePrograms(sender, receiver));
   await runLocked(host, onHost.retireData(action), stage);
 }
 
@@ -176,11 +181,14 @@ function check(where: string, { code, errors }: Outcome): void {
   if (code !== 0) throw new StepFailure(`the transfer to or from ${where} failed: ${errors}`);
 }
 
+/** A command that guards an action has a `consequence`, which says what its failure has prevented. */
 async function requireSuccess(command: Command, stage: Stage, consequence?: string): Promise<void> {
-  // Until its end, `health` would warn of the unfinished task itself. Only a guard has a consequence.
-  const code = await callCluster(command, stage, { warns: stage.isLastRun && consequence === undefined });
+  const isGuard = consequence !== undefined;
+  // Until the task's end, `health` would warn of that unfinished task itself.
+  const code = await callCluster(command, stage, { warns: stage.isLastRun && !isGuard });
   if (code === EXIT.ok) return;
-  const failure = `"${commandLine(command)}" failed${consequence === undefined ? '' : `, so ${consequence}`}`;
+  const failed = `"${commandLine(command)}" failed`;
+  const failure = isGuard ? `${failed}, so ${consequence}` : failed;
   const ports = '. This machine must reach port 7101 of the nodes, and they must reach port 7201 of each other';
   throw new StepFailure(code === EXIT.failed ? failure + ports : failure);
 }

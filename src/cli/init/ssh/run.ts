@@ -11,7 +11,7 @@ import type { Action, LaterRun, Step } from '../steps/step.js';
 import { listSteps, operatorOf } from '../steps/steps.js';
 import type { Path } from '../steps/text.js';
 import { confirms, planOf } from './consent.js';
-import { describeHost } from './facts.js';
+import { describeHost, hasNode } from './facts.js';
 import { callCluster, describeAction, perform, type Stage, StepFailure } from './perform.js';
 import { fingerprintOf, saveProgress } from './progress.js';
 import { Remote } from './remote.js';
@@ -124,7 +124,8 @@ async function majorityProblems({ actions, survey, plan }: Findings, stage: Stag
     if (action.type !== 'stop' || action.guard === undefined) continue;
     const { name, host } = action.target;
     const facts = survey.get(host);
-    const isVoting = facts?.type === 'known' && facts.node?.name === name && facts.isRunning && facts.hasJoined;
+    const isVoting =
+      facts?.type === 'known' && hasNode(facts, stage.cluster, name) && facts.isRunning && facts.hasJoined;
     if (!isVoting || plan.nodes.unconfirmed.some((node) => node.name === name)) continue;
     // Other failures may be cured by the earlier steps, which install the operator's bearer token.
     if ((await callCluster(action.guard, stage)) === EXIT.no)

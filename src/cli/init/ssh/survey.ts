@@ -158,37 +158,34 @@ function directoryProblem(host: string, { runs, roots }: Facts, { changes, plan 
   return undefined;
 }
 
-/** Returns a sentence for each consequence to which the operator must agree. */
+/** Returns a paragraph for each consequence to which the operator must agree. */
 export function consequences({ actions, survey, plan }: Findings): string[] {
-  const { cluster, nodes } = plan.after;
-  const sentences = actions.flatMap((action): string[] => {
-    const { name, host } = action.target;
-    const facts = survey.get(host);
-    if (facts?.type !== 'known') {
-      if (action.type === 'stop backups')
-        return [
-          `${host} counts as down. If it responds later, its backups will be stopped. Otherwise the host will be skipped.`,
-        ];
-      if (action.type !== 'stop') return [];
-      const danger =
-        plan.task === undefined
-          ? ''
-          : ' Its node must then never start again, or two clusters may grant the same lease.';
-      return [
-        `${host} counts as down. If it responds later, ${name} will be stopped there. Otherwise the host will be skipped.${danger}`,
-      ];
-    }
-    const isRunning = hasNode(facts, cluster, name) && facts.isRunning;
-    if (action.type === 'stop') return isRunning ? [`${name} on ${host} will stop.`] : [];
-    if (action.type !== 'install') return [];
-    if (action.effect === 'new data')
-      return facts.hasJoined
-        ? [`The data directory on ${host} will be set aside, and ${name} will get a new one.`]
-        : [];
-    if (action.effect !== 'restart' || !isRunning) return [];
-    const outage =
-      nodes.length < 3 ? ' Meanwhile the cluster is unavailable, because it has fewer than three nodes.' : '';
-    return [`${name} on ${host} will restart.${outage}`];
+  const paragraphs = actions.flatMap((action) => {
+    const facts = survey.get(action.target.host);
+    return (facts?.type === 'known' ? consequenceOf(action, facts, plan) : consequenceIfDown(action, plan)) ?? [];
   });
-  return [...new Set(sentences)];
+  return [...new Set(paragraphs)];
+}
+
+function consequenceOf(action: HostAction, facts: Facts, { after }: Plan): string | undefined {
+  const { name, host } = action.target;
+  const isRunning = hasNode(facts, after.cluster, name) && facts.isRunning;
+  if (action.type === 'stop' && isRunning) return `${name} on ${host} will stop.`;
+  if (action.type !== 'install') return undefined;
+  if (action.effect === 'new data' && facts.hasJoined)
+    return `The data directory on ${host} will be set aside, and ${name} will get a new one.`;
+  if (action.effect !== 'restart' || !isRunning) return undefined;
+  const restart = `${name} on ${host} will restart.`;
+  const outage = 'Meanwhile the cluster is unavailable, because it has fewer than three nodes.';
+  return after.nodes.length < 3 ? `${restart} ${outage}` : restart;
+}
+
+function consequenceIfDown({ type, target: { name, host } }: HostAction, { task }: Plan): string | undefined {
+  const skipping = (stop: string): string =>
+    `${host} counts as down. If it responds later, ${stop}. Otherwise the host will be skipped.`;
+  if (type === 'stop backups') return skipping('its backups will be stopped');
+  if (type !== 'stop') return undefined;
+  const paragraph = skipping(`${name} will be stopped there`);
+  const danger = 'Its node must then never start again, or two clusters may grant the same lease.';
+  return task === undefined ? paragraph : `${paragraph} ${danger}`;
 }

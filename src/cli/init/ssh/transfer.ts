@@ -10,13 +10,16 @@ import { SECRET } from '../../cert/changes.js';
 import type { Io } from '../../io.js';
 import { type Outcome, type Remote, type Running, startProgram } from './remote.js';
 
-/** Pipes the output of one program into another. Returns the first failure, or else the receiver's outcome. */
-export async function pipePrograms(sender: Running, receiver: Running, wraps: boolean): Promise<Outcome> {
+/**
+ * Pipes the output of one program into another. With `asGzip`, the receiver gets that format, without compression. Returns the
+ * first failure, or else the receiver's outcome.
+ */
+export async function pipePrograms(sender: Running, receiver: Running, { asGzip = false } = {}): Promise<Outcome> {
   sender.child.stdin.end();
   receiver.child.stdout.resume();
   const [from, to] = [sender.child.stdout, receiver.child.stdin];
   // A broken pipe ends the other program too, and the exit codes tell which one failed.
-  const piped = (wraps ? pipeline(from, createGzip({ level: 0 }), to) : pipeline(from, to)).catch(() => undefined);
+  const piped = (asGzip ? pipeline(from, createGzip({ level: 0 }), to) : pipeline(from, to)).catch(() => undefined);
   const first = await Promise.race([sender.outcome, receiver.outcome]);
   if (first.code !== 0) for (const { child } of [sender, receiver]) child.kill();
   const [sent, received] = await Promise.all([sender.outcome, receiver.outcome, piped]);
@@ -41,7 +44,7 @@ export async function send(
     const tar = startProgram('tar', ['-chf', '-', '.'], links, { ...io.environment, COPYFILE_DISABLE: '1' });
     // tar accepts an archive that ends between two files, but gzip's checksum reveals a dropped connection.
     const unpack = `mkdir -m 700 ${into} && tar -xzmf - --no-same-owner -C ${into}`;
-    return await pipePrograms(tar, remote.start(host, unpack), true);
+    return await pipePrograms(tar, remote.start(host, unpack), { asGzip: true });
   } finally {
     rmSync(links, { recursive: true });
   }
