@@ -517,7 +517,8 @@ begin
 end
 $$;
 
--- Lists the reasons why pending messages of a queue are not being delivered. docs/guards/outbox.md describes each cause.
+-- Lists the reasons why pending messages of a queue are not being delivered.
+-- docs/operations/outbox.md describes each cause.
 create or replace function fencing.outbox_stalls(only_queue text, out cause text, out detail text)
 returns setof record language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare

@@ -54,19 +54,19 @@ export async function diagnoseServer(connection: MysqlConnection, { product }: S
         ),
       );
   }
-  const reopenAdvice = 'after a failover, have every holder call open again';
+  const failoverAdvice = 'after a failover, have every holder acquire a new lease';
   if (Number(replicas) > 0)
     findings.push(
       (await connection.query(SEMI_SYNC)).length > 0
         ? note(
             'semi-synchronous-replication',
             semiSyncSetting,
-            `is on, but falls back to asynchronous replication when no replica responds in time: ${reopenAdvice}`,
+            `is on, but falls back to asynchronous replication when no replica responds in time: ${failoverAdvice}`,
           )
         : fault(
             'asynchronous-replication',
             semiSyncSetting,
-            `is off, and the server has replicas (${Number(replicas)}): a promoted replica may lack the latest fence raises and accept stale tokens. Turn on semi-synchronous replication on the primary and the replicas; ${reopenAdvice}`,
+            `is off, and the server has replicas (${Number(replicas)}): a promoted replica may lack the latest fence raises and accept stale tokens. Turn on semi-synchronous replication on the primary and the replicas; ${failoverAdvice}`,
           ),
     );
   return findings;
