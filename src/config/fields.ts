@@ -198,7 +198,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: revision,
     fallback: ZERO_REVISION,
     about:
-      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; on an existing cluster, it only acknowledges the alarm that tokens are ahead of the clock, which names the value to set',
+      'at bootstrap: the token floor, a number that every token of the new cluster will exceed; on an existing cluster, its only use is to acknowledge the alarm that tokens are ahead of the clock (the alarm gives the value to set)',
     protective: true,
   },
   holdMs: {

@@ -61,7 +61,7 @@ export const spec: CommandSpec = {
       value: 'TABLE=COLUMNS',
       repeatable: true,
       about:
-        'with migrate: an update needs a lease only if it changes one of these columns, such as total,status; inserts and deletes are protected as without this flag',
+        'with migrate: an update needs a lease only if it changes one of these columns, such as total,status; this flag does not affect inserts and deletes',
     },
     {
       flag: 'only-operations',
@@ -106,9 +106,9 @@ export const spec: CommandSpec = {
     {
       name: 'show',
       operands: '[domain]',
-      about: `list the fences. The column TOKEN TIME is the token read as a timestamp. That is roughly the time of the
-  last leader election before the grant, so the grant itself may be much later. For tables in observe mode, which
-  records unguarded writes instead of rejecting them, the command also lists those writes.`,
+      about: `list the fences. The column TOKEN TIME is the token read as a timestamp. Each newly elected leader
+  starts its tokens at the current time and then counts up, so a token may have been granted long after its TOKEN TIME.
+  A table in observe mode records unguarded writes instead of rejecting them, and the command also lists those writes.`,
       takes: takenBy('show'),
     },
     {
@@ -130,7 +130,8 @@ export const spec: CommandSpec = {
       name: 'prune',
       operands: '<prefix>',
       about: `delete the old fences under a prefix. One row replaces them, and rejects every token up to the highest
-  deleted one. A lease under the prefix that has been held for longer than --older-than can therefore become stale.`,
+  deleted one. That can include the token of a current lease, if the lease has been held for longer than --older-than.
+  The guard then rejects the writes of its holder.`,
       takes: takenBy('prune'),
     },
     {

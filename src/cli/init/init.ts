@@ -25,13 +25,14 @@ export const spec: CommandSpec = {
 and the dashboard turned on. Run init again with the same --dir to add nodes and clients, or for a task such as
 --upgrade. A run that adds nothing and has no task renews the certificates.
 
-With --ssh, the command asks the hosts what they run, shows its plan, and carries it out. It asks before it stops a node.
+With --ssh, the command inspects the hosts, shows its plan, and carries it out. It asks you before it stops a node.
 It ends at the first failure, and continues from there when you repeat it. This machine must reach port 7101 of the
 nodes. The server archive must be in the working directory, or beside the folder that was unpacked from it.
 
 Without --ssh, the command changes only the files under --dir, connects to no host, and prints the steps that you then
-run. If you repeat the latest command, it prints its steps again. A repeated renewal, --rotate or rebuild also takes
-effect again, with new certificates, a new bearer token or a higher token floor.
+run. If you repeat the latest command, it prints its steps again. Three tasks also take effect a second time when you
+repeat them: a renewal issues new certificates, --rotate issues another bearer token, and a rebuild raises the token
+floor.
 
 See docs/operations/deploy.md.`,
   exitCodes: `Exit codes: 0 success; 1 you did not agree to the plan; 2 usage error, or the directory cannot be used; 3 a host or

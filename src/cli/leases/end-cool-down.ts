@@ -11,8 +11,8 @@ export const spec: CommandSpec = {
     { flag: 'note', value: 'TEXT', about: `the reason, for the audit log (required, 1–${MAX_NOTE_BYTES} bytes)` },
     ...CLUSTER_OPTIONS,
   ],
-  notes: `A cool-down is an optional time after an expiry in which the domain is not granted. A minimum hold is such a time
-counted from the grant. This command ends either of them, provided that the lease itself has ended.
+  notes: `A cool-down is an optional time after an expiry in which the domain is not granted. A minimum hold also delays
+the next grant, but is counted from the start of the lease. This command ends either of them, provided that the lease itself has ended.
 
 The domain can then be granted at once, so make sure that the last holder has stopped. For a semaphore, name one of
 its slots, such as gpu#2.`,

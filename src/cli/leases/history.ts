@@ -79,9 +79,10 @@ A TIME may name a weekday or a zone, as in "friday 3am" or "03:12 Asia/Tokyo". N
 A date alone means the whole day, and a time alone means its most recent occurrence. A Unix time is in seconds or
 milliseconds. Only --at takes a range, such as "yesterday 11pm..1am" or "May 3-4".
 
-The command rejects a time that has two meanings, and shows how to write each. In a script, it accepts two such forms
-with a warning: 02:00-04:00 means 02:00 in the zone UTC-04:00, and a minute that occurs twice means its first
-occurrence. The command assumes a script if it writes to a pipe or a file, if you give --json, or if NO_COLOR is set.`,
+The command rejects a time that has two meanings, and shows how to write each. In a script, there are two exceptions,
+which only cause a warning. First, 02:00-04:00 is read as 02:00 in the zone UTC-04:00, and not as a range. Second, a
+minute that occurs twice because daylight saving time ends is read as its first occurrence.
+The command assumes a script if it writes to a pipe or a file, if you give --json, or if NO_COLOR is set.`,
   exitCodes: `Exit codes: 0 success, even if no lease matches or the history has gaps; 2 usage error; 3 the cluster was
 unreachable or returned an error.`,
   async run(input, io) {

@@ -26,8 +26,8 @@ On Linux, the command keeps the terminal and the open file descriptors. Under no
 With --fence, a command that writes to PostgreSQL needs no change. It gets the lease in PGOPTIONS, and each table
 that you have protected with "fencepost fence migrate --protect" checks the token on every write. The command
 connects with its own settings, and must not use a connection pooler such as PgBouncer. Dropping and renaming a
-table are not fenced: a warning names each table that was replaced or has lost its protection. The address is read
-as psql reads it, with sslmode, sslrootcert, several hosts and target_session_attrs.
+table are not fenced: a warning names each table that was replaced or has lost its protection. The URL of --fence
+may have sslmode, sslrootcert, several hosts and target_session_attrs, which mean the same as for psql.
 
 If renewals fail, the command gets SIGKILL at the safe deadline, which is shortly before the lease can expire. The
 command first gets the signal that --signal names, so that it can clean up; --kill-after sets the time between the
@@ -35,7 +35,7 @@ two signals. If an operator ends the lease, the first signal is sent as soon as 
 
 If this process dies, even by SIGKILL, a watchdog process stops the command with the same two signals. The watchdog
 then releases the lease, or leaves it to expire if it has a cool-down. With --crash-grace, the watchdog sends SIGKILL
-after half of that time at the latest, so that the command stops before a successor starts.
+after half of the crash grace at the latest, so that the command stops before a successor starts.
 
 Ctrl-Z suspends the renewals together with the command. A command that is still suspended at the safe deadline gets
 SIGKILL.

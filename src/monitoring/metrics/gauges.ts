@@ -100,7 +100,7 @@ export function addGauges(
   );
   gauge(
     'fencepost_revision_headroom_seconds',
-    'The wall clock minus the latest revision, read as a time. If the value is far below 0, a rebuilt cluster needs a token floor.',
+    'How far the wall clock is ahead of the latest revision, read as a Unix time in microseconds. Far below 0, the tokens are ahead of the clock, and a rebuilt cluster needs a token floor.',
     () => revisionHeadroomUs(context) / 1_000_000,
   );
 }
