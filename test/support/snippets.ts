@@ -116,8 +116,13 @@ export class UserProject implements AsyncDisposable {
 
 /** Reads a page, or with `PAGE # Heading` only that section and its subsections. Throws if the heading is missing. */
 export function readPlace(place: string): string {
+  return placeIn(place, (path) => readFileSync(path, 'utf8'));
+}
+
+/** Works like {@link readPlace}, for pages that `read` supplies. */
+export function placeIn(place: string, read: (path: string) => string): string {
   const [path = '', title] = place.split(' # ');
-  const page = readFileSync(path, 'utf8');
+  const page = read(path);
   if (title === undefined) return page;
   // Code blocks are matched too, so that a comment in one is not taken for a heading.
   const headings = [...page.matchAll(/^```[^]*?^```$|^(#+) (.*)$/gm)].filter(([, marks]) => marks !== undefined);

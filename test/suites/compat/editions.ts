@@ -1,8 +1,8 @@
 /** Lets a test of a page's examples also run those that a release has published. */
 import type { Row } from '../../support/gate.js';
-import { blocksIn, readPlace } from '../../support/snippets.js';
+import { blocksIn, placeIn, readPlace } from '../../support/snippets.js';
 import { releasedFiles } from './history.js';
-import { RELEASES } from './releases.js';
+import { isBefore, type Release, RELEASES } from './releases.js';
 
 export const TODAY = 'today';
 
@@ -40,6 +40,13 @@ const PLACES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
+/** The pages have been split and merged in this way since 0.7.0. */
+async function releasedText(release: Release, page: string): Promise<string> {
+  const places = isBefore(release.version, '0.7.0') ? [page] : (PLACES[page] ?? [page]);
+  const files = await releasedFiles(release, ...places.map((place) => place.split(' # ')[0] ?? place));
+  return places.map((place) => placeIn(place, (path) => files.get(path) ?? '')).join('\n');
+}
+
 /**
  * Returns today's text, and then the page of each release that has a block in `languages` which no later one has. `page` is the
  * path in those releases.
@@ -49,7 +56,7 @@ export async function editionsOf(page: string, ...languages: readonly string[]):
   const editions: Edition[] = [{ version: TODAY, text: parts.join('\n') }];
   for (const release of RELEASES.toReversed()) {
     const key = `${release.commit}:${page}`;
-    const text = releasedPages.get(key) ?? (await releasedFiles(release, page)).get(page) ?? '';
+    const text = releasedPages.get(key) ?? (await releasedText(release, page));
     releasedPages.set(key, text);
     const known = editions.flatMap((edition) => blocksIn(edition.text, ...languages));
     const hasOwnBlock = blocksIn(text, ...languages).some((code) => !known.includes(code));

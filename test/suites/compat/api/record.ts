@@ -57,8 +57,8 @@ function untriedFlags(facts: ReadonlySet<string>): string[] {
   const text = [...facts].join('\n');
   const tried = new Set(text.match(/(?<=^flag |^\S+ accepts )--\S+/gm));
   // `update-pods` needs Kubernetes, and only the chart of the same release calls it.
-  // A drill takes too long for a recording, so the release's own tests check its flags.
-  return [...text.matchAll(/^(?!update-pods |drill )(\S+) declares (?!--help )(--\S+)/gm)]
+  // A drill takes too long for a recording, and `--ssh` needs hosts, so the release's own tests check those flags.
+  return [...text.matchAll(/^(?!update-pods |drill )(\S+) declares (?!--help |--ssh)(--\S+)/gm)]
     .filter(([, , flag = '']) => !tried.has(flag) && !tried.has(`${flag}-ms`))
     .map(([, command, flag]) => `fencepost ${command} ${flag}`);
 }

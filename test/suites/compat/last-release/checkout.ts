@@ -13,7 +13,7 @@ import { rewrite } from './prune.js';
 
 /** Only a broken run of one language's tests takes so long. */
 export const LIMIT_MS = 1_800_000;
-export const CONFORMANCE = 'test/suites/clients/conformance/conformance.process.test.ts';
+export const CONFORMANCE = 'test/suites/clients/conformance/conformance.load.test.ts';
 const DRIVERS = 'test/support/third-party/node_modules';
 
 export interface Checkout {

@@ -14,7 +14,7 @@ import { hasLostLines, namesOf } from './lost-lines.js';
  * From the last release up to this commit, edits only reformatted tests, or divided them between the gate and the full run.
  * A file that has lost no line since then needs no rerun either.
  */
-const SAME_CHECKS_UNTIL = '02011808c1ec2c95dc0af04b15d2d5e58527b61d';
+const SAME_CHECKS_UNTIL = '7d07b5b1bd2153060d0a4caf2793e5a2c5b85213';
 
 async function hasLostChecks(released: string, today: string): Promise<boolean> {
   const text = readFileSync(join(ROOT, today), 'utf8');

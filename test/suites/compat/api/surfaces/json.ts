@@ -75,6 +75,7 @@ async function failedJob(routes: Routes): Promise<void> {
   const { token } = (await routes.call<Granted>(`${LEASE}/Acquire`, request, 'with a crash grace')).granted;
   await routes.call(`${LEASE}/Get`, { domain }, 'with Fencepost-Lifeline', { 'fencepost-lifeline': 'true' });
   await routes.call(`${CLUSTER}/GetStatus`, { includeInitRun: true, includeLimitChecks: true }, 'with limit checks');
+  await routes.call(`${CLUSTER}/GetStatus`, { includeStopping: true, includeGrantFreeze: true }, 'with its freeze');
   const failure = { lease: { domain, token }, outcome: 'WORK_OUTCOME_FAILED', exitCode: 7 };
   await routes.call(`${LEASE}/Release`, failure, 'with an outcome');
   await routes.call(`${CLUSTER}/GetHistory`, { domain, token }, 'of failed work');

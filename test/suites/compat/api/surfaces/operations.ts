@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freeAddress } from '../../../../../src/testing/processes/ports.js';
 import { metricFacts } from '../facts.js';
 import { nodeSettings, request, startNode } from '../harness/node.js';
 import { Transcript, words } from '../harness/transcript.js';
@@ -25,6 +26,7 @@ export function observeOperations(root: string): Promise<string[]> {
     const cluster = `${anonymous} --bearer-token-file ops.token`;
 
     await step('health', `health --json ${cluster}`);
+    await step('health with API endpoints', `health --json --api-endpoints ${await freeAddress()} ${cluster}`);
     await step('get without a token', `get --json a ${anonymous}`);
     for (const env of [{ FENCEPOST_BEARER_TOKEN: secret }, { FENCEPOST_BEARER_TOKEN_FILE: 'ops.token' }])
       await transcript.step(`get with ${Object.keys(env).join()}`, words(`get a ${anonymous}`), { env });
