@@ -1,6 +1,7 @@
 /**
- * Finds the socket of a TCP connect, which grpc-js 1.14 neither reveals nor ends when its channel closes. If the host is
- * off, that socket would keep the process alive for about two minutes.
+ * Finds the socket of a TCP connect, which grpc-js 1.14 neither reveals nor ends when its channel closes before the
+ * HTTP/2 handshake. If the host is off, that socket would keep the process alive for about two minutes. If the peer is
+ * frozen, the socket would stay open for ever.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
@@ -32,9 +33,9 @@ export class PendingSocket {
     process.nextTick(unsubscribe, NEW_SOCKETS, take);
   }
 
-  /** Leaves a connected socket alone, because it may still carry calls. */
+  /** Leaves a socket that has received something alone, because it may still carry calls. */
   destroy(): void {
     this.#destroyed = true;
-    if (this.#socket?.connecting === true) this.#socket.destroy();
+    if (this.#socket?.bytesRead === 0) this.#socket.destroy();
   }
 }

@@ -112,6 +112,21 @@ describe.each([
     await expect.poll(connections, { timeout: 20_000 }).toBeGreaterThan(1);
   });
 
+  it.each([
+    ['without TLS', {}],
+    ['with TLS', { tls: {} }],
+  ])('%s leaves no socket to a silent peer after the close', async (_, options) => {
+    const proxy = await TcpProxy.start(0);
+    cleanUp.push(() => proxy.close());
+    proxy.silence();
+    const client = connect({ endpoints: [proxy.address], transport, ...options });
+    const call = client.get('a').catch(() => undefined);
+    // The client keeps two slow handshakes, and abandons the third.
+    await expect.poll(() => proxy.accepted, { timeout: 60_000 }).toBeGreaterThan(3);
+    await Promise.all([client.close(), call]);
+    await expect.poll(() => proxy.open, { timeout: 20_000 }).toBe(0);
+  });
+
   describe('names the phase in which connecting', () => {
     async function failureAt(endpoint: string, options: Partial<ConnectOptions> = {}): Promise<string> {
       const client = connect({ endpoints: [endpoint], transport, ...options });
