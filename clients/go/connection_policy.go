@@ -127,6 +127,9 @@ type endpointState struct {
 	provenAt, replacedAt time.Duration
 	// Each replacement doubles silenceLimit, so that a slow link can complete its handshake.
 	silenceLimit, handshakeLimit time.Duration
+	// renewalLimit is silenceLimit as of the last success. Only a late response shows a slow link, so silence alone
+	// delays no renewal.
+	renewalLimit time.Duration
 	// Each of these four is the start of a series of such failures on the current connection.
 	timedOutSince, stalledSince, overdueSince, unservedSince time.Duration
 
@@ -144,6 +147,7 @@ type endpointState struct {
 func newConnectionPolicy(endpointCount int, t traits, random func() float64) *connectionPolicy {
 	fresh := endpointState{avoidUntil: longAgo, provenAt: longAgo}
 	fresh.silenceLimit, fresh.handshakeLimit = times.ConnectionSilence, times.CrowdedHandshake
+	fresh.renewalLimit = times.ConnectionSilence
 	fresh.replace(longAgo)
 	p := &connectionPolicy{endpoints: slices.Repeat([]endpointState{fresh}, endpointCount), traits: t, random: random, pace: 1}
 	p.preferred = p.below(endpointCount)
@@ -210,10 +214,11 @@ func (p *connectionPolicy) chooseFollower(now time.Duration) int {
 	return p.below(len(p.endpoints))
 }
 
-// succeeded records that an attempt has succeeded.
+// succeeded records that an attempt has succeeded, even on a connection that has been replaced.
 func (p *connectionPolicy) succeeded(at int) {
 	e := &p.endpoints[at]
 	e.silences = 0
+	e.renewalLimit = e.silenceLimit
 	e.avoidUntil = longAgo
 }
 
@@ -317,7 +322,7 @@ func (p *connectionPolicy) responded(now time.Duration, at int, a sentAttempt, c
 	wasPrompt := 2*(now-a.sentAt) < times.ConnectionSilence
 	// A waiter's polls are never prompt.
 	if wasPrompt || now-e.replacedAt >= times.SlowLink {
-		e.silenceLimit = times.ConnectionSilence
+		e.silenceLimit, e.renewalLimit = times.ConnectionSilence, times.ConnectionSilence
 	}
 
 	if code == "SHUTTING_DOWN" {
@@ -371,9 +376,9 @@ func (p *connectionPolicy) stalled(now time.Duration, at int, a sentAttempt) rec
 func (p *connectionPolicy) overdue(now time.Duration, at int, sentAt time.Duration) {
 	e := &p.endpoints[at]
 	p.failed(now, at, noResponse)
-	if sentAt >= e.replacedAt {
-		e.overdueSince = min(e.overdueSince, max(sentAt, e.provenAt))
-	}
+	// A transport may read the clock before this very renewal replaces the connection.
+	silentSince := max(sentAt, e.provenAt, e.replacedAt)
+	e.overdueSince = min(e.overdueSince, silentSince)
 }
 
 // renewing precedes each renewal. An overdue one has not timed out, so its retry must judge the connection.
@@ -381,7 +386,7 @@ func (p *connectionPolicy) renewing(now time.Duration, at int, isConnecting bool
 	e := &p.endpoints[at]
 	since := e.overdueSince
 	if !isConnecting {
-		return e.afterSilence(now, since, e.silenceLimit)
+		return e.afterSilence(now, since, p.limit(e, true))
 	}
 	// The time of a handshake is no silence of the connection.
 	e.overdueSince = notYet
@@ -427,6 +432,10 @@ func (p *connectionPolicy) dismissed(now time.Duration, at int) bool {
 func (p *connectionPolicy) isPatient(isRenewal bool) bool { return p.isCrowded() && !isRenewal }
 
 func (p *connectionPolicy) limit(e *endpointState, isRenewal bool) time.Duration {
+	// A load balancer may choose a silent node several times in a row, while the lease runs out.
+	if isRenewal && !p.awaitsHandshakes() {
+		return e.renewalLimit
+	}
 	if p.isPatient(isRenewal) {
 		return max(e.silenceLimit, times.CrowdedSilence)
 	}

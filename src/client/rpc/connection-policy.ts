@@ -108,6 +108,8 @@ class EndpointState {
   replacedAtMs = LONG_AGO;
   /** Each replacement doubles it, so that a slow link can complete its handshake. */
   silenceLimitMs = CONNECTION_SILENCE_MS;
+  /** That limit as of the last success. Only a late response shows a slow link, so silence alone delays no renewal. */
+  renewalLimitMs = CONNECTION_SILENCE_MS;
   handshakeLimitMs = CROWDED_HANDSHAKE_MS;
   /** Each of these four is the start of a series of such failures on the current connection. */
   timedOutSinceMs = NOT_YET;
@@ -203,10 +205,11 @@ export class ConnectionPolicy {
     return best[this.#below(best.length)] ?? 0;
   }
 
-  /** Records that an attempt has succeeded. */
+  /** Records that an attempt has succeeded, even on a connection that has been replaced. */
   succeeded(at: number): void {
     const endpoint = this.#endpoint(at);
     endpoint.silences = 0;
+    endpoint.renewalLimitMs = endpoint.silenceLimitMs;
     endpoint.avoidUntilMs = LONG_AGO;
   }
 
@@ -290,7 +293,8 @@ export class ConnectionPolicy {
     if (attempt.isRenewal) endpoint.overdueSinceMs = NOT_YET;
     const wasPrompt = 2 * (nowMs - attempt.sentAtMs) < CONNECTION_SILENCE_MS;
     // A waiter's polls are never prompt.
-    if (wasPrompt || nowMs - endpoint.replacedAtMs >= SLOW_LINK_MS) endpoint.silenceLimitMs = CONNECTION_SILENCE_MS;
+    if (wasPrompt || nowMs - endpoint.replacedAtMs >= SLOW_LINK_MS)
+      endpoint.silenceLimitMs = endpoint.renewalLimitMs = CONNECTION_SILENCE_MS;
 
     if (code === 'SHUTTING_DOWN') return this.#replace(nowMs, endpoint);
     const cannotServe = CANNOT_SERVE.includes(code) || (code === 'TIMED_OUT' && !this.#isPatient(attempt.isRenewal));
@@ -328,15 +332,16 @@ export class ConnectionPolicy {
   overdue(nowMs: number, at: number, sentAtMs: number): void {
     const endpoint = this.#endpoint(at);
     this.failed(nowMs, at, NO_RESPONSE);
-    if (sentAtMs < endpoint.replacedAtMs) return;
-    endpoint.overdueSinceMs = Math.min(endpoint.overdueSinceMs, Math.max(sentAtMs, endpoint.provenAtMs));
+    // A transport may read the clock before this very renewal replaces the connection.
+    const silentSinceMs = Math.max(sentAtMs, endpoint.provenAtMs, endpoint.replacedAtMs);
+    endpoint.overdueSinceMs = Math.min(endpoint.overdueSinceMs, silentSinceMs);
   }
 
   /** Precedes each renewal. An overdue one has not timed out, so its retry must judge the connection. */
   renewing(nowMs: number, at: number, { isConnecting }: { readonly isConnecting: boolean }): Reconnect {
     const endpoint = this.#endpoint(at);
     const sinceMs = endpoint.overdueSinceMs;
-    if (!isConnecting) return this.#afterSilence(nowMs, endpoint, sinceMs, endpoint.silenceLimitMs);
+    if (!isConnecting) return this.#afterSilence(nowMs, endpoint, sinceMs, this.#limitMs(endpoint, true));
     // The time of a handshake is no silence of the connection.
     endpoint.overdueSinceMs = NOT_YET;
     if (sinceMs === NOT_YET || this.#traits.redials) return 'keep';
@@ -376,7 +381,9 @@ export class ConnectionPolicy {
     return this.isCrowded() && !isRenewal;
   }
 
-  #limitMs({ silenceLimitMs }: EndpointState, isRenewal: boolean): number {
+  #limitMs({ silenceLimitMs, renewalLimitMs }: EndpointState, isRenewal: boolean): number {
+    // A load balancer may choose a silent node several times in a row, while the lease runs out.
+    if (isRenewal && !this.awaitsHandshakes()) return renewalLimitMs;
     return this.#isPatient(isRenewal) ? Math.max(silenceLimitMs, CROWDED_SILENCE_MS) : silenceLimitMs;
   }
 

@@ -127,6 +127,8 @@ class _EndpointState:
     replaced_at_ms: float = _LONG_AGO
     silence_limit_ms: float = _CONNECTION_SILENCE_MS
     """Each replacement doubles it, so that a slow link can complete its handshake."""
+    renewal_limit_ms: float = _CONNECTION_SILENCE_MS
+    """That limit as of the last success. Only a late response shows a slow link, so silence alone delays no renewal."""
     handshake_limit_ms: float = _CROWDED_HANDSHAKE_MS
     timed_out_since_ms: float = _NOT_YET
     """Each of these four is the start of a series of such failures on the current connection."""
@@ -208,9 +210,10 @@ class ConnectionPolicy:
         return best[self._below(len(best))]
 
     def succeeded(self, at: int) -> None:
-        """Records that an attempt has succeeded."""
+        """Records that an attempt has succeeded, even on a connection that has been replaced."""
         endpoint = self._endpoints[at]
         endpoint.silences = 0
+        endpoint.renewal_limit_ms = endpoint.silence_limit_ms
         endpoint.avoid_until_ms = _LONG_AGO
 
     def failed(self, now_ms: float, at: int, reason: str) -> None:
@@ -299,7 +302,7 @@ class ConnectionPolicy:
         was_prompt = 2 * (now_ms - attempt.sent_at_ms) < _CONNECTION_SILENCE_MS
         # A waiter's polls are never prompt.
         if was_prompt or now_ms - endpoint.replaced_at_ms >= _SLOW_LINK_MS:
-            endpoint.silence_limit_ms = _CONNECTION_SILENCE_MS
+            endpoint.silence_limit_ms = endpoint.renewal_limit_ms = _CONNECTION_SILENCE_MS
 
         if code == "SHUTTING_DOWN":
             return self._replace(now_ms, endpoint)
@@ -338,16 +341,16 @@ class ConnectionPolicy:
         """Records that a renewal is overdue. It stays open, and its retry goes elsewhere."""
         endpoint = self._endpoints[at]
         self.failed(now_ms, at, NO_RESPONSE)
-        if sent_at_ms < endpoint.replaced_at_ms:
-            return
-        endpoint.overdue_since_ms = min(endpoint.overdue_since_ms, max(sent_at_ms, endpoint.proven_at_ms))
+        # A transport may read the clock before this very renewal replaces the connection.
+        silent_since_ms = max(sent_at_ms, endpoint.proven_at_ms, endpoint.replaced_at_ms)
+        endpoint.overdue_since_ms = min(endpoint.overdue_since_ms, silent_since_ms)
 
     def renewing(self, now_ms: float, at: int, *, is_connecting: bool) -> Reconnect:
         """Precedes each renewal. An overdue one has not timed out, so its retry must judge the connection."""
         endpoint = self._endpoints[at]
         since_ms = endpoint.overdue_since_ms
         if not is_connecting:
-            return self._after_silence(now_ms, endpoint, since_ms, endpoint.silence_limit_ms)
+            return self._after_silence(now_ms, endpoint, since_ms, self._limit_ms(endpoint, is_renewal=True))
         # The time of a handshake is no silence of the connection.
         endpoint.overdue_since_ms = _NOT_YET
         if since_ms == _NOT_YET or self._traits.redials:
@@ -384,6 +387,9 @@ class ConnectionPolicy:
         return self.is_crowded() and not is_renewal
 
     def _limit_ms(self, endpoint: _EndpointState, is_renewal: bool) -> float:
+        # A load balancer may choose a silent node several times in a row, while the lease runs out.
+        if is_renewal and not self.awaits_handshakes():
+            return endpoint.renewal_limit_ms
         limit_ms = endpoint.silence_limit_ms
         return max(limit_ms, _CROWDED_SILENCE_MS) if self._is_patient(is_renewal) else limit_ms
 

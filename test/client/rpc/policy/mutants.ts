@@ -1,4 +1,4 @@
-/** Builds every copy of the connection policy that lacks one statement, condition, bound or error code. */
+/** Builds every copy of the connection policy that lacks one statement, condition, filter, bound or error code. */
 import { readFileSync } from 'node:fs';
 import { compileFunction } from 'node:vm';
 import { parseAst, transformWithOxc } from 'vite';
@@ -70,7 +70,21 @@ function editsOf(node: Node, code: string): Edit[] {
   const { type, test, callee } = node;
   if (type === 'ExpressionStatement') return [{ target: node, replacement: ';', description: `needs ${textOf(node)}` }];
   if (type === 'LogicalExpression' && node.operator !== '??') return keepEach([node.left, node.right]);
-  if (callee !== undefined && /^Math\.(min|max)$/.test(textOf(callee))) return keepEach(node.arguments ?? []);
+  if (callee !== undefined) {
+    const given = node.arguments ?? [];
+    if (/^Math\.(min|max)$/.test(textOf(callee))) {
+      return given.map((dropped) => {
+        const others = given.filter((each) => each !== dropped).map(textOf);
+        return {
+          target: node,
+          replacement: `${textOf(callee)}(${others.join()})`,
+          description: `needs ${textOf(dropped)}`,
+        };
+      });
+    }
+    if (textOf(callee).endsWith('.filter'))
+      return given.map((target) => ({ target, replacement: '() => true', description: `needs ${textOf(target)}` }));
+  }
   if (test !== undefined && type !== 'ForStatement') {
     return ['true', 'false'].map((replacement) => {
       return { target: test, replacement, description: `${textOf(test)} is not always ${replacement}` };

@@ -118,10 +118,11 @@ function fromZero(trace: Trace): Trace {
   return { ...trace, events };
 }
 
-/** Drops each trace whose mutants all fail another one. */
+/** Drops each generated trace whose mutants all fail another one. A written trace may guard a rule that no mutant lacks. */
 function withoutRedundant(traces: readonly Judged[], mutants: readonly PolicyMutant[]): Judged[] {
   const killed = new Map(traces.map((trace) => [trace, mutants.filter((mutant) => kills(trace, mutant))]));
   for (const [trace, own] of killed) {
+    if (trace.title.endsWith('(written by hand)')) continue;
     const others = [...killed].flatMap(([other, theirs]) => (other === trace ? [] : theirs));
     if (own.every((mutant) => others.includes(mutant))) killed.delete(trace);
   }

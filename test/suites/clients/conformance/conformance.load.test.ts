@@ -7,6 +7,7 @@ import { NO_KUBERNETES } from '../../../support/third-party/control-plane.js';
 import { haproxyMissing } from '../../../support/third-party/haproxy.js';
 import { filesIn, issuedIn, SERVER, writeCertificateFiles } from '../../../support/certificates.js';
 import { FULL_TAG, runOf } from '../../../support/gate.js';
+import { SURVIVED_PICKS } from '../../../support/survived-picks.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { buildAdapter, goMissing } from '../go/toolchain.js';
@@ -19,7 +20,7 @@ import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
 import { LIFELINE_FAULTS, outlast } from './lifelines.js';
 import { outcomes } from './outcomes.js';
-import { cutOffAddress, manyWaiters } from './one-address.js';
+import { cutOffAddress, keepsLeaseThroughPicks, manyWaiters } from './one-address.js';
 import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
@@ -135,6 +136,17 @@ describe.concurrent.each([
       await scenario(stage);
     });
 });
+
+for (const row of SURVIVED_PICKS)
+  describe.concurrent(
+    `a balancer picks a silent node ${row.picks} more times, with a TTL of ${row.ttlMs} ms`,
+    runOf({ full: row.ttlMs !== 10_000 }),
+    () => {
+      it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
+        expect(await keepsLeaseThroughPicks(cluster, subjects.get(name) ?? context.skip(missing), row)).toBe(true);
+      });
+    },
+  );
 
 for (const [title, scenario] of [...Object.entries(transport), ...Object.entries({ tokenCallback })])
   describe.concurrent(

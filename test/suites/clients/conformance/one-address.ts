@@ -63,6 +63,39 @@ export async function cutOffAddress(subjects: readonly Subject[]): Promise<void>
   }
 }
 
+/**
+ * The holder's node falls silent, and its load balancer sends the next `picks` connections there too. Resolves to
+ * whether the holder has kept its lease.
+ */
+export async function keepsLeaseThroughPicks(
+  cluster: ProcessCluster,
+  { command, port }: Subject,
+  { ttlMs, picks }: { readonly ttlMs: number; readonly picks: number },
+): Promise<boolean> {
+  const nodePort = Number(cluster.node()[port].split(':')[1]);
+  const silent = await TcpProxy.start(nodePort);
+  let picksLeft = Infinity;
+  const balancer = await TcpProxy.start(() => ({ host: '127.0.0.1', port: picksLeft-- > 0 ? silent.port : nodePort }));
+  try {
+    await using adapter = await Adapter.start(command, [balancer.address], {});
+    const lease = await adapter.hold(`conformance/${randomUUID()}`, ttlMs);
+    // The Go client opens the connection of its renewals only for the first one.
+    await adapter.untilRenewed(lease, ttlMs);
+    silent.partition();
+    picksLeft = picks;
+    const beyond = performance.now() + ttlMs;
+    const verdict = await until('a renewal or the loss', async () => {
+      const askedAt = performance.now();
+      const { remainingMs = 0 } = await adapter.check(lease);
+      if (remainingMs === 0) return 'lost';
+      return askedAt + remainingMs > beyond ? 'kept' : undefined;
+    });
+    return verdict === 'kept';
+  } finally {
+    await Promise.all([balancer.close(), silent.close()]);
+  }
+}
+
 /** A holder's process also has more waiters for that domain than its proxy allows streams. */
 export async function manyWaiters(cluster: ProcessCluster, { command, port }: Subject): Promise<void> {
   const address = await freeAddress();

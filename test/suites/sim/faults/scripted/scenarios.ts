@@ -1,5 +1,6 @@
 import type { Random } from '../../../../../src/base/random.js';
 import type { World } from '../../world.js';
+import { BALANCER_SCENARIOS } from './balancer.js';
 import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
 import { DIVERGENCE_SCENARIO } from './divergence.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
@@ -19,6 +20,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...LEADER_SCENARIOS,
   ...EXPIRY_SCENARIOS,
   ...HOLDER_SCENARIOS,
+  ...BALANCER_SCENARIOS,
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,

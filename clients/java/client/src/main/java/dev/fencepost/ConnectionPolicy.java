@@ -107,6 +107,8 @@ final class ConnectionPolicy {
     long replacedAtMs = LONG_AGO;
     /** Each replacement doubles it, so that a slow link can complete its handshake. */
     long silenceLimitMs = Times.CONNECTION_SILENCE_MS;
+    /** That limit as of the last success. Only a late response shows a slow link, so silence delays no renewal. */
+    long renewalLimitMs = Times.CONNECTION_SILENCE_MS;
     long handshakeLimitMs = Times.CROWDED_HANDSHAKE_MS;
     /** Each of these four is the start of a series of such failures on the current connection. */
     long timedOutSinceMs = NOT_YET;
@@ -201,10 +203,11 @@ final class ConnectionPolicy {
     return best[(int) below(best.length)];
   }
 
-  /** Records that an attempt has succeeded. */
+  /** Records that an attempt has succeeded, even on a connection that has been replaced. */
   synchronized void succeeded(int at) {
     var endpoint = endpoints[at];
     endpoint.silences = 0;
+    endpoint.renewalLimitMs = endpoint.silenceLimitMs;
     endpoint.avoidUntilMs = LONG_AGO;
   }
 
@@ -291,6 +294,7 @@ final class ConnectionPolicy {
     // A waiter's polls are never prompt.
     if (wasPrompt || nowMs - endpoint.replacedAtMs >= Times.SLOW_LINK_MS) {
       endpoint.silenceLimitMs = Times.CONNECTION_SILENCE_MS;
+      endpoint.renewalLimitMs = Times.CONNECTION_SILENCE_MS;
     }
 
     if (code.equals("SHUTTING_DOWN")) return replace(nowMs, endpoint);
@@ -329,15 +333,16 @@ final class ConnectionPolicy {
   synchronized void overdue(long nowMs, int at, long sentAtMs) {
     var endpoint = endpoints[at];
     failed(nowMs, at, NO_RESPONSE);
-    if (sentAtMs < endpoint.replacedAtMs) return;
-    endpoint.overdueSinceMs = Math.min(endpoint.overdueSinceMs, Math.max(sentAtMs, endpoint.provenAtMs));
+    // A transport may read the clock before this very renewal replaces the connection.
+    long silentSinceMs = Math.max(sentAtMs, Math.max(endpoint.provenAtMs, endpoint.replacedAtMs));
+    endpoint.overdueSinceMs = Math.min(endpoint.overdueSinceMs, silentSinceMs);
   }
 
   /** Precedes each renewal. An overdue one has not timed out, so its retry must judge the connection. */
   synchronized Reconnect renewing(long nowMs, int at, boolean isConnecting) {
     var endpoint = endpoints[at];
     long sinceMs = endpoint.overdueSinceMs;
-    if (!isConnecting) return afterSilence(nowMs, endpoint, sinceMs, endpoint.silenceLimitMs);
+    if (!isConnecting) return afterSilence(nowMs, endpoint, sinceMs, limitMs(endpoint, /* isRenewal= */ true));
     // The time of a handshake is no silence of the connection.
     endpoint.overdueSinceMs = NOT_YET;
     if (sinceMs == NOT_YET || traits.redials()) return Reconnect.KEEP;
@@ -380,6 +385,8 @@ final class ConnectionPolicy {
   }
 
   private long limitMs(EndpointState endpoint, boolean isRenewal) {
+    // A load balancer may choose a silent node several times in a row, while the lease runs out.
+    if (isRenewal && !awaitsHandshakes()) return endpoint.renewalLimitMs;
     return isPatient(isRenewal) ? Math.max(endpoint.silenceLimitMs, Times.CROWDED_SILENCE_MS) : endpoint.silenceLimitMs;
   }
 

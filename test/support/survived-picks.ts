@@ -1,0 +1,11 @@
+/**
+ * A holder's node falls silent, and its load balancer sends the next `picks` connections there too. A client that dials
+ * once for each overdue renewal keeps a lease of this TTL, as the Go client of 0.6.0 did. No release survives more.
+ */
+export const SURVIVED_PICKS = [
+  { ttlMs: 6_000, picks: 2 },
+  { ttlMs: 8_000, picks: 2 },
+  { ttlMs: 10_000, picks: 2 },
+  { ttlMs: 15_000, picks: 3 },
+  { ttlMs: 30_000, picks: 6 },
+] as const;
