@@ -2,7 +2,6 @@ package dev.fencepost;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +15,8 @@ final class Cleanup {
   private final Set<CompletableFuture<?>> pending = ConcurrentHashMap.newKeySet();
   private final Queue<Runnable> queue = new ArrayDeque<>();
   private int running;
+  /** When the close began, or when a task last succeeded. */
+  private volatile long progressAt;
 
   Cleanup(Retry retry) {
     this.retry = retry;
@@ -39,7 +40,9 @@ final class Cleanup {
     CompletableFuture<R> start() {
       enqueue(() -> {
         try {
-          if (Clock.ms() < endsAt) response.complete(retry.call(rpc, request, endsAt - Clock.ms()).body());
+          if (Clock.ms() >= endsAt) return;
+          response.complete(retry.call(rpc, request, endsAt - Clock.ms()).body());
+          noteProgress();
         } catch (RuntimeException | InterruptedException error) {
           Task.warn("A " + rpc.method().getBareMethodName() + " failed, so its lease must expire: " + error, null);
         } finally {
@@ -54,6 +57,7 @@ final class Cleanup {
     void startHere() {
       try {
         response.complete(retry.attempt(retry.endpoints.choose(rpc), rpc, request, Times.FIRST_ATTEMPT_MS).body());
+        noteProgress();
         done.complete(null);
       } catch (InterruptedException error) {
         Thread.currentThread().interrupt();
@@ -77,13 +81,19 @@ final class Cleanup {
     return done;
   }
 
-  /** Gives up when no call has ended within the limit. The remaining leases then expire. */
+  /** Starts the time limit of {@link #close} again. A call that has failed or timed out is no progress. */
+  void noteProgress() {
+    progressAt = Clock.ms();
+  }
+
+  /** Gives up after the limit has passed without progress. The remaining leases then expire. */
   void close() {
-    List<CompletableFuture<?>> awaited;
-    do {
-      awaited = new ArrayList<>(pending);
-      Task.await(Task.all(awaited), Times.CLOSE_CLEANUP_MS);
-    } while (awaited.stream().anyMatch(CompletableFuture::isDone));
+    noteProgress();
+    while (!pending.isEmpty()) {
+      long leftMs = progressAt + Times.CLOSE_CLEANUP_MS - Clock.ms();
+      if (leftMs <= 0) break;
+      Task.await(Task.all(new ArrayList<>(pending)), leftMs);
+    }
     retry.scope.close();
   }
 

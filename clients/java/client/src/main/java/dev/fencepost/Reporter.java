@@ -55,6 +55,7 @@ final class Reporter implements Rejections.Hook {
     var pending = cleanup.begin();
     delivered = delivered.thenRunAsync(() -> {
       deliver(type, reason, type == LeaseEvent.Type.LOST_BEFORE_RELEASE ? 0 : Math.max(0, at - grantedAt), error);
+      cleanup.noteProgress();
       pending.complete(null);
     }, Task.POOL);
   }
