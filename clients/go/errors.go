@@ -97,7 +97,8 @@ func (e *NotGrantedError) Error() string {
 // Is reports whether target is [ErrNotGranted].
 func (e *NotGrantedError) Is(target error) bool { return target == ErrNotGranted }
 
-// LostError reports that a lease was lost. Stop its work. New work needs a new lease.
+// LostError reports that a lease was lost. Stop its work. New work needs a new lease. What the work has committed
+// stays committed, so check that before you repeat it.
 type LostError struct {
 	// Domain is the domain of the lease.
 	Domain string

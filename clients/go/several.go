@@ -73,7 +73,8 @@ func severalProblems(domains []string, options Options) (problems []string) {
 // until work has returned.
 //
 // WithLease returns the error of the acquire or of work. If the lease was lost before work returned, the error also
-// matches [ErrLost], even if work returned nil. A failed release is not an error, because the lease then expires.
+// matches [ErrLost], even if work returned nil. Its writes may then be committed, so that error does not allow a retry.
+// A failed release is not an error, because the lease then expires.
 func (c *Client) WithLease(
 	ctx context.Context, domain string, options Options, work func(ctx context.Context, lease *Lease) error,
 ) error {

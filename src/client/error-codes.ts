@@ -27,9 +27,10 @@ export const CLIENT_ERRORS = {
   LEASE_LOST: {
     name: 'LeaseLostError',
     retryable: false,
-    outcome: 'not-done',
+    // The work may have committed. The declared type is that of 0.7.0, so that its programs still compile.
+    outcome: 'unknown' as string as 'not-done',
     meaning:
-      'The lease was not renewed before its safe deadline, or the cluster reported that the lease has ended. Stop the work and acquire again.',
+      'The lease was not renewed before its safe deadline, or the cluster reported that the lease has ended. Stop the work. What it has committed stays committed, so check that before you repeat it under a new lease.',
   },
   OLD_CLUSTER: {
     name: 'OldClusterError',

@@ -275,7 +275,11 @@ function why(reason: NotGrantedReason, current: LeaseInfo | undefined): string {
   }
 }
 
-/** The lease is lost, and its work must stop. This error is the `reason` of an aborted {@link Lease.signal}. */
+/**
+ * The lease is lost, and its work must stop. This error is the `reason` of an aborted {@link Lease.signal}. Its `outcome`
+ * is `unknown`, because the work may have committed. It is `not-done` only if {@link Client.acquireAll} lost one lease
+ * while it waited for another.
+ */
 export class LeaseLostError extends FencepostError {
   static {
     brandError(this, 'LeaseLostError');

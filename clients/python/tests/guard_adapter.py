@@ -25,6 +25,7 @@ class WorkError(Exception):
 
 KINDS = {
     WorkError: "work",
+    fencepost.LeaseLostError: "lost",
     fencepost.StaleTokenError: "stale",
     fencepost.FenceRejectedError: "rejected",
     fencepost.FenceMovedBackError: "moved_back",
@@ -125,6 +126,17 @@ async def nested(db, command):
         await db.rollback()
 
 
+async def block(db, command):
+    wanted = command["acquire"]
+    with client.lease(wanted["domain"], ttl=wanted["ttlMs"] / 1000) as lease:
+        async with db.fenced(lease):
+            await work(db, command)
+        await wait(command["id"])
+        if "stepsAfter" in command:
+            async with db.fenced(lease):
+                await work(db, {"steps": command["stepsAfter"]})
+
+
 async def on_database(command):
     db = await connect(LIBRARY, command.get("url", URL))
     try:
@@ -134,6 +146,8 @@ async def on_database(command):
             return await db.migrate(grant=command["grant"], **tables, **only)
         if command["op"] == "nested":
             return await nested(db, command)
+        if command["op"] == "block":
+            return await block(db, command)
         if "preload" in command:
             await db.read(command["preload"])
             await wait(command["id"])
@@ -161,6 +175,7 @@ async def perform(command):
                 response["value"] = await on_database(command)
     except Exception as error:
         response = {"error": KINDS.get(type(error), "failed"), "message": str(error)}
+        response["notDone"] = getattr(error, "outcome", None) == "not-done"
     write(id=command["id"], **response)
 
 

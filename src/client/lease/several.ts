@@ -1,4 +1,5 @@
 /** Acquires several domains, all or none, and runs work under the leases. */
+import type { LeaseLostError } from '../errors.js';
 import { CRASH_END } from '../../base/lifeline.js';
 import { follow } from '../abort.js';
 import { type AcquireOptions, acquireSettings, warnOfGenerator, requireObject, throwIfInvalid } from '../options.js';
@@ -72,8 +73,9 @@ export async function acquireAll(
   } catch (error) {
     await releaseAll([...held.values()]);
     // A loss aborts the pending acquire, and is the real cause.
-    throwIfAnyLost([...held.values()]);
-    throw error;
+    const loss = firstLoss([...held.values()]);
+    // The caller has never seen that lease, so no work has run under it.
+    throw loss === undefined ? error : Object.assign(loss, { outcome: 'not-done' });
   } finally {
     for (const end of unlink) end();
   }
@@ -127,8 +129,13 @@ export async function runAndRelease<T>(
   return result;
 }
 
+function firstLoss(leases: readonly Lease[]): LeaseLostError | undefined {
+  return leases.find(({ state }) => state === 'lost')?.signal.reason as LeaseLostError | undefined;
+}
+
 function throwIfAnyLost(leases: readonly Lease[]): void {
-  for (const lease of leases) if (lease.state === 'lost') lease.signal.throwIfAborted();
+  const loss = firstLoss(leases);
+  if (loss !== undefined) throw loss;
 }
 
 function releaseAll(leases: readonly Lease[]): Promise<unknown> {

@@ -49,6 +49,7 @@ describe('acquireAll', () => {
     };
     const all = client.acquireAll(['a', 'b'], { waitMs: Infinity });
     await expect(within(time, 10_000, all)).rejects.toMatchObject({ code: 'LEASE_LOST', domain: 'a' });
+    await expect(all).rejects.toMatchObject({ outcome: 'not-done' });
     expect(net.last('withdraw').call.domain).toBe('b');
   });
 

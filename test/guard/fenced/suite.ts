@@ -6,6 +6,7 @@ import { Adapter } from '../../suites/clients/conformance/adapter.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { type Database, type Dialect, SERVERS } from './database.js';
 import * as features from './features.js';
+import { LOSS_SCENARIOS } from './lost-lease.js';
 import { enqueues, explainsMissingOutbox } from './outbox-scenarios.js';
 import { POSTGRES_SCENARIOS } from './postgres-scenarios.js';
 import type { Program } from './programs.js';
@@ -95,6 +96,10 @@ export function guardSuite(
           it.concurrent.each(Object.entries(SCENARIOS))('%s', async (_, scenario) =>
             scenario(await Stage.start(adapter, database)),
           );
+          if (server.dialect === 'postgres')
+            it.concurrent.each(Object.entries(LOSS_SCENARIOS))('%s', async (_, scenario) =>
+              scenario(await Stage.start(adapter, database), cluster),
+            );
 
           const trips = server.dialect === 'postgres' ? roundTrips[library] : undefined;
           const [writes, batches] = [trips?.write !== undefined, trips?.write === 1];

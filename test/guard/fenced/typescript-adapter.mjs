@@ -171,7 +171,7 @@ const OPERATIONS = {
   },
   async fenced({ id, steps, preload, ...source }, guard = guardOf(source)) {
     if (preload) await read(library.db, preload).then(() => wait(id));
-    return guard.fenced(await leaseOf(source), async (tx) => {
+    return guard.fenced(source.held ?? (await leaseOf(source)), async (tx) => {
       let value;
       for (const [name, argument] of steps.flatMap(Object.entries))
         value = (await STEPS[name](tx, argument, id)) ?? value;
@@ -189,6 +189,12 @@ const OPERATIONS = {
     };
     return library.nested(body, { limitMs }).catch((error) => result ?? Promise.reject(error));
   },
+  block: ({ id, acquire: { domain, ttlMs }, steps, stepsAfter }) =>
+    client.withLease(domain, { ttlMs, throwIfLost: true }, async (held) => {
+      await OPERATIONS.fenced({ id, steps, held });
+      await wait(id);
+      if (stepsAfter) await OPERATIONS.fenced({ id, steps: stepsAfter, held });
+    }),
   resume: ({ target }) => resumes.get(target)(),
   release: async ({ target }) =>
     void (await held
@@ -226,6 +232,7 @@ const OPERATIONS = {
 
 function kindOf(error) {
   if (error === OWN_ERROR) return 'work';
+  if (error.code === 'LEASE_LOST') return 'lost';
   if (error instanceof FenceError) return error.outcome.status;
   if (error instanceof FenceMovedBackError) return 'moved_back';
   return error.code === 'WORK_TIMEOUT' ? 'limit' : 'failed';
@@ -236,7 +243,7 @@ async function perform(command) {
     for (let left = command.repeat ?? 1; left > 1; left--) await OPERATIONS[command.op](command);
     write({ id: command.id, ...(await OPERATIONS[command.op](command)) });
   } catch (error) {
-    write({ id: command.id, error: kindOf(error), message: error.message });
+    write({ id: command.id, error: kindOf(error), message: error.message, notDone: error.outcome === 'not-done' });
   }
 }
 

@@ -44,7 +44,10 @@ class FencepostError(Exception):
     retryable: bool = False
     """Whether the same call may succeed later."""
     outcome: Outcome = "not-done"
-    """`not-done` if the call had no effect, or `unknown` if it may have taken effect."""
+    """`not-done` if the call had no effect, or `unknown` if it may have taken effect.
+
+    It becomes `unknown` when the error leaves the block of a lease under which a guard has admitted a write.
+    """
 
     def __reduce__(self) -> tuple[Any, ...]:
         # Pickle would call the constructor with only the message, which a subclass may reject. A pool then hangs.
@@ -130,7 +133,13 @@ class NotGrantedError(FencepostError):
 
 
 class LeaseLostError(FencepostError):
-    """The lease is no longer held. Stop its work; new work needs a new lease."""
+    """The lease is no longer held. Stop its work; new work needs a new lease.
+
+    The `outcome` is `unknown`, because the work may have committed. It is `not-done` only if `acquire_all` lost one
+    lease while it waited for another.
+    """
+
+    outcome: Outcome = "unknown"
 
     @_or_message(domain="", token=0, reason="unspecified", by="")
     def __init__(self, domain: str, token: int, reason: str, detail: str = "", by: str = "") -> None:

@@ -64,6 +64,8 @@ class Holding:
         self.ended = Latch()
         self.work: Work | None = None
         self._work_failed = False
+        self.has_written = False
+        """Whether a write under this lease may have committed."""
 
     @property
     def _end(self) -> tuple[str, ...] | None:
@@ -186,6 +188,9 @@ class Holding:
 
     def record_work(self, error: BaseException | None) -> None:
         """Records whether the work's last run has failed. Work that was told to stop has not."""
+        # The failed call may have had no effect, but a caller who repeats the work would repeat its earlier writes.
+        if self.has_written and isinstance(error, FencepostError):
+            error.outcome = "unknown"
         if isinstance(error, SystemExit):
             self._work_failed = error.code not in (None, 0)
             return

@@ -43,6 +43,8 @@ def acquire_all(engine: Engine, domains: Iterable[str], options: Mapping[str, An
             # A loss cancels the pending acquire, and is the real cause.
             for holding in held.values():
                 if loss := holding.error():
+                    # The caller has never seen that lease, so no work has run under it.
+                    loss.outcome = "not-done"
                     raise loss from None
 
     async def run() -> list[Holding]:

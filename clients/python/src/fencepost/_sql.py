@@ -11,7 +11,7 @@ from . import _times
 from ._errors import FenceRejectedError, InvalidOptionsError, NoTransactionError
 from ._guard.django import from_test_case, is_django
 from ._guard.driver import is_mysql
-from ._guard.grant import Grant, check_lease, reporting
+from ._guard.grant import Grant, check_lease, note_write, reporting
 from ._guard.joined_session import refresh_entities, warn_of_other_binds
 from ._guard.libraries import is_in_test
 from ._guard.sql_errors import typed_errors
@@ -82,6 +82,7 @@ def fence(
             _fence_cursor(connection, _vendor_of(connection), values, nested)
             if _needs_probe(connection, lease):
                 _warn_of_savepoint(connection.execute(_IN_SAVEPOINT).fetchone())
+    note_write(lease)
 
 
 async def fence_async(
@@ -125,6 +126,7 @@ async def fence_async(
                 "fence_async needs an asynchronous connection of asyncpg, psycopg 3 or SQLAlchemy, or an AsyncSession, "
                 f"not {type(connection)}. Use fence for a synchronous connection."
             )
+    note_write(lease)
 
 
 def _values(

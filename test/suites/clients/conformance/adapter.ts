@@ -19,6 +19,7 @@ export interface Message {
   readonly lease?: object;
   readonly error?: string;
   readonly message?: string;
+  readonly notDone?: boolean;
 }
 
 /** A command that was sent. */

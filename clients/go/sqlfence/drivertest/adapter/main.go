@@ -30,6 +30,7 @@ type command struct {
 		Shared bool
 	}
 	Steps      []step
+	StepsAfter []step
 	Statements []struct {
 		Text    string
 		Values  []any
@@ -84,6 +85,8 @@ func main() {
 			response := message{"id": c.ID}
 			if err := c.perform(context.Background(), response); err != nil {
 				response["error"], response["message"] = kindOf(err), err.Error()
+				var failure *fencepost.Error
+				response["notDone"] = errors.As(err, &failure) && !failure.OutcomeUnknown
 			}
 			write(response)
 		}()
@@ -99,6 +102,8 @@ func (c command) perform(ctx context.Context, response message) error {
 	case "release":
 		lease, _ := held.LoadAndDelete(c.Target)
 		return lease.(*fencepost.Lease).Release(ctx)
+	case "block":
+		return c.block(ctx)
 	case "migrate":
 		db := openDB(c.URL)
 		defer db.Close()
@@ -125,6 +130,23 @@ func (c command) perform(ctx context.Context, response message) error {
 		err = fmt.Errorf("unknown operation %q", c.Op)
 	}
 	return err
+}
+
+func (c command) block(ctx context.Context) error {
+	options := fencepost.Options{TTL: time.Duration(c.Acquire.TTLMs) * time.Millisecond}
+	c.Op = "fenced"
+	return client.WithLease(ctx, c.Acquire.Domain, options, func(_ context.Context, lease *fencepost.Lease) error {
+		if _, err := fenced(ctx, c, lease); err != nil {
+			return err
+		}
+		c.wait()
+		if c.StepsAfter == nil {
+			return nil
+		}
+		c.Steps = c.StepsAfter
+		_, err := fenced(ctx, c, lease)
+		return err
+	})
 }
 
 func (c command) lease(ctx context.Context) (sqlfence.Lease, error) {
@@ -183,6 +205,8 @@ func kindOf(err error) string {
 		return "moved_back"
 	case errors.Is(err, sqlfence.ErrWorkTimeout):
 		return "limit"
+	case errors.Is(err, fencepost.ErrLost):
+		return "lost"
 	}
 	return "failed"
 }

@@ -22,7 +22,7 @@ from .._options import DAY, milliseconds, seconds
 from .committed import CommittedTokens
 from .django import Django
 from .driver import Driver
-from .grant import Leases, grants_of, listed, reporting
+from .grant import Leases, grants_of, listed, note_write, reporting
 from .libraries import driver_of
 from .sql_errors import CONTENTION, READ_ONLY, STANDBY_STATES, diagnosis, left_transaction, rejection, typed_errors
 from .support import T, run_now
@@ -169,6 +169,7 @@ class Call:
             except BaseException as failure:
                 await self._fail(failure)
                 raise
+            note_write(self._leases)
             try:
                 await self._finish()
             except BaseException as failure:

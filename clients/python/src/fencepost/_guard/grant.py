@@ -74,6 +74,13 @@ def listed(leases: Leases) -> Sequence[AnyLease]:
     return leases if isinstance(leases, Sequence) else [leases]
 
 
+def note_write(leases: Leases) -> None:
+    """Records that a write may have committed, so that no later error calls the work of these leases `not-done`."""
+    for lease in listed(leases):
+        if isinstance(lease, BaseLease) and not lease._holding.info.shared:
+            lease._holding.has_written = True
+
+
 def reporting(leases: Leases) -> contextlib.AbstractContextManager[None]:
     """Reports a rejection in the block once, through the first lease that has a listener."""
     for lease in listed(leases):
@@ -124,6 +131,7 @@ def to_headers(lease: AnyLease) -> dict[str, str]:
     headers = {f"Fencing-{field}": '"' + re.sub(r'["\\]', r"\\\g<0>", text) + '"' for field, text in fields.items()}
     # A line break in a value would start another header.
     from_headers(headers)
+    note_write(lease)
     return headers
 
 

@@ -10,7 +10,7 @@ from typing import Any
 from .._errors import FenceMovedBackError, FenceSetupError, InvalidOptionsError, RedisCommandError, SharedLeaseError
 from .._threads import log
 from .committed import CommittedTokens
-from .grant import Grant, Leases, grants_of, reporting
+from .grant import Grant, Leases, grants_of, note_write, reporting
 from .sql_errors import rejection
 from .support import is_a, run_now, settled, shipped
 
@@ -100,6 +100,7 @@ class _Guard:
             args += [len(command), *command]
         with reporting(leases):
             replies, *failure = await self._run(grants_of(leases), shipped("redis.lua"), [] if args else None, args)
+        note_write(leases)
         if failure:
             reply = _text(failure[0])
             raise SharedLeaseError if _FORBIDDEN_WRITE in reply else RedisCommandError(reply, replies)
@@ -113,11 +114,15 @@ class _Guard:
         before, _, after = shipped("redis.lua").split("--[[work]]")
         try:
             with reporting(leases):
-                return await self._run(grants_of(leases), f"{before}{lua}\n{after}", keys, args)
+                result = await self._run(grants_of(leases), f"{before}{lua}\n{after}", keys, args)
         except self._errors.ResponseError as error:
             if _FORBIDDEN_WRITE in str(error):
                 raise SharedLeaseError from error
+            # Redis keeps the writes that precede a script's error.
+            note_write(leases)
             raise
+        note_write(leases)
+        return result
 
     async def _run(self, grants: list[Grant], lua: str, keys: Sequence[Value] | None, args: Sequence[Value]) -> Any:
         if not self._checked:

@@ -12,7 +12,7 @@ from .._options import milliseconds
 from .connections import Psycopg
 from .driver import Values
 from .fenced import START, Call, Isolation, checked_limit, committed
-from .grant import Leases
+from .grant import Leases, note_write
 from .libraries import driver_of
 from .outbox import OutboxEntry, add_entry
 from .sql_errors import CONTENTION, SETUP_STATES, STANDBY_STATES, diagnosis
@@ -146,6 +146,7 @@ class _Write(Call):
             if state in _TIMEOUTS and _clock.now() - sent >= ms / 1000:
                 raise WorkTimeoutError(self._limit) from error
             raise
+        note_write(self._leases)
         [report] = await driver.column(start)
         committed.remember(self._grants, json.loads(report)["database"])
         return [cursor.rowcount for cursor in cursors]

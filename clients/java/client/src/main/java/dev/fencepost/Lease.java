@@ -157,8 +157,13 @@ public final class Lease implements AutoCloseable, FencedLease {
     if (current == State.HELD) return;
     // Each caller gets its own exception, because try-with-resources changes one.
     if (current != State.LOST) throw new LeaseLostException(this, current.name().toLowerCase(Locale.ROOT), "", "");
+    throw newLoss(/* mayHaveWorked= */ true);
+  }
+
+  /** Returns a new exception for a lease that is lost. */
+  LeaseLostException newLoss(boolean mayHaveWorked) {
     var lost = loss.join();
-    throw new LeaseLostException(this, lost.reason(), lost.by(), lost.detail);
+    return new LeaseLostException(this, lost.reason(), lost.by(), lost.detail, mayHaveWorked);
   }
 
   /**
@@ -438,6 +443,7 @@ public final class Lease implements AutoCloseable, FencedLease {
             + " ms after the close of the client, "
             + "and the lease is released. Make the work end on an interrupt, or close the client after the work.");
       }
+      cleanup.noteProgress();
       pending.complete(null);
       return sent;
     }, Task.POOL);

@@ -59,7 +59,7 @@ public final class Several implements AutoCloseable {
 
   private void throwIfLost() {
     for (var lease : held.values()) {
-      if (lease.state() == Lease.State.LOST) lease.check();
+      if (lease.state() == Lease.State.LOST) throw lease.newLoss(/* mayHaveWorked= */ false);
     }
   }
 }

@@ -8,7 +8,9 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.fencepost.FenceMovedBackException;
 import dev.fencepost.FencedLease;
 import dev.fencepost.FencepostClient;
+import dev.fencepost.FencepostException;
 import dev.fencepost.Lease;
+import dev.fencepost.LeaseLostException;
 import dev.fencepost.LeaseOptions;
 import dev.fencepost.jdbc.Fence;
 import dev.fencepost.jdbc.FenceLimitException;
@@ -70,7 +72,7 @@ final class GuardAdapter {
       Map<String, String> protectColumn, List<List<String>> commands, String script, List<String> keys,
       List<String> args, List<Statement> statements, int repeat, Map<String, String[]> onlyColumns,
       Map<String, String[]> onlyOperations, List<Map<String, String>> leases, String before, String shape,
-      List<Header> headers) {}
+      List<Header> headers, List<Map<String, JsonElement>> stepsAfter) {}
 
   private record Header(String name, String base64, Object value) {
     /** Text arrives in an object that is no String, as RabbitMQ's LongString is. */
@@ -147,12 +149,14 @@ final class GuardAdapter {
       for (int left = Math.max(command.repeat(), 1); left > 0; left--) response.putAll(run(command));
     } catch (Throwable error) {
       response.putAll(Map.of("error", kindOf(error), "message", error.toString()));
+      response.put("notDone", error instanceof FencepostException failure && !failure.isOutcomeUnknown());
     }
     write(response);
   }
 
   private static String kindOf(Throwable error) {
     if (error instanceof FenceRejectedException rejected) return rejected.reason().equals("stale") ? "stale" : "rejected";
+    if (error instanceof LeaseLostException) return "lost";
     if (error instanceof FenceMovedBackException) return "moved_back";
     if (error instanceof FenceLimitException) return "limit";
     return error instanceof WorkException ? "work" : "failed";
@@ -172,6 +176,7 @@ final class GuardAdapter {
       });
       case "write" -> value = Fence.write(source, leasesOf(command), optionsOf(command),
           command.statements().stream().map(Statement::forJdbc).toList());
+      case "block" -> block(command);
       case "resume" -> waits.get(command.target()).complete(null);
       case "release" -> held.remove(command.target()).close();
       case "migrate" -> migrate(command);
@@ -216,7 +221,7 @@ final class GuardAdapter {
   }
 
   private Object fenced(Command command) throws Exception {
-    Callable<Object> call = () -> library.fenced(leasesOf(command), optionsOf(command), () -> work(command));
+    Callable<Object> call = () -> library.fenced(leasesOf(command), optionsOf(command), () -> work(command, command.steps()));
     if (command.preload() == null) return call.call();
     return library.inSession(() -> {
       library.read(command.preload());
@@ -226,9 +231,21 @@ final class GuardAdapter {
     });
   }
 
-  private Object work(Command command) throws Exception {
+  /** A close throws nothing, so the block ends with a check. */
+  private void block(Command command) throws Exception {
+    try (var lease = (Lease) leaseOf(command)) {
+      library.fenced(List.of(lease), optionsOf(command), () -> work(command, command.steps()));
+      awaitResume(command);
+      if (command.stepsAfter() != null) {
+        library.fenced(List.of(lease), optionsOf(command), () -> work(command, command.stepsAfter()));
+      }
+      lease.check();
+    }
+  }
+
+  private Object work(Command command, List<Map<String, JsonElement>> steps) throws Exception {
     Object value = null;
-    for (var each : command.steps()) {
+    for (var each : steps) {
       var step = each.entrySet().iterator().next();
       switch (step.getKey()) {
         case "read" -> value = library.read(step.getValue().getAsInt());
