@@ -156,16 +156,54 @@ def test_a_later_call_keeps_a_change_in_place(block, session, lease, warned):
     assert warned("Node.data differs")
 
 
-def test_a_later_call_keeps_the_optimistic_lock(session, lease, warned):
+def outdated_account(block, session, lease):
     elsewhere("delete from accounts; insert into accounts values (1, 100, 1, 1)")
-    with fencepost.fenced(session, lease):
+    with block(session, lease):
         account = session.get(Account, 1)
     elsewhere("update accounts set balance = 600, version = 2, owner_id = 2")
-    with fencepost.fenced(session, lease):
-        assert (account.balance, account.version, account.owner.id) == (100, 1, 1)
+    return account
+
+
+@both_calls
+@pytest.mark.parametrize("balance", [100, 110, 600], ids=["old", "new", "current"])
+def test_a_later_call_reloads_all_but_the_version(block, balance, session, lease, warned):
+    account = outdated_account(block, session, lease)
+    with block(session, lease):
+        assert (account.balance, account.version, account.owner.id) == (600, 1, 2)
+    with pytest.raises(orm.exc.StaleDataError), block(session, lease):
+        account.balance = balance
+    assert warned("changed the version") == 1
+
+
+@both_calls
+def test_assigning_the_reloaded_reference_is_a_conflict(block, session, lease):
+    account = outdated_account(block, session, lease)
+    with pytest.raises(orm.exc.StaleDataError), block(session, lease):
+        account.owner = session.get(Node, 2)
+
+
+@both_calls
+def test_a_refresh_ends_the_conflict(block, session, lease):
+    account = outdated_account(block, session, lease)
+    with block(session, lease):
+        session.refresh(account)
+        account.balance = 600
+    assert (account.balance, account.version) == (600, 2)
+
+
+def test_an_outdated_entity_cannot_be_deleted(session, lease):
+    account = outdated_account(fencepost.fenced, session, lease)
     with pytest.raises(orm.exc.StaleDataError), fencepost.fenced(session, lease):
-        account.balance = 110
-    assert (account.balance, warned("changed the version")) == (600, 1)
+        session.delete(account)
+
+
+def test_the_first_fence_keeps_the_version_and_a_pending_change(session, lease):
+    account = outdated_account(fence, session, lease)
+    account.balance = 110
+    fencepost.fence(session, replace(lease, token=6), reload_once=True)
+    assert (account.balance, account.version, account.owner_id) == (110, 1, 2)
+    with pytest.raises(orm.exc.StaleDataError):
+        session.commit()
 
 
 def test_a_later_fence_keeps_pending_changes(session, lease):

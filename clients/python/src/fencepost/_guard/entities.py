@@ -91,12 +91,18 @@ def try_reload(session: Any, connection: Any, entities: list[Loaded], *, warns: 
     return True
 
 
-def has_new_version(loaded: Loaded) -> bool:
-    """Whether a reload has changed the column with which SQLAlchemy detects another writer."""
-    _, state, before = loaded
+def version_name(state: Any) -> str | None:
+    """Returns the attribute with which SQLAlchemy detects another writer, if the entity has one."""
     column = state.mapper.version_id_col
-    names = [each.key for each in state.mapper.column_attrs if any(column is mapped for mapped in each.columns)]
-    return any(name in before and before[name] != state.dict.get(name) for name in names)
+    names = (each.key for each in state.mapper.column_attrs if any(column is mapped for mapped in each.columns))
+    return next(names, None)
+
+
+def has_new_version(loaded: Loaded) -> bool:
+    """Whether a reload has changed the entity's version."""
+    _, state, before = loaded
+    name = version_name(state)
+    return name in before and before[name] != state.dict.get(name)
 
 
 def _load(session: Any, option: Any, attributes: list[tuple[Loaded, list[str]]]) -> None:

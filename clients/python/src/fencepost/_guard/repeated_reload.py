@@ -3,8 +3,7 @@
 These entities are usually current, and the program may rely on them. So this reload keeps a value that it cannot read
 again, and replaces only a value that has changed.
 
-An entity whose row has another version keeps all its values. The program may have computed new ones from them, and
-relies on the flush to report the conflict.
+This reload never changes an entity's version. old_versions.py explains why.
 """
 
 import sys
@@ -12,6 +11,7 @@ from typing import Any
 
 from .entities import Loaded, has_new_version, loaded_entities, try_reload
 from .mutable_values import equal, may_be_changed, watch
+from .old_versions import keep_old_version
 from .support import warn_once
 
 # With this many entities, the reload takes longer than the rest of a short call.
@@ -28,13 +28,17 @@ def others_than(older: list[Loaded], session: Any, engine: Any) -> list[Loaded]:
 
 
 def reload_again(session: Any, connection: Any, entities: list[Loaded]) -> None:
-    if not entities:
-        return
     if len(entities) >= _COSTLY_ENTITIES:
         warn_once(
             f"A session holds {_COSTLY_ENTITIES} or more entities, and each call of fenced or fence reloads them all. "
             "Keep the session small, or pass reload_once=True if their rows change only through these entities."
         )
+    reload_changes(session, connection, entities)
+
+
+def reload_changes(session: Any, connection: Any, entities: list[Loaded]) -> None:
+    if not entities:
+        return
     unsaved = {(state, name) for _, state, values in entities for name in values if may_be_changed(state, name)}
     references = [_references_of(each.state) for each in entities]
     reloaded = try_reload(session, connection, entities, warns=False)
@@ -48,13 +52,7 @@ def reload_again(session: Any, connection: Any, entities: list[Loaded]) -> None:
         entity, state, values = loaded
         # A separate query for the version could miss a write that the reload then sees.
         if has_new_version(loaded):
-            for name, old in (values | old_references).items():
-                put_back(entity, name, old)
-            warn_once(
-                f"Another writer has changed the version of a {state.class_.__name__}. The guard has not reloaded it, "
-                "so a change raises StaleDataError. To work with its current values, call session.refresh in the block."
-            )
-            continue
+            keep_old_version(session, loaded, old_references)
         for name, old in values.items():
             if old is state.dict[name]:
                 continue

@@ -101,7 +101,7 @@ final class LoadedEntities {
 
   /**
    * Entities that were loaded under the token are usually current, and the program may rely on them. So this refresh
-   * replaces only the values that have changed, detaches nothing, and survives a query that fails.
+   * replaces only the values that have changed, keeps each version, detaches nothing, and survives a query that fails.
    */
   private void copyChanges(List<Loaded> chosen, Connection connection) throws SQLException {
     if (chosen.isEmpty()) return;
@@ -326,20 +326,24 @@ final class LoadedEntities {
         // Row-level security may only hide the row. If the entity were detached, its later changes would be lost.
         Guards.warnOnce("An open view holds a " + persister.getEntityName() + " whose row is deleted or hidden, so it "
             + "was not refreshed. Detach it, or call EntityManager.refresh after the fence.");
-      } else if (hasOtherVersionThan(copy)) {
-        // The program may have computed new values from the old ones, and relies on the flush to report the conflict.
-        Guards.warnOnce("Another writer has changed the version of a " + persister.getEntityName() + ". It was not "
-            + "refreshed, so a change fails the optimistic lock. For its current values, call EntityManager.refresh in the work.");
-      } else if (copyColumns(copy, edited)) {
-        runPostLoad();
+        return;
       }
+      var kept = new ArrayList<>(edited);
+      if (hasOtherVersionThan(copy)) {
+        // The program may have computed new values from the old ones, and relies on the flush to report the conflict.
+        kept.add(persister.getVersionProperty());
+        Guards.warnOnce("Another writer has changed the version of a " + persister.getEntityName() + ". Only its other "
+            + "columns were refreshed, so a change fails the optimistic lock, unless it assigns the row's current values. "
+            + "To change it, call EntityManager.refresh in the work, and compute the new values there.");
+      }
+      if (copyColumns(copy, kept)) runPostLoad();
     }
 
     private void runPostLoad() {
       session.getFactory().getEventEngine().getCallbackRegistry().postLoad(entity);
     }
 
-    /** Returns whether a value has changed. The properties in {@code kept} keep their unsaved changes. */
+    /** Returns whether a value has changed. The properties in {@code kept} are not copied. */
     private boolean copyColumns(Object copy, List<Integer> kept) {
       var fresh = persister.getValues(Hibernate.unproxy(copy));
       // A read-only entity has no state for the flush.

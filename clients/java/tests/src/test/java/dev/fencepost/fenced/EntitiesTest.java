@@ -227,6 +227,21 @@ final class EntitiesTest {
   }
 
   @Test
+  void aLaterCallRefreshesAllButTheVersion() throws Exception {
+    jpa.inView(() -> {
+      fenced(() -> withUnpaidInvoices().n);
+      var held = jpa.entities().find(Customer.class, "c");
+      other.update("update customer set n = 50, city = 'new', version = 1");
+      fenced(() -> {
+        assertEquals(List.of(100, "new", 0), List.of(held.doubled, held.address.city(), held.version));
+        return 0;
+      });
+      return assertThrows(OptimisticLockingFailureException.class, () -> fenced(() -> held.n = 0));
+    });
+    assertEquals(50, stored("select n from customer where version = 1"));
+  }
+
+  @Test
   void aLaterCallRefreshesInBatches() throws Exception {
     var statistics = jpa.factory().unwrap(SessionFactory.class).getStatistics();
     jpa.inView(() -> {
