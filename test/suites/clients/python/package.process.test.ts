@@ -31,7 +31,7 @@ describe('the source', () => {
   it.for([
     { tool: 'ruff check', args: ALL, says: 'All checks passed' },
     { tool: 'ruff format --check', args: ALL, says: 'already formatted' },
-    { tool: 'mypy --strict', args: ['--cache-dir=/dev/null', 'src', BENCH], says: 'no issues found' },
+    { tool: 'mypy --strict', args: ['--cache-dir=/dev/null', 'src', BENCH, ORMS], says: 'no issues found' },
   ])('passes $tool', async ({ tool, args, says }, context) => {
     if (pythonMissing !== undefined) context.skip(pythonMissing);
     expect(await output([await pythonWith(), '-m', ...tool.split(' '), ...args], PACKAGE)).toContain(says);
