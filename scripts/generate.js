@@ -13,6 +13,7 @@ import { goMessages } from './generate/go.js';
 import { guardFiles, mysqlProtectFile } from './generate/guards.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
+import { postgresFiles } from './generate/postgres-digest.js';
 import { jsonTypes, publicCodecs } from './generate/public.js';
 import { quickStartFiles } from './generate/quick-starts.js';
 import { load } from './generate/schema.js';
@@ -25,8 +26,9 @@ const style = JSON.parse(readFileSync(join(root, '.oxfmtrc.json'), 'utf8'));
 const api = load('fencepost/v1', 'fencepost');
 const internal = load('fencepost/internal', 'fencepost');
 const descriptors = publicDescriptors();
-// The Go module's copy is made from this file.
+// The clients' copies are made from these files.
 await update('src/guard/mysql/protect.sql', mysqlProtectFile());
+for (const [name, content] of Object.entries(postgresFiles())) await update(name, content);
 const files = {
   ...quickStartFiles(),
   ...(await guardFiles()),

@@ -32,6 +32,18 @@ if installed is distinct from 10 then
   raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
 end if;
 
+-- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
+<<definitions>>
+begin
+if pg_catalog.to_regproc('fencing.is_installed') is not null then
+  exit definitions when fencing.is_installed('2a151b5ab3b8e2850512488d913d81fb4cbba8cf22c75491787440a64cd92e7e',
+    'outbox_keep_turn outbox_add_turns outbox_token outbox_queue_problem outbox_put enqueue outbox_setting
+    outbox_report outbox_park outbox_pause_end outbox_heartbeat outbox_head outbox_end_turn outbox_claim
+    outbox_mark outbox_status outbox_failures outbox_note outbox_overdue outbox_stalls outbox_retry outbox
+    outbox_turn outbox_large outbox_queue outbox_pending outbox_blocking outbox_turn_due outbox_set_aside added
+    changed removed');
+end if;
+
 -- Delivered messages are deleted. The states of the others:
 --   pending    The message is waiting for delivery.
 --   parked     The dispatcher gave up. An operator should check `error`.
@@ -147,7 +159,6 @@ begin
       insert into fencing.outbox_turn (queue, domain, due_at) values ('', '', 'infinity');
     end if;
   end if;
-  perform fencing.outbox_add_turns();
   -- For operators: the parked and cancelled messages. To discard one, delete its row from fencing.outbox.
   if pg_catalog.to_regclass('fencing.outbox_set_aside') is null then
     create view fencing.outbox_set_aside as
@@ -571,16 +582,15 @@ begin
 end
 $$;
 
-do $$
-begin
-  perform fencing.own_like('fencing.outbox_claim', false, 'outbox_turn', 'outbox_keep_turn', 'outbox_setting',
-    'outbox_report', 'outbox_park', 'outbox_head', 'outbox_end_turn', 'outbox_add_turns', 'outbox_large', 'outbox_queue',
-    'outbox_pause_end', 'outbox_heartbeat', 'outbox_overdue');
-  perform fencing.own_like('fencing.outbox_claim', true, 'outbox_status', 'outbox_failures', 'outbox_note');
-  perform fencing.own_like('fencing.outbox_status', true, 'outbox_stalls');
-  perform fencing.own_like('fencing.outbox_put', true, 'enqueue', 'outbox_queue_problem');
-end
-$$;
+end definitions;
+
+perform fencing.outbox_add_turns();
+perform fencing.own_like('fencing.outbox_claim', false, 'outbox_turn', 'outbox_keep_turn', 'outbox_setting',
+  'outbox_report', 'outbox_park', 'outbox_head', 'outbox_end_turn', 'outbox_add_turns', 'outbox_large', 'outbox_queue',
+  'outbox_pause_end', 'outbox_heartbeat', 'outbox_overdue');
+perform fencing.own_like('fencing.outbox_claim', true, 'outbox_status', 'outbox_failures', 'outbox_note');
+perform fencing.own_like('fencing.outbox_status', true, 'outbox_stalls');
+perform fencing.own_like('fencing.outbox_put', true, 'enqueue', 'outbox_queue_problem');
 
 -- Only the owner has access by default. fencing.grant_access lets a role produce and dispatch. A role that only produces
 -- needs neither fencing.outbox_claim nor fencing.outbox_mark, so you may revoke those.

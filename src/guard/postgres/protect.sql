@@ -29,6 +29,18 @@ if installed is distinct from 10 then
   raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
 end if;
 
+-- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
+<<definitions>>
+begin
+if pg_catalog.to_regproc('fencing.is_installed') is not null then
+  exit definitions when fencing.is_installed('687e827e0a919e8a12b41bea80a2b218b00a77a10b7ee9cf18d1aca7119ac7c3',
+    'add_observations add_tally observe judge writer_owns in_maintenance is_restoring missing_column admit
+    domain_sql covered_sql admit_row check_row check_statement row_check triggers tables_of has_random_value
+    trigger_changes retired drop_retired register unprotect trigger_args holds_table_lock protect protect_all
+    has_old_triggers awaits_only_upgrade protected_roots upgrade_table upgrade_sql upgrade_tables observation tally
+    protection observed protected own_protection');
+end if;
+
 -- Part 1: the record of observe mode
 
 -- The writes that enforce mode would have rejected. The table grows with the writers, and not with their domains or
@@ -966,18 +978,20 @@ begin
         select from pg_class c join pg_namespace n on n.oid = c.relnamespace
         where (n.nspname, c.relname) = (p.table_schema, p.table_name) and pg_has_role(c.relowner, 'usage'))$sql$);
   end if;
-
-  perform fencing.own_like('fencing.judge', false, 'tally', 'add_observations', 'add_tally', 'observe', 'in_maintenance',
-    'missing_column', 'admit', 'domain_sql', 'covered_sql', 'writer_owns', 'is_restoring', 'admit_row', 'row_check',
-    'protection', 'own_protection', 'triggers', 'trigger_changes', 'retired', 'drop_retired', 'register',
-    'protected_roots', 'upgrade_tables', 'has_random_value', 'trigger_args', 'holds_table_lock', 'has_old_triggers',
-    'awaits_only_upgrade', 'upgrade_table', 'upgrade_sql');
-  if pg_catalog.to_regproc('fencing.protect_5') is not null then
-    perform fencing.own_like('fencing.protect_5', true, 'protect', 'protect_all');
-    drop function fencing.protect_5;
-  end if;
 end
 $$;
+
+end definitions;
+
+perform fencing.own_like('fencing.judge', false, 'tally', 'add_observations', 'add_tally', 'observe', 'in_maintenance',
+  'missing_column', 'admit', 'domain_sql', 'covered_sql', 'writer_owns', 'is_restoring', 'admit_row', 'row_check',
+  'protection', 'own_protection', 'triggers', 'trigger_changes', 'retired', 'drop_retired', 'register',
+  'protected_roots', 'upgrade_tables', 'has_random_value', 'trigger_args', 'holds_table_lock', 'has_old_triggers',
+  'awaits_only_upgrade', 'upgrade_table', 'upgrade_sql');
+if pg_catalog.to_regproc('fencing.protect_5') is not null then
+  perform fencing.own_like('fencing.protect_5', true, 'protect', 'protect_all');
+  drop function fencing.protect_5;
+end if;
 
 perform fencing.register(r.relation) from fencing.protected_roots() r;
 -- An application needs no privileges on these objects to write to protected tables.

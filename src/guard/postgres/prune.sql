@@ -16,6 +16,14 @@ if installed is distinct from 10 then
   raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
 end if;
 
+-- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
+<<definitions>>
+begin
+if pg_catalog.to_regproc('fencing.is_installed') is not null then
+  exit definitions when fencing.is_installed('be3235ba0f9640e36a0135aeeefabfcf969a384c7731bbe37a0a6104bc859416',
+    'lock_prefix is_under prune allow_issuer_under');
+end if;
+
 -- Validates a call, and waits for any other. fencing.try_advance relies on the update of the settings.
 create or replace function fencing.lock_prefix(caller text, prefix text, note text) returns void language plpgsql as $$
 begin
@@ -115,11 +123,9 @@ begin
 end
 $$;
 
-do $$
-begin
-  perform fencing.own_like('fencing.reset', false, 'lock_prefix', 'is_under', 'prune', 'allow_issuer_under');
-end
-$$;
+end definitions;
+
+perform fencing.own_like('fencing.reset', false, 'lock_prefix', 'is_under', 'prune', 'allow_issuer_under');
 perform fencing.set_public_rights();
 
 end

@@ -1,9 +1,9 @@
 -- Generated from src/guard by `npm run generate`. Do not edit.
 -- Fencing for PostgreSQL 14 and later, for clients in any language. Version 10.
 --
--- This file is idempotent: it creates missing objects and upgrades older ones. If a newer version is installed, it
--- changes nothing, and fails unless that version is compatible. To make tables reject unfenced writes, also apply
--- protect.sql:
+-- This file is idempotent: it creates missing objects and upgrades older ones, and otherwise runs no DDL. If a newer
+-- version is installed, it changes nothing, and fails unless that version is compatible. To make tables reject unfenced
+-- writes, also apply protect.sql:
 --   psql --single-transaction -v ON_ERROR_STOP=1 -f fencing.sql -f protect.sql
 -- The role that applies the file owns all its objects. Prefer a role without login that also owns the guarded tables.
 -- Never use the application's role.
@@ -26,13 +26,54 @@ begin
 -- Serializes concurrent runs of this file.
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 
-create schema if not exists fencing;
+-- Even with IF NOT EXISTS, the statement needs the privilege to create a schema.
+if not exists (select from pg_catalog.pg_namespace n where n.nspname = 'fencing') then
+  if not pg_catalog.has_database_privilege(pg_catalog.current_database(), 'create') then
+    raise insufficient_privilege using message = pg_catalog.format('permission denied to create the schema fencing: let the '
+      'owner of the database run "create schema fencing authorization %I", and try again', current_user);
+  end if;
+  create schema if not exists fencing;
+end if;
 if pg_catalog.to_regprocedure('fencing.compatible_from(integer)') is not null
   and pg_catalog.to_regclass('fencing.settings') is not null then
   if exists (select from fencing.settings s where s.version > 10 and fencing.compatible_from(s.version) <= 10) then
     return;
   end if;
 end if;
+
+-- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
+<<definitions>>
+begin
+if pg_catalog.to_regproc('fencing.is_installed') is not null then
+  exit definitions when fencing.is_installed('ded71f9374a6700c9921f0876300a655fed41deddac6c662c8e3b377c912d2a9',
+    'is_installed alter_briefly compatible_from tenure_id publish_deadline limit_transaction limit_work evict
+    full_issuer floor_of rejects_raise flush rely_on try_advance check_snapshot add_snapshot_trigger
+    drop_old_constraints claims_in store_claims set_claim claim_of connection_lease claim_for_write claims
+    error_code advance enter database_id add_fence start_short try_raise try_resume start_general start finish
+    start_batch finish_batch highest show reset allow_issuer rights_of grant_access own_like set_public_rights
+    settings fence ended_tenure ended_by highest_floor flushed history old_snapshot');
+end if;
+
+-- Whether the schema has this version and the named objects, as a file defines them. `digest` covers the names of the
+-- relations and triggers, and the bodies and settings of the functions. scripts/generate/postgres-digest.js computes it too.
+create or replace function fencing.is_installed(digest text, names text) returns boolean
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  wanted name[] := regexp_split_to_array(names, '[[:space:]]+');
+  descriptions text[] := array(
+    select concat_ws(' ', 'function', p.proname, p.provolatile, case when p.prosecdef then 'definer' end,
+        case when p.proisstrict then 'strict' end, array_to_string(p.proconfig, ' '), p.prosrc) collate "C"
+      from pg_proc p where p.pronamespace = 'fencing'::regnamespace and p.proname = any(wanted)
+    union all select 'relation ' || c.relname
+      from pg_class c where c.relnamespace = 'fencing'::regnamespace and c.relname = any(wanted)
+    union all select 'trigger ' || t.tgname from pg_trigger t join pg_class c on c.oid = t.tgrelid
+      where c.relnamespace = 'fencing'::regnamespace and t.tgname = any(wanted)
+    order by 1);
+begin
+  if encode(sha256(convert_to(array_to_string(descriptions, chr(10)), 'UTF8')), 'hex') <> digest then return false; end if;
+  return exists (select from fencing.settings s where s.version = 10 and jsonb_exists(to_jsonb(s), 'id'));
+end
+$$;
 
 -- Runs a statement of an upgrade that needs a lock. Other sessions queue behind it, so each wait is short.
 create or replace function fencing.alter_briefly(statement text) returns void
@@ -962,29 +1003,47 @@ begin
 end
 $$;
 
+-- Lists what a role was granted directly on the schema and its objects, in the words of GRANT. PUBLIC has the oid 0.
+create or replace function fencing.rights_of(role oid) returns table (privilege text, object text)
+language sql stable set search_path = pg_catalog, pg_temp as $$
+  select concat(a.privilege_type, o.column_list), o.name from (
+    select 'schema fencing', null, coalesce(n.nspacl, acldefault('n', n.nspowner)) from pg_namespace n where n.nspname = 'fencing'
+    union all select 'function ' || p.oid::regprocedure, null, coalesce(p.proacl, acldefault('f', p.proowner))
+      from pg_proc p where p.pronamespace = 'fencing'::regnamespace and p.prokind <> 'p'
+    union all select 'table ' || c.oid::regclass, null, coalesce(c.relacl, acldefault('r', c.relowner))
+      from pg_class c where c.relnamespace = 'fencing'::regnamespace and c.relkind in ('r', 'p', 'v', 'm', 'f')
+    union all select 'table ' || c.oid::regclass, format(' (%I)', f.attname), f.attacl
+      from pg_class c join pg_attribute f on f.attrelid = c.oid
+      where c.relnamespace = 'fencing'::regnamespace and not f.attisdropped
+  ) o (name, column_list, acl), aclexplode(o.acl) a
+  where a.grantee = role
+$$;
+
 -- Lets an application's role advance and read fences, and use the outbox if it is installed. The role cannot lower a
 -- fence or change a table's protection. Only the owner has access by default, and only the owner may call this.
 create or replace function fencing.grant_access(role name) returns void
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  object text;
+  grantee oid := (select r.oid from pg_roles r where r.rolname = grant_access.role);
+  missing record;
 begin
-  if not exists (select from pg_roles r where r.rolname = grant_access.role) then
+  if grantee is null then
     raise exception 'role % does not exist: create it first', quote_ident(grant_access.role) using errcode = '42704';
   end if;
-  for object in
-    select 'usage on schema fencing'
-    union all select 'execute on function ' || p.oid::regprocedure from pg_proc p
+  for missing in
+    select 'USAGE' as privilege, 'schema fencing' as object
+    union all select 'EXECUTE', 'function ' || p.oid::regprocedure from pg_proc p
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
         'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures',
         'outbox_stalls', 'outbox_note', 'rejects_raise')
-    union all select 'select on ' || c.oid::regclass from pg_class c
+    union all select 'SELECT', 'table ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
+    except select * from fencing.rights_of(grantee)
   loop
-    execute format('grant %s to %I', object, grant_access.role);
+    execute format('grant %s on %s to %I', missing.privilege, missing.object, grant_access.role);
   end loop;
 end
 $$;
@@ -1017,35 +1076,42 @@ $$;
 -- Leaves to the roles without a grant only what gives them no power over a fence. Every file ends with this call.
 create or replace function fencing.set_public_rights() returns void
 language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  statement text;
 begin
-  revoke all on schema fencing from public;
-  revoke all on all tables in schema fencing from public;
-  revoke all on all functions in schema fencing from public;
-  grant usage on schema fencing to public;
-  -- Work may end under any role, as with SET LOCAL ROLE for row-level security.
-  grant execute on function fencing.finish, fencing.finish_batch to public;
-  -- The callers of the other functions may have grants for a fixed list, which lacks these helpers.
-  grant execute on function fencing.publish_deadline, fencing.compatible_from, fencing.drop_old_constraints to public;
-  if to_regclass('fencing.own_protection') is not null then
-    grant execute on function fencing.triggers, fencing.row_check, fencing.trigger_changes, fencing.register,
-      fencing.retired, fencing.drop_retired, fencing.protected_roots to public;
-    grant select, delete on fencing.own_protection to public;
-    -- The first call of an upgrade comes before protect.sql has added these.
-    if to_regproc('fencing.upgrade_sql') is not null then
-      grant execute on function fencing.trigger_args, fencing.has_random_value, fencing.has_old_triggers,
-        fencing.awaits_only_upgrade, fencing.holds_table_lock, fencing.upgrade_table, fencing.upgrade_sql,
-        fencing.upgrade_tables to public;
-    end if;
-    -- Every role can read the same settings in pg_trigger.
-    grant select on fencing.protection to public;
-  end if;
+  for statement in
+    with wanted (privilege, object) as (
+      select 'USAGE', 'schema fencing'
+      union all select 'EXECUTE', 'function ' || p.oid::regprocedure from pg_proc p
+        where p.pronamespace = 'fencing'::regnamespace and p.proname in (
+          -- Work may end under any role, as with SET LOCAL ROLE for row-level security.
+          'finish', 'finish_batch',
+          -- The callers of the other functions may have grants for a fixed list, which lacks these helpers.
+          'publish_deadline', 'compatible_from', 'drop_old_constraints', 'rights_of', 'triggers', 'row_check',
+          'trigger_changes', 'register', 'retired', 'drop_retired', 'protected_roots', 'trigger_args', 'has_random_value',
+          'has_old_triggers', 'awaits_only_upgrade', 'holds_table_lock', 'upgrade_table', 'upgrade_sql', 'upgrade_tables')
+      -- Every role can read the same settings in pg_trigger.
+      union all select t.privilege, 'table ' || t.name
+        from (values ('SELECT', 'fencing.protection'), ('SELECT', 'fencing.own_protection'), ('DELETE', 'fencing.own_protection'))
+          t (privilege, name)
+        where to_regclass(t.name) is not null
+    ), present as (
+      select * from fencing.rights_of(0)
+    )
+    select format('revoke %s on %s from public', r.privilege, r.object) from (table present except table wanted) r
+    union all select format('grant %s on %s to public', r.privilege, r.object) from (table wanted except table present) r
+  loop
+    execute statement;
+  end loop;
 end
 $$;
+
+end definitions;
 
 perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_access', 'tenure_id', 'check_snapshot',
   'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like',
   'compatible_from', 'publish_deadline', 'connection_lease', 'claim_for_write', 'add_fence', 'database_id',
-  'add_snapshot_trigger', 'drop_old_constraints', 'set_public_rights');
+  'add_snapshot_trigger', 'drop_old_constraints', 'set_public_rights', 'is_installed', 'rights_of');
 -- A role that was granted an older version may use `fenced` too.
 perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
 perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
@@ -1087,6 +1153,18 @@ if installed > 10 then
 end if;
 if installed is distinct from 10 then
   raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
+end if;
+
+-- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
+<<definitions>>
+begin
+if pg_catalog.to_regproc('fencing.is_installed') is not null then
+  exit definitions when fencing.is_installed('2a151b5ab3b8e2850512488d913d81fb4cbba8cf22c75491787440a64cd92e7e',
+    'outbox_keep_turn outbox_add_turns outbox_token outbox_queue_problem outbox_put enqueue outbox_setting
+    outbox_report outbox_park outbox_pause_end outbox_heartbeat outbox_head outbox_end_turn outbox_claim
+    outbox_mark outbox_status outbox_failures outbox_note outbox_overdue outbox_stalls outbox_retry outbox
+    outbox_turn outbox_large outbox_queue outbox_pending outbox_blocking outbox_turn_due outbox_set_aside added
+    changed removed');
 end if;
 
 -- Delivered messages are deleted. The states of the others:
@@ -1204,7 +1282,6 @@ begin
       insert into fencing.outbox_turn (queue, domain, due_at) values ('', '', 'infinity');
     end if;
   end if;
-  perform fencing.outbox_add_turns();
   -- For operators: the parked and cancelled messages. To discard one, delete its row from fencing.outbox.
   if pg_catalog.to_regclass('fencing.outbox_set_aside') is null then
     create view fencing.outbox_set_aside as
@@ -1628,16 +1705,15 @@ begin
 end
 $$;
 
-do $$
-begin
-  perform fencing.own_like('fencing.outbox_claim', false, 'outbox_turn', 'outbox_keep_turn', 'outbox_setting',
-    'outbox_report', 'outbox_park', 'outbox_head', 'outbox_end_turn', 'outbox_add_turns', 'outbox_large', 'outbox_queue',
-    'outbox_pause_end', 'outbox_heartbeat', 'outbox_overdue');
-  perform fencing.own_like('fencing.outbox_claim', true, 'outbox_status', 'outbox_failures', 'outbox_note');
-  perform fencing.own_like('fencing.outbox_status', true, 'outbox_stalls');
-  perform fencing.own_like('fencing.outbox_put', true, 'enqueue', 'outbox_queue_problem');
-end
-$$;
+end definitions;
+
+perform fencing.outbox_add_turns();
+perform fencing.own_like('fencing.outbox_claim', false, 'outbox_turn', 'outbox_keep_turn', 'outbox_setting',
+  'outbox_report', 'outbox_park', 'outbox_head', 'outbox_end_turn', 'outbox_add_turns', 'outbox_large', 'outbox_queue',
+  'outbox_pause_end', 'outbox_heartbeat', 'outbox_overdue');
+perform fencing.own_like('fencing.outbox_claim', true, 'outbox_status', 'outbox_failures', 'outbox_note');
+perform fencing.own_like('fencing.outbox_status', true, 'outbox_stalls');
+perform fencing.own_like('fencing.outbox_put', true, 'enqueue', 'outbox_queue_problem');
 
 -- Only the owner has access by default. fencing.grant_access lets a role produce and dispatch. A role that only produces
 -- needs neither fencing.outbox_claim nor fencing.outbox_mark, so you may revoke those.
@@ -1675,6 +1751,18 @@ if installed > 10 then
 end if;
 if installed is distinct from 10 then
   raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
+end if;
+
+-- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
+<<definitions>>
+begin
+if pg_catalog.to_regproc('fencing.is_installed') is not null then
+  exit definitions when fencing.is_installed('687e827e0a919e8a12b41bea80a2b218b00a77a10b7ee9cf18d1aca7119ac7c3',
+    'add_observations add_tally observe judge writer_owns in_maintenance is_restoring missing_column admit
+    domain_sql covered_sql admit_row check_row check_statement row_check triggers tables_of has_random_value
+    trigger_changes retired drop_retired register unprotect trigger_args holds_table_lock protect protect_all
+    has_old_triggers awaits_only_upgrade protected_roots upgrade_table upgrade_sql upgrade_tables observation tally
+    protection observed protected own_protection');
 end if;
 
 -- Part 1: the record of observe mode
@@ -2614,18 +2702,20 @@ begin
         select from pg_class c join pg_namespace n on n.oid = c.relnamespace
         where (n.nspname, c.relname) = (p.table_schema, p.table_name) and pg_has_role(c.relowner, 'usage'))$sql$);
   end if;
-
-  perform fencing.own_like('fencing.judge', false, 'tally', 'add_observations', 'add_tally', 'observe', 'in_maintenance',
-    'missing_column', 'admit', 'domain_sql', 'covered_sql', 'writer_owns', 'is_restoring', 'admit_row', 'row_check',
-    'protection', 'own_protection', 'triggers', 'trigger_changes', 'retired', 'drop_retired', 'register',
-    'protected_roots', 'upgrade_tables', 'has_random_value', 'trigger_args', 'holds_table_lock', 'has_old_triggers',
-    'awaits_only_upgrade', 'upgrade_table', 'upgrade_sql');
-  if pg_catalog.to_regproc('fencing.protect_5') is not null then
-    perform fencing.own_like('fencing.protect_5', true, 'protect', 'protect_all');
-    drop function fencing.protect_5;
-  end if;
 end
 $$;
+
+end definitions;
+
+perform fencing.own_like('fencing.judge', false, 'tally', 'add_observations', 'add_tally', 'observe', 'in_maintenance',
+  'missing_column', 'admit', 'domain_sql', 'covered_sql', 'writer_owns', 'is_restoring', 'admit_row', 'row_check',
+  'protection', 'own_protection', 'triggers', 'trigger_changes', 'retired', 'drop_retired', 'register',
+  'protected_roots', 'upgrade_tables', 'has_random_value', 'trigger_args', 'holds_table_lock', 'has_old_triggers',
+  'awaits_only_upgrade', 'upgrade_table', 'upgrade_sql');
+if pg_catalog.to_regproc('fencing.protect_5') is not null then
+  perform fencing.own_like('fencing.protect_5', true, 'protect', 'protect_all');
+  drop function fencing.protect_5;
+end if;
 
 perform fencing.register(r.relation) from fencing.protected_roots() r;
 -- An application needs no privileges on these objects to write to protected tables.
@@ -2650,6 +2740,14 @@ if installed > 10 then
 end if;
 if installed is distinct from 10 then
   raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
+end if;
+
+-- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
+<<definitions>>
+begin
+if pg_catalog.to_regproc('fencing.is_installed') is not null then
+  exit definitions when fencing.is_installed('be3235ba0f9640e36a0135aeeefabfcf969a384c7731bbe37a0a6104bc859416',
+    'lock_prefix is_under prune allow_issuer_under');
 end if;
 
 -- Validates a call, and waits for any other. fencing.try_advance relies on the update of the settings.
@@ -2751,11 +2849,9 @@ begin
 end
 $$;
 
-do $$
-begin
-  perform fencing.own_like('fencing.reset', false, 'lock_prefix', 'is_under', 'prune', 'allow_issuer_under');
-end
-$$;
+end definitions;
+
+perform fencing.own_like('fencing.reset', false, 'lock_prefix', 'is_under', 'prune', 'allow_issuer_under');
 perform fencing.set_public_rights();
 
 end
