@@ -205,7 +205,7 @@ func (m Migration) onMySQL(ctx context.Context, db *sql.DB, tables []protection)
 			return err
 		}
 	}
-	err = changeTriggers(ctx, conn, "call fencing_upgrade_sql()")
+	err = changeTriggers(ctx, conn, "call fencing_upgrade_tables_sql()")
 	if err != nil && (mysql{}).isContention(err) {
 		// These tables stay protected, and the caller has not asked to change them. The doctor names them.
 		return nil

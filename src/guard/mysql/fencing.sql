@@ -1,4 +1,4 @@
--- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 7.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 8.
 --
 -- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
 -- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed
@@ -90,7 +90,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 7) then
+  if exists (select 1 from fencing_settings s where s.version > 8) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -112,9 +112,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 7 and s.id is not null) then
-    insert into fencing_settings (version, schema_version, id) values (5, 7, v_id) on duplicate key update
-      version = greatest(version, 5), schema_version = greatest(schema_version, 7), id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 8 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 8, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 8), id = coalesce(id, v_id);
   end if;
 end //
 call fencing_install() //

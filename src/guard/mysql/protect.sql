@@ -30,10 +30,10 @@ begin
   begin
     -- The table or its column does not exist if fencing.sql has not been applied.
     declare exit handler for sqlstate '42S02', sqlstate '42S22' begin end;
-    select count(*) into v_served from fencing_settings s where s.version between 5 and 7 and s.schema_version >= 7;
+    select count(*) into v_served from fencing_settings s where s.version between 5 and 8 and s.schema_version >= 8;
   end;
   if not v_served then
-    signal sqlstate '45000' set message_text = 'this file needs version 7 of fencing: apply fencing.sql of the same package first';
+    signal sqlstate '45000' set message_text = 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
   end if;
   -- This file replaces no procedure with the comment `planner`, because it may be of a newer version. Those of this
   -- version must still follow the others to a new owner.
@@ -41,7 +41,7 @@ begin
   for planner in (
     select r.routine_name as name from information_schema.routines r, fencing_settings s
     where r.routine_schema = database() and left(r.routine_name, 8) = 'fencing_' and r.routine_comment = 'planner'
-      and hex(r.definer) <> hex(current_user()) and s.schema_version = 7
+      and hex(r.definer) <> hex(current_user()) and s.schema_version = 8
   ) do
     execute immediate concat('drop procedure `', replace(planner.name, '`', '``'), '`');
   end for;
@@ -500,17 +500,52 @@ begin
   end if;
 end /*!999999 " */ //
 
--- The name under which the procedures of version 5 reach the planner. MySQL keeps those procedures, but must not keep
--- this one or the next. No guard calls either. Their comment tells `migrate` that no older file has replaced them.
+-- Whether a table is already protected with these settings, so that `p_plan` would only replace the triggers of an earlier
+-- version. Those of version 6 differ from today's in the trigger before an insert, and a plan for any other is a repair.
+create /*!999999 " */ procedure if not exists
+fencing_awaits_only_upgrade(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_insert boolean,
+  p_exempt mediumtext character set utf8mb4, p_delete boolean, p_plan longtext character set utf8mb4, out o_awaits boolean
+)
+comment 'planner'
+begin
+  declare v_count integer;
+  declare v_definition longtext character set utf8mb4;
+  declare v_repairs boolean default p_plan regexp 'create trigger fencing_[0-9a-z_]+ (after|before update|before delete) ';
+  call fencing_read_triggers(p_table, v_count, v_definition);
+  set o_awaits = hex(json_unquote(json_extract(v_definition, '$.old'))) = hex(p_old)
+    and hex(json_unquote(json_extract(v_definition, '$.exempt'))) = hex(p_exempt)
+    and json_contains(v_definition, '1', '$.insert') = p_insert and json_contains(v_definition, '1', '$.delete') = p_delete
+    and exists (
+      select 1 from information_schema.triggers t
+      where t.event_object_schema = database() and t.event_object_table = p_table
+        and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table)) and left(t.trigger_name, 8) = 'fencing_'
+        and (t.action_statement regexp 'call fencing_(judge|check)'
+          or not v_repairs and locate('information_schema.processlist', t.action_statement) > 0
+            and locate(/*M! 'p.info is null' */ /*!80029 'handler for 1300' */, t.action_statement) = 0));
+end /*!999999 " */ //
+
+-- Plans a table for fencing_protect_all_sql, which MySQL keeps from an earlier version. A table that only awaits an upgrade
+-- is left to fencing_upgrade_tables_sql, so that an unchanged migration passes even if the triggers cannot be replaced.
+--
+-- MySQL must not keep this procedure or the next. No guard calls either. Their comment tells `migrate` that no older
+-- file has replaced them.
 drop procedure if exists fencing_plan_triggers //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_plan_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
   p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
 )
-comment 'since version 6'
+comment 'since version 8'
 begin
+  declare v_awaits boolean;
   call fencing_plan_table(p_table, p_old, p_new, p_insert, p_exempt, p_delete, o_plan);
+  if json_length(o_plan) > 0 then
+    call fencing_awaits_only_upgrade(p_table, p_old, p_insert, p_exempt, p_delete, o_plan, v_awaits);
+  end if;
+  if v_awaits then
+    set o_plan = json_array(concat('call fencing_record(', quote(p_table), ')'));
+  end if;
 end /*!999999 " */ //
 
 -- Surrounds a plan with its locks. A transaction that has read a table, and writes it while DDL waits for it, fails with
@@ -583,7 +618,7 @@ begin
   */
 end /*!999999 " */ //
 
--- Runs the statements of fencing_plan_triggers. A procedure cannot lock tables.
+-- Runs the statements of fencing_plan_table. A procedure cannot lock tables.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_make_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
@@ -594,7 +629,7 @@ begin
   declare v_plan longtext character set utf8mb4;
   declare v_wait bigint unsigned default @@session.lock_wait_timeout;
   declare exit handler for sqlexception begin set session lock_wait_timeout = v_wait; resignal; end;
-  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   set session lock_wait_timeout = 1;
   while json_length(v_plan) > 0 do
     execute immediate json_value(v_plan, '$[0]');
@@ -645,7 +680,7 @@ fencing_trigger_sql(
 )
 begin
   declare v_plan longtext character set utf8mb4;
-  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   call fencing_plan_locks(p_table, v_plan);
   call fencing_plan_sql(v_plan);
 end /*!999999 " */ //
@@ -685,7 +720,7 @@ end /*!999999 " */ //
 -- Returns the statements that protect tables, and none for a table that is already protected in that way. `p_tables` is
 -- a JSON array of objects with `table`, and either `domain` or `domain_column`. The optional array `operations` narrows
 -- the protection to some of insert, update and delete. `columns` narrows updates to those that change one of them. A
--- change of the domain column is always covered.
+-- change of the domain column is always covered. Run fencing_upgrade_tables_sql afterwards, for the triggers of earlier versions.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_protect_all_sql(p_tables longtext character set utf8mb4)
 begin
@@ -761,12 +796,11 @@ end //
 call fencing_install() //
 drop procedure fencing_install //
 
--- Lists the owner of procedures that would store a fence on a read-only server.
+-- Lists the owner of procedures that would store a fence on a read-only server if that owner is privileged. The catalog
+-- does not show every account the privileges of its roles, so any owner counts.
 create or replace sql security invoker view fencing_read_only_unchecked as
   select r.definer as owner from information_schema.routines r
   where r.routine_schema = database() and r.routine_name = 'fencing_try_advance' and r.routine_comment = ''
-    and exists (select 1 from information_schema.user_privileges u
-      where u.privilege_type in ('SUPER', 'CONNECTION_ADMIN') and hex(replace(u.grantee, '''', '')) = hex(r.definer))
     and not exists (select 1 from information_schema.triggers t
       where t.event_object_schema = database() and t.trigger_name = 'fencepost_read_only') //
 
@@ -798,7 +832,7 @@ end /*!999999 " */ //
 drop procedure if exists fencing_plan_upgrade //
 create /*!999999 " */ procedure if not exists
 fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
-comment 'since version 7'
+comment 'since version 8'
 begin
   declare v_count integer;
   declare v_definition, v_old, v_exempt, v_unchecked, v_column, v_read_only longtext character set utf8mb4;
@@ -821,20 +855,37 @@ begin
   end if;
 end /*!999999 " */ //
 
--- Returns the statements that bring the triggers of all protected tables up to date. It returns none if the binary log
--- forbids the owner to create triggers, so that a migration that names no table still passes.
+-- Whether the binary log lets the caller create triggers. A role counts if the caller may read the database mysql.
 create /*!999999 " */ procedure if not exists
-fencing_upgrade_sql()
+fencing_may_create_triggers(out o_may boolean)
+sql security invoker
 comment 'planner'
 begin
+  declare exit handler for 1142, 1143 begin end;
+  set o_may = not @@global.log_bin or @@global.log_bin_trust_function_creators or exists (
+    select 1 from information_schema.user_privileges u
+    where u.privilege_type = 'SUPER' and hex(replace(u.grantee, '''', '')) = hex(current_user()));
+  if not o_may then
+    select count(*) > 0 into o_may from mysql.user u join information_schema.enabled_roles r
+      on hex(r.role_name) = hex(u.user) and /*M! length(u.host) = 0 */ /*!80029 hex(r.role_host) = hex(u.host) */
+    where hex(u.super_priv) = hex('Y');
+  end if;
+end /*!999999 " */ //
+
+-- Returns the statements that bring the triggers of all protected tables up to date. It returns none if the binary log
+-- forbids the caller to create triggers, so that a migration that changes no settings still passes.
+create /*!999999 " */ procedure if not exists
+fencing_upgrade_tables_sql()
+sql security invoker
+comment 'planner'
+begin
+  declare v_may boolean;
   declare v_table varchar(64) character set utf8mb4;
   declare v_plan, v_all longtext character set utf8mb4 default '[]';
   declare c_tables cursor for
     select min(p.relation) from fencing_protected p group by hex(p.relation) order by 1;
-  if not @@global.log_bin or @@global.log_bin_trust_function_creators or exists (
-    select 1 from information_schema.user_privileges u
-    where u.privilege_type = 'SUPER' and hex(replace(u.grantee, '''', '')) = hex(current_user())
-  ) then begin
+  call fencing_may_create_triggers(v_may);
+  if v_may then begin
     declare exit handler for not found begin end;
     open c_tables;
     loop
@@ -844,6 +895,14 @@ begin
     end loop;
   end; end if;
   call fencing_plan_sql(v_all);
+end /*!999999 " */ //
+
+-- The same with the owner's privileges. A database that was installed before version 8 keeps a form that ignores roles.
+create /*!999999 " */ procedure if not exists
+fencing_upgrade_sql()
+comment 'planner'
+begin
+  call fencing_upgrade_tables_sql();
 end /*!999999 " */ //
 
 delimiter ;

@@ -1,5 +1,5 @@
 /** Tests how the fencing schema gets onto MariaDB and MySQL: clients, TLS, grants, upgrades and old servers. */
-import { chmod, mkdtemp, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -170,6 +170,21 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
         server.apply('drop user gone');
         expect(await definersAfter('heir')).toBe(before.replace('gone', 'heir'));
         server.apply(`begin; call fencing_advance('${D}', 5, null, null); insert into stock values (1)`, 'heirs');
+      });
+
+    if (kind.product === 'MySQL')
+      it("works again after the manual's remedy for a dropped owner", async () => {
+        server.apply(`create database orphans; create user departed; grant all on orphans.* to departed;
+          create table orphans.stock (qty int)`);
+        const setUp = (user: string) => fence(`migrate --protect stock=${D} --at ${at('orphans', user)}`);
+        expect(await setUp('departed')).toMatchObject({ code: 0 });
+        server.apply('drop user departed');
+        expect((await setUp('root')).err).toMatch(/'departed'@'%'.*create that account again/);
+        const [remedy = ''] = /^create user 'owner'[^`]*/m.exec(await readFile('docs/guards/mysql.md', 'utf8')) ?? [];
+        server.apply(remedy.replaceAll("'owner'", "'departed'").replace('shop', 'orphans'));
+        expect(await setUp('root')).toMatchObject({ code: 0 });
+        await guardOf('orphans').fenced(lease(5), (tx) => tx.change('insert into stock values (1)'));
+        expect(() => server.apply('insert into stock values (2)', 'orphans')).toThrow(/FT002/);
       });
 
     it('changes nothing for an unknown account, and never creates it', async () => {

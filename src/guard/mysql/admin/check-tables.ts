@@ -75,7 +75,7 @@ export async function diagnoseFloors(connection: MysqlConnection): Promise<reado
   );
 }
 
-/** Reports procedures of an earlier version that MySQL has kept, and whose owner may write to a read-only server. */
+/** Reports procedures of an earlier version that MySQL has kept, and that do not check for a read-only server. */
 export async function diagnoseReadOnly(connection: MysqlConnection): Promise<readonly Finding[]> {
   // The view belongs to `protect.sql`, which is optional.
   const views = await connection.query(`select 1 from information_schema.tables
@@ -85,7 +85,7 @@ export async function diagnoseReadOnly(connection: MysqlConnection): Promise<rea
     note(
       'read-only-unchecked',
       owner,
-      'owns procedures of an earlier version and is privileged, so a call that reaches a replica stores a fence there, which stops the replication: turn on super_read_only on the replicas, or protect a table and run fencepost fence migrate as this account',
+      'owns procedures of an earlier version. If it has SUPER or CONNECTION_ADMIN, also through a role, a call that reaches a replica stores a fence there, which stops the replication: turn on super_read_only on the replicas, or protect a table and run fencepost fence migrate as this account',
     ),
   );
 }

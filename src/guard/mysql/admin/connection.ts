@@ -130,6 +130,8 @@ export function isContention(error: unknown): boolean {
   return CONTENTION.includes(errnoOf((error as Error).cause) ?? 0);
 }
 
+export const BINARY_LOG_RULE = 'with a binary log, creating a trigger needs SUPER or log_bin_trust_function_creators = 1';
+
 const PRIVILEGE_ADVICE = '; connect as the owner of the fencing procedures, with read access to the mysql database';
 const ACCOUNT_ADVICE = '; the account of --grant must exist: create it, or name its host as USER@HOST';
 const LOCK_ADVICE = '; find the lock holder in information_schema.innodb_trx, or raise --timeout-ms';
@@ -144,7 +146,8 @@ const ADVICE: Readonly<Record<number, string>> = {
   1290: '; this server is a replica or is read-only: connect to the primary',
   1370: PRIVILEGE_ADVICE,
   1410: ACCOUNT_ADVICE,
-  1419: '; with a binary log, creating a trigger needs SUPER or log_bin_trust_function_creators = 1',
+  1419: `; ${BINARY_LOG_RULE}`,
+  1449: '; create that account again with ACCOUNT LOCK, and grant it all privileges on this database. See docs/guards/mysql.md',
   1969: LOCK_ADVICE,
   3024: LOCK_ADVICE,
 };

@@ -3,7 +3,7 @@ import { ResourceError } from '../../admin/resource-error.js';
 import { migrationOf, replacedBy, sqlFilesOf } from '../../admin/schema.js';
 import type { Migrated, Protection } from '../../admin/store.js';
 import { literal } from '../transaction.js';
-import { isContention, type MysqlConnection } from './connection.js';
+import { BINARY_LOG_RULE, isContention, type MysqlConnection } from './connection.js';
 import { grantCheckSql, grantSql } from './grant.js';
 import { recordedProtection } from './protect-advice.js';
 import { statementsOf } from './script.js';
@@ -16,9 +16,11 @@ export const OLDEST_SERVED = 5;
  * them back. MySQL never replaces the two that the guards call.
  */
 export const REVERTED_PROCEDURES = `select routine_name as name from information_schema.routines
-  where routine_schema = database() and routine_comment in ('', 'planner') and routine_name in (
-    /*M! 'fencing_try_advance', 'fencing_enter', */
-    'fencing_plan_triggers', 'fencing_plan_locks', 'fencing_write_trigger', 'fencing_plan_upgrade')`;
+  where routine_schema = database() and (
+    routine_comment in ('', 'planner') and routine_name in (
+      /*M! 'fencing_try_advance', 'fencing_enter', */ 'fencing_plan_locks', 'fencing_write_trigger')
+    or routine_comment in ('', 'planner', 'since version 6', 'since version 7')
+      and routine_name in ('fencing_plan_triggers', 'fencing_plan_upgrade'))`;
 
 const UNLOCK = 'unlock tables; drop view if exists fencing_locked';
 
@@ -91,10 +93,10 @@ export async function migrate(
     const protect = () => connection.runReturned(`call fencing_protect_all_sql(${literal(JSON.stringify(tables))})`);
     const replaced = await replacedBy(protect, () => recordsOf(connection, protections));
     try {
-      await connection.runReturned('call fencing_upgrade_sql()');
-      return { replaced };
+      await connection.runReturned('call fencing_upgrade_tables_sql()');
+      return { replaced, skipped: await skippedForPrivilege(connection) };
     } catch (error) {
-      // These tables stay protected, and the caller has not asked to change them. `doctor` names them.
+      // These tables stay protected, and the caller has not asked to change their settings. `doctor` names them.
       if (!isContention(error)) throw error;
       await run(`${UNLOCK}; set session lock_wait_timeout = @fencing_ddl_wait`);
       return {
@@ -109,6 +111,23 @@ export async function migrate(
     // A lost connection has released the lock.
     await run("do release_lock('fencing_migrate')").catch(() => undefined);
   }
+}
+
+/** Names the tables that keep outdated triggers because this account may not create any. */
+async function skippedForPrivilege(connection: MysqlConnection): Promise<string[]> {
+  const isTrue = async (call: string, condition: string): Promise<boolean> => {
+    await connection.query(call);
+    return (await connection.query(`select 1 from dual where ${condition}`)).length > 0;
+  };
+  if (await isTrue('call fencing_may_create_triggers(@fencing_may)', '@fencing_may')) return [];
+  const skipped: string[] = [];
+  const tables = 'select min(relation) as name from fencing_protected group by hex(relation) order by 1';
+  for (const { name } of await connection.query(tables)) {
+    const plan = `call fencing_plan_upgrade(${literal(String(name))}, @fencing_plan)`;
+    if (await isTrue(plan, "@fencing_plan like '%create trigger fencing%'"))
+      skipped.push(`${String(name)}: ${BINARY_LOG_RULE}`);
+  }
+  return skipped;
 }
 
 /** Returns the recorded protections of the named tables. */

@@ -145,17 +145,52 @@ begin
   end if;
 end /*!999999 " */ //
 
--- The name under which the procedures of version 5 reach the planner. MySQL keeps those procedures, but must not keep
--- this one or the next. No guard calls either. Their comment tells `migrate` that no older file has replaced them.
+-- Whether a table is already protected with these settings, so that `p_plan` would only replace the triggers of an earlier
+-- version. Those of version 6 differ from today's in the trigger before an insert, and a plan for any other is a repair.
+create /*!999999 " */ procedure if not exists
+fencing_awaits_only_upgrade(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_insert boolean,
+  p_exempt mediumtext character set utf8mb4, p_delete boolean, p_plan longtext character set utf8mb4, out o_awaits boolean
+)
+comment 'planner'
+begin
+  declare v_count integer;
+  declare v_definition longtext character set utf8mb4;
+  declare v_repairs boolean default p_plan regexp 'create trigger fencing_[0-9a-z_]+ (after|before update|before delete) ';
+  call fencing_read_triggers(p_table, v_count, v_definition);
+  set o_awaits = hex(json_unquote(json_extract(v_definition, '$.old'))) = hex(p_old)
+    and hex(json_unquote(json_extract(v_definition, '$.exempt'))) = hex(p_exempt)
+    and json_contains(v_definition, '1', '$.insert') = p_insert and json_contains(v_definition, '1', '$.delete') = p_delete
+    and exists (
+      select 1 from information_schema.triggers t
+      where t.event_object_schema = database() and t.event_object_table = p_table
+        and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table)) and left(t.trigger_name, 8) = 'fencing_'
+        and (t.action_statement regexp 'call fencing_(judge|check)'
+          or not v_repairs and locate('information_schema.processlist', t.action_statement) > 0
+            and locate(/*M! 'p.info is null' */ /*!80029 'handler for 1300' */, t.action_statement) = 0));
+end /*!999999 " */ //
+
+-- Plans a table for fencing_protect_all_sql, which MySQL keeps from an earlier version. A table that only awaits an upgrade
+-- is left to fencing_upgrade_tables_sql, so that an unchanged migration passes even if the triggers cannot be replaced.
+--
+-- MySQL must not keep this procedure or the next. No guard calls either. Their comment tells `migrate` that no older
+-- file has replaced them.
 drop procedure if exists fencing_plan_triggers //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_plan_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
   p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
 )
-comment 'since version 6'
+comment 'since version 8'
 begin
+  declare v_awaits boolean;
   call fencing_plan_table(p_table, p_old, p_new, p_insert, p_exempt, p_delete, o_plan);
+  if json_length(o_plan) > 0 then
+    call fencing_awaits_only_upgrade(p_table, p_old, p_insert, p_exempt, p_delete, o_plan, v_awaits);
+  end if;
+  if v_awaits then
+    set o_plan = json_array(concat('call fencing_record(', quote(p_table), ')'));
+  end if;
 end /*!999999 " */ //
 
 -- Surrounds a plan with its locks. A transaction that has read a table, and writes it while DDL waits for it, fails with

@@ -14,7 +14,7 @@ begin
   */
 end /*!999999 " */ //
 
--- Runs the statements of fencing_plan_triggers. A procedure cannot lock tables.
+-- Runs the statements of fencing_plan_table. A procedure cannot lock tables.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_make_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4
@@ -25,7 +25,7 @@ begin
   declare v_plan longtext character set utf8mb4;
   declare v_wait bigint unsigned default @@session.lock_wait_timeout;
   declare exit handler for sqlexception begin set session lock_wait_timeout = v_wait; resignal; end;
-  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   set session lock_wait_timeout = 1;
   while json_length(v_plan) > 0 do
     execute immediate json_value(v_plan, '$[0]');
@@ -76,7 +76,7 @@ fencing_trigger_sql(
 )
 begin
   declare v_plan longtext character set utf8mb4;
-  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   call fencing_plan_locks(p_table, v_plan);
   call fencing_plan_sql(v_plan);
 end /*!999999 " */ //
@@ -116,7 +116,7 @@ end /*!999999 " */ //
 -- Returns the statements that protect tables, and none for a table that is already protected in that way. `p_tables` is
 -- a JSON array of objects with `table`, and either `domain` or `domain_column`. The optional array `operations` narrows
 -- the protection to some of insert, update and delete. `columns` narrows updates to those that change one of them. A
--- change of the domain column is always covered.
+-- change of the domain column is always covered. Run fencing_upgrade_tables_sql afterwards, for the triggers of earlier versions.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_protect_all_sql(p_tables longtext character set utf8mb4)
 begin

@@ -15,12 +15,11 @@ end //
 call fencing_install() //
 drop procedure fencing_install //
 
--- Lists the owner of procedures that would store a fence on a read-only server.
+-- Lists the owner of procedures that would store a fence on a read-only server if that owner is privileged. The catalog
+-- does not show every account the privileges of its roles, so any owner counts.
 create or replace sql security invoker view fencing_read_only_unchecked as
   select r.definer as owner from information_schema.routines r
   where r.routine_schema = database() and r.routine_name = 'fencing_try_advance' and r.routine_comment = ''
-    and exists (select 1 from information_schema.user_privileges u
-      where u.privilege_type in ('SUPER', 'CONNECTION_ADMIN') and hex(replace(u.grantee, '''', '')) = hex(r.definer))
     and not exists (select 1 from information_schema.triggers t
       where t.event_object_schema = database() and t.trigger_name = 'fencepost_read_only') //
 
@@ -52,7 +51,7 @@ end /*!999999 " */ //
 drop procedure if exists fencing_plan_upgrade //
 create /*!999999 " */ procedure if not exists
 fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
-comment 'since version 7'
+comment 'since version 8'
 begin
   declare v_count integer;
   declare v_definition, v_old, v_exempt, v_unchecked, v_column, v_read_only longtext character set utf8mb4;
@@ -75,20 +74,37 @@ begin
   end if;
 end /*!999999 " */ //
 
--- Returns the statements that bring the triggers of all protected tables up to date. It returns none if the binary log
--- forbids the owner to create triggers, so that a migration that names no table still passes.
+-- Whether the binary log lets the caller create triggers. A role counts if the caller may read the database mysql.
 create /*!999999 " */ procedure if not exists
-fencing_upgrade_sql()
+fencing_may_create_triggers(out o_may boolean)
+sql security invoker
 comment 'planner'
 begin
+  declare exit handler for 1142, 1143 begin end;
+  set o_may = not @@global.log_bin or @@global.log_bin_trust_function_creators or exists (
+    select 1 from information_schema.user_privileges u
+    where u.privilege_type = 'SUPER' and hex(replace(u.grantee, '''', '')) = hex(current_user()));
+  if not o_may then
+    select count(*) > 0 into o_may from mysql.user u join information_schema.enabled_roles r
+      on hex(r.role_name) = hex(u.user) and /*M! length(u.host) = 0 */ /*!80029 hex(r.role_host) = hex(u.host) */
+    where hex(u.super_priv) = hex('Y');
+  end if;
+end /*!999999 " */ //
+
+-- Returns the statements that bring the triggers of all protected tables up to date. It returns none if the binary log
+-- forbids the caller to create triggers, so that a migration that changes no settings still passes.
+create /*!999999 " */ procedure if not exists
+fencing_upgrade_tables_sql()
+sql security invoker
+comment 'planner'
+begin
+  declare v_may boolean;
   declare v_table varchar(64) character set utf8mb4;
   declare v_plan, v_all longtext character set utf8mb4 default '[]';
   declare c_tables cursor for
     select min(p.relation) from fencing_protected p group by hex(p.relation) order by 1;
-  if not @@global.log_bin or @@global.log_bin_trust_function_creators or exists (
-    select 1 from information_schema.user_privileges u
-    where u.privilege_type = 'SUPER' and hex(replace(u.grantee, '''', '')) = hex(current_user())
-  ) then begin
+  call fencing_may_create_triggers(v_may);
+  if v_may then begin
     declare exit handler for not found begin end;
     open c_tables;
     loop
@@ -98,6 +114,14 @@ begin
     end loop;
   end; end if;
   call fencing_plan_sql(v_all);
+end /*!999999 " */ //
+
+-- The same with the owner's privileges. A database that was installed before version 8 keeps a form that ignores roles.
+create /*!999999 " */ procedure if not exists
+fencing_upgrade_sql()
+comment 'planner'
+begin
+  call fencing_upgrade_tables_sql();
 end /*!999999 " */ //
 
 delimiter ;

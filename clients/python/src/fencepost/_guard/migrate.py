@@ -252,7 +252,7 @@ async def _install_mysql(driver: Driver, account: str | None) -> None:
 
 async def _upgrade_triggers(driver: Driver, restore: str) -> None:
     try:
-        await _run_all(driver, await driver.query("call fencing_upgrade_sql()"))
+        await _run_all(driver, await driver.query("call fencing_upgrade_tables_sql()"))
     except FenceSetupError as error:
         # These tables stay protected, and the caller has not asked to change them. The doctor names them.
         if diagnosis(error)[0] not in CONTENTION:

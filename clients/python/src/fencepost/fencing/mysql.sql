@@ -50,7 +50,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 7) then
+  if exists (select 1 from fencing_settings s where s.version > 8) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -72,9 +72,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 7 and s.id is not null) then
-    insert into fencing_settings (version, schema_version, id) values (5, 7, v_id) on duplicate key update
-      version = greatest(version, 5), schema_version = greatest(schema_version, 7), id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 8 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 8, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 8), id = coalesce(id, v_id);
   end if;
 end
 //
@@ -929,10 +929,10 @@ begin
   begin
     -- The table or its column does not exist if fencing.sql has not been applied.
     declare exit handler for sqlstate '42S02', sqlstate '42S22' begin end;
-    select count(*) into v_served from fencing_settings s where s.version between 5 and 7 and s.schema_version >= 7;
+    select count(*) into v_served from fencing_settings s where s.version between 5 and 8 and s.schema_version >= 8;
   end;
   if not v_served then
-    signal sqlstate '45000' set message_text = 'this file needs version 7 of fencing: apply fencing.sql of the same package first';
+    signal sqlstate '45000' set message_text = 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
   end if;
   -- This file replaces no procedure with the comment `planner`, because it may be of a newer version. Those of this
   -- version must still follow the others to a new owner.
@@ -940,7 +940,7 @@ begin
   for planner in (
     select r.routine_name as name from information_schema.routines r, fencing_settings s
     where r.routine_schema = database() and left(r.routine_name, 8) = 'fencing_' and r.routine_comment = 'planner'
-      and hex(r.definer) <> hex(current_user()) and s.schema_version = 7
+      and hex(r.definer) <> hex(current_user()) and s.schema_version = 8
   ) do
     execute immediate concat('drop procedure `', replace(planner.name, '`', '``'), '`');
   end for;
@@ -1359,6 +1359,29 @@ begin
   end if;
 end /*!999999 " */
 //
+create /*!999999 " */ procedure if not exists
+fencing_awaits_only_upgrade(
+  p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_insert boolean,
+  p_exempt mediumtext character set utf8mb4, p_delete boolean, p_plan longtext character set utf8mb4, out o_awaits boolean
+)
+comment 'planner'
+begin
+  declare v_count integer;
+  declare v_definition longtext character set utf8mb4;
+  declare v_repairs boolean default p_plan regexp 'create trigger fencing_[0-9a-z_]+ (after|before update|before delete) ';
+  call fencing_read_triggers(p_table, v_count, v_definition);
+  set o_awaits = hex(json_unquote(json_extract(v_definition, '$.old'))) = hex(p_old)
+    and hex(json_unquote(json_extract(v_definition, '$.exempt'))) = hex(p_exempt)
+    and json_contains(v_definition, '1', '$.insert') = p_insert and json_contains(v_definition, '1', '$.delete') = p_delete
+    and exists (
+      select 1 from information_schema.triggers t
+      where t.event_object_schema = database() and t.event_object_table = p_table
+        and (@@lower_case_table_names > 0 or hex(t.event_object_table) = hex(p_table)) and left(t.trigger_name, 8) = 'fencing_'
+        and (t.action_statement regexp 'call fencing_(judge|check)'
+          or not v_repairs and locate('information_schema.processlist', t.action_statement) > 0
+            and locate(/*M! 'p.info is null' */ /*!80029 'handler for 1300' */, t.action_statement) = 0));
+end /*!999999 " */
+//
 drop procedure if exists fencing_plan_triggers
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
@@ -1366,9 +1389,16 @@ fencing_plan_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
   p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
 )
-comment 'since version 6'
+comment 'since version 8'
 begin
+  declare v_awaits boolean;
   call fencing_plan_table(p_table, p_old, p_new, p_insert, p_exempt, p_delete, o_plan);
+  if json_length(o_plan) > 0 then
+    call fencing_awaits_only_upgrade(p_table, p_old, p_insert, p_exempt, p_delete, o_plan, v_awaits);
+  end if;
+  if v_awaits then
+    set o_plan = json_array(concat('call fencing_record(', quote(p_table), ')'));
+  end if;
 end /*!999999 " */
 //
 drop procedure if exists fencing_plan_locks
@@ -1444,7 +1474,7 @@ begin
   declare v_plan longtext character set utf8mb4;
   declare v_wait bigint unsigned default @@session.lock_wait_timeout;
   declare exit handler for sqlexception begin set session lock_wait_timeout = v_wait; resignal; end;
-  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   set session lock_wait_timeout = 1;
   while json_length(v_plan) > 0 do
     execute immediate json_value(v_plan, '$[0]');
@@ -1489,7 +1519,7 @@ fencing_trigger_sql(
 )
 begin
   declare v_plan longtext character set utf8mb4;
-  call fencing_plan_triggers(p_table, p_old, p_new, true, 'false', true, v_plan);
+  call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   call fencing_plan_locks(p_table, v_plan);
   call fencing_plan_sql(v_plan);
 end /*!999999 " */
@@ -1599,8 +1629,6 @@ drop procedure fencing_install
 create or replace sql security invoker view fencing_read_only_unchecked as
   select r.definer as owner from information_schema.routines r
   where r.routine_schema = database() and r.routine_name = 'fencing_try_advance' and r.routine_comment = ''
-    and exists (select 1 from information_schema.user_privileges u
-      where u.privilege_type in ('SUPER', 'CONNECTION_ADMIN') and hex(replace(u.grantee, '''', '')) = hex(r.definer))
     and not exists (select 1 from information_schema.triggers t
       where t.event_object_schema = database() and t.trigger_name = 'fencepost_read_only')
 //
@@ -1625,7 +1653,7 @@ drop procedure if exists fencing_plan_upgrade
 //
 create /*!999999 " */ procedure if not exists
 fencing_plan_upgrade(p_table varchar(64) character set utf8mb4, out o_plan longtext character set utf8mb4)
-comment 'since version 7'
+comment 'since version 8'
 begin
   declare v_count integer;
   declare v_definition, v_old, v_exempt, v_unchecked, v_column, v_read_only longtext character set utf8mb4;
@@ -1649,17 +1677,33 @@ begin
 end /*!999999 " */
 //
 create /*!999999 " */ procedure if not exists
-fencing_upgrade_sql()
+fencing_may_create_triggers(out o_may boolean)
+sql security invoker
 comment 'planner'
 begin
+  declare exit handler for 1142, 1143 begin end;
+  set o_may = not @@global.log_bin or @@global.log_bin_trust_function_creators or exists (
+    select 1 from information_schema.user_privileges u
+    where u.privilege_type = 'SUPER' and hex(replace(u.grantee, '''', '')) = hex(current_user()));
+  if not o_may then
+    select count(*) > 0 into o_may from mysql.user u join information_schema.enabled_roles r
+      on hex(r.role_name) = hex(u.user) and /*M! length(u.host) = 0 */ /*!80029 hex(r.role_host) = hex(u.host) */
+    where hex(u.super_priv) = hex('Y');
+  end if;
+end /*!999999 " */
+//
+create /*!999999 " */ procedure if not exists
+fencing_upgrade_tables_sql()
+sql security invoker
+comment 'planner'
+begin
+  declare v_may boolean;
   declare v_table varchar(64) character set utf8mb4;
   declare v_plan, v_all longtext character set utf8mb4 default '[]';
   declare c_tables cursor for
     select min(p.relation) from fencing_protected p group by hex(p.relation) order by 1;
-  if not @@global.log_bin or @@global.log_bin_trust_function_creators or exists (
-    select 1 from information_schema.user_privileges u
-    where u.privilege_type = 'SUPER' and hex(replace(u.grantee, '''', '')) = hex(current_user())
-  ) then begin
+  call fencing_may_create_triggers(v_may);
+  if v_may then begin
     declare exit handler for not found begin end;
     open c_tables;
     loop
@@ -1669,6 +1713,13 @@ begin
     end loop;
   end; end if;
   call fencing_plan_sql(v_all);
+end /*!999999 " */
+//
+create /*!999999 " */ procedure if not exists
+fencing_upgrade_sql()
+comment 'planner'
+begin
+  call fencing_upgrade_tables_sql();
 end /*!999999 " */
 //
 set session sql_mode = @fencing_mode, lock_wait_timeout = @fencing_ddl_wait, innodb_lock_wait_timeout = @fencing_row_wait

@@ -149,7 +149,7 @@ public final class Migration {
 
   private static void upgradeTriggers(Connection connection, String restore) throws SQLException {
     try {
-      runAll(connection, Sql.column(connection, "call fencing_upgrade_sql()"));
+      runAll(connection, Sql.column(connection, "call fencing_upgrade_tables_sql()"));
     } catch (SQLException error) {
       // These tables stay protected, and the caller has not asked to change them. The doctor names them.
       if (!Sql.hasCode(error, FencedTransaction.LOCK_TIMEOUT, FencedTransaction.DEADLOCK)) throw error;
