@@ -106,6 +106,32 @@ describeEach(POSTGRES)('$name', (kind) => {
       await second.kill('SIGTERM');
     });
 
+    it.each([
+      ['LATIN1', 'Ungültig', 'Ungültig'],
+      ['LATIN1', 'x'.repeat(201), `${'x'.repeat(200)}...`],
+      ['LATIN1', "5 € isn't $mark$", "5 \\u{20ac} isn't $mark$"],
+      ['UTF8', "5 € isn't $mark$", "5 € isn't $mark$"],
+    ])('stores an error page in %s, and retries (%#)', async (encoding, page, stored) => {
+      const database = `pages_${randomBytes(4).toString('hex')}`;
+      await db.pool.query(`create database ${database} encoding '${encoding}' template template0`);
+      const address = new URL(database, at('postgres')).href;
+      await fence(`migrate --at ${address}`);
+      const pool = db.server.pool({ database });
+      await pool.query("select fencing.advance('a', 5), fencing.enqueue('pages', 'a', '1')");
+      using shop = await receiver(() => [502, {}, page]);
+      await using dispatcher = fencepost(['outbox', 'run', 'pages', '--at', address, '--post', shop.url], {
+        env: { FENCEPOST_ENDPOINTS: node.endpoints.join(), FENCEPOST_WEBHOOK_SECRET: SECRETS.join('\n') },
+      });
+      const storedError = async () =>
+        (await pool.query<{ error: string }>('select error from fencing.outbox where error is not null')).rows[0];
+      const { error } = await dispatcher.until('the stored error', storedError);
+      expect(error.split('starts with: ')[1]).toBe(stored);
+      await pool.query('update fencing.outbox set retry_at = now()');
+      await dispatcher.until('the retry', () => shop.requests.length > 1);
+      await dispatcher.kill('SIGTERM');
+      expect(dispatcher.exit).toBe(0);
+    });
+
     it('honours Retry-After in all forms, for up to a day, and retries for three days', async () => {
       const date = 'Sun, 06 Nov 1994 08:00:00 GMT';
       const values = ['3600', date.replace('08', '10'), '9'.repeat(400), 'soon', 'Sun Nov  6 11:00:00 1994'];
