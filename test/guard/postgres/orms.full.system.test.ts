@@ -11,7 +11,7 @@ import { isBefore, RELEASES } from '../../suites/compat/releases.js';
 import { execute } from '../../support/processes/child.js';
 import { IpcChild } from '../../support/processes/ipc-child.js';
 import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
-import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
+import { NEWER_POSTGRES, type Pool, PostgresServer } from '../../support/third-party/postgres.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { until } from '../../support/until.js';
 import { editionsOf } from '../../suites/compat/editions.js';
@@ -111,10 +111,9 @@ type Report =
   | { type: 'inside' }
   | { type: 'done'; status: string; stale?: boolean; message?: string };
 
-const [, newer] = POSTGRES;
 
-describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
-  `the recipes, on ${newer?.name} and ${PGBOUNCER.name}`,
+describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
+  `the recipes, on ${NEWER_POSTGRES.name} and ${PGBOUNCER.name}`,
   () => {
     let server: PostgresServer;
     let pooler: PgBouncer;
@@ -122,8 +121,7 @@ describe.skipIf(newer?.bin === undefined || !PGBOUNCER.isHere)(
     let admin: Pool;
 
     beforeAll(async () => {
-      if (newer === undefined) throw new Error('no server');
-      [server, project] = await Promise.all([PostgresServer.start(newer), UserProject.create()]);
+      [server, project] = await Promise.all([PostgresServer.start(NEWER_POSTGRES), UserProject.create()]);
       pooler = await PgBouncer.start(server);
       admin = server.pool();
       await admin.query(`create role app login;

@@ -13,7 +13,7 @@ import { postgres } from './stores/postgres.js';
 
 const KINDS = [
   ...STORES.filter((kind) => kind !== leveldb).map((kind) => ({ title: kind.name, kind, full: false })),
-  ...POSTGRES.slice(1).map((server) => ({ title: 'postgres 17 or later', kind: postgres(server), full: true })),
+  ...POSTGRES.slice(1).map((server) => ({ title: server.name, kind: postgres(server), full: true })),
 ];
 
 const FIXTURES = readFixtures();
