@@ -1,7 +1,8 @@
 /** Gives the same addresses to psql and to `--fence`, and compares where and how they connect. */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { createPrivateKey } from 'node:crypto';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { issue } from '../../../src/cli/cert/authority.js';
@@ -13,7 +14,7 @@ import { asClient, SERVER, TEST_CA, UNTRUSTED_CA } from '../../support/certifica
 import { fencepost, ROOT } from '../../support/processes/package.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { IS_ROOT, NOBODY } from '../../support/third-party/daemon.js';
-import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
+import { NEWER_POSTGRES, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 
 type Variables = Record<string, string>;
 
@@ -22,25 +23,38 @@ const HBA = `local all all trust
 hostssl all tls all trust
 hostnossl all plain all trust
 hostssl all certified all cert
+host all scram all scram-sha-256
+host all clear all password
+host all hashed all md5
 host all postgres,either all trust
 host replication all all trust`;
 const WHERE = `select concat(current_setting('port'), ' ', current_database(), case when ssl then ' tls' else ' plain' end) as place
   from pg_stat_ssl where pid = pg_backend_pid()`;
 
 describe.each(POSTGRES)('$name', (kind) => {
-  describe.skipIf(kind.bin === undefined)('the address of --fence', () => {
+  describe.skipIf(kind.bin === undefined || NEWER_POSTGRES.bin === undefined)('the address of --fence', () => {
     let home: string;
     let primary: PostgresServer;
     /** It has no TLS. */
     let standby: PostgresServer;
     const at = (server: PostgresServer) => `127.0.0.1:${server.connection.port}`;
     const file = (name: string) => join(home, name);
+    const tlsSettings = () => [
+      'fsync=off',
+      'ssl=on',
+      `hba_file=${file('hba')}`,
+      `ssl_cert_file=${file('server.pem')}`,
+      `ssl_key_file=${file('server.key')}`,
+      `ssl_ca_file=${file('ca.pem')}`,
+    ];
 
     beforeAll(async () => {
       home = mkdtempSync(join(tmpdir(), 'fencepost-libpq-'));
       chmodSync(home, 0o777);
       const [server, client] = await Promise.all([issue(TEST_CA, SERVER), issue(TEST_CA, asClient('certified'))]);
-      mkdirSync(file('user/.postgresql'), { recursive: true });
+      for (const user of ['user', 'certificate-only', 'encrypted'])
+        mkdirSync(file(`${user}/.postgresql`), { recursive: true });
+      const encryption = { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' } as const;
       const files = {
         hba: HBA,
         'standby-hba': HBA.replace(/^hostssl.*\n/gm, ''),
@@ -51,21 +65,19 @@ describe.each(POSTGRES)('$name', (kind) => {
         'user/.postgresql/root.crt': TEST_CA.cert,
         'user/.postgresql/postgresql.crt': client.cert,
         'user/.postgresql/postgresql.key': client.key,
+        'certificate-only/.postgresql/postgresql.crt': client.cert,
+        'certificate-only/.postgresql/postgresql.key': client.key,
+        'encrypted/.postgresql/postgresql.crt': client.cert,
+        'encrypted/.postgresql/postgresql.key': createPrivateKey(client.key).export(encryption),
       };
       for (const [name, text] of Object.entries(files))
         writeFileSync(file(name), text, { mode: name.endsWith('.key') ? 0o600 : 0o644 });
       if (IS_ROOT) chownSync(file('server.key'), NOBODY, NOBODY);
-      primary = await PostgresServer.start(kind, [
-        'fsync=off',
-        'ssl=on',
-        `hba_file=${file('hba')}`,
-        `ssl_cert_file=${file('server.pem')}`,
-        `ssl_key_file=${file('server.key')}`,
-        `ssl_ca_file=${file('ca.pem')}`,
-        `unix_socket_directories=${home}`,
-      ]);
+      primary = await PostgresServer.start(kind, [...tlsSettings(), `unix_socket_directories=${home}`]);
       const roles = ['tls', 'plain', 'either', 'certified'];
       await primary.pool().query(roles.map((role) => `create role ${role} login superuser`).join(';'));
+      await primary.pool().query(`create role scram login password 'secret'; create role clear login password 'secret';
+        set password_encryption = md5; create role hashed login password 'secret'`);
       standby = await primary.standby(['fsync=off', `hba_file=${file('standby-hba')}`]);
       return async () => {
         await Promise.all([primary, standby].map((each) => each[Symbol.asyncDispose]()));
@@ -73,9 +85,10 @@ describe.each(POSTGRES)('$name', (kind) => {
       };
     });
 
+    /** The newest psql is the oracle for every server, because older ones lack some parameters. */
     function byPsql(address: string, variables: Variables): string {
       const env = { PATH: process.env['PATH'], HOME: home, PGGSSENCMODE: 'disable', ...variables };
-      const psql = spawnSync(join(kind.bin ?? '', 'psql'), ['-XAtw', '-c', WHERE, address], { env, encoding: 'utf8' });
+      const psql = spawnSync(join(NEWER_POSTGRES.bin ?? '', 'psql'), ['-XAtw', '-c', WHERE, address], { env, encoding: 'utf8' });
       return psql.status === 0 ? psql.stdout.trim() : 'fails';
     }
 
@@ -168,6 +181,106 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect((await byFence(system, {})).place).toBe('fails');
     });
 
+    const outcomes = async (address: string, variables: Variables = {}) => ({
+      ours: await byFence(address, variables),
+      psql: byPsql(address, variables),
+    });
+
+    it.each([
+      ['channel_binding', 'PGCHANNELBINDING', ['require', 'prefer', 'required']],
+      ['require_auth', 'PGREQUIREAUTH', ['scram-sha-256', 'md5,none', '!password,!none', 'none,!md5', '!passwd']],
+      ['gssencmode', 'PGGSSENCMODE', ['require', 'disable']],
+      ['sslcertmode', 'PGSSLCERTMODE', ['require']],
+      ['requiressl', 'PGREQUIRESSL', ['1']],
+    ])('logs in to an unverified server like psql with %s', async (name, variable, values) => {
+      const places = new Set<string>();
+      for (const server of [primary, standby]) {
+        for (const role of ['scram', 'clear', 'hashed', 'either']) {
+          const address = `postgres://${role}:secret@${at(server)}/postgres`;
+          const forms = values.flatMap((value): [string, Variables][] => [
+            [`${address}?${name}=${value}`, {}],
+            [`${address}?sslmode=require`, { [variable]: value }],
+            [address, { [variable]: value, HOME: file('certificate-only') }],
+          ]);
+          for (const form of forms) {
+            const { ours, psql } = await outcomes(...form);
+            expect(ours.place, JSON.stringify(form)).toBe(psql);
+            places.add(psql);
+          }
+        }
+      }
+      expect([places.has('fails'), places.size > 1]).toEqual([true, true]);
+    });
+
+    it('accepts a verified certificate in place of channel binding, and warns if psql would fail', async () => {
+      const query = `sslmode=require&sslrootcert=${file('ca.pem')}&channel_binding=require`;
+      const login = (role: string, host = at(primary)) => byFence(`postgres://${role}:secret@${host}/postgres?${query}`, {});
+      const place = `${primary.connection.port} postgres tls`;
+      expect(await login('scram')).toEqual({ place, warning: undefined });
+      expect(await login('clear')).toEqual({ place, warning: expect.stringContaining('channel_binding') as string });
+      expect((await login('clear', `localhost:${primary.connection.port}`)).place).toBe('fails');
+    });
+
+    it('checks the peer of a socket, the version of TLS and the client certificate like psql', async () => {
+      await using old = await PostgresServer.start(kind, [...tlsSettings(), 'ssl_max_protocol_version=TLSv1.2']);
+      const socket = `postgres://either@/postgres?host=${home}&port=${primary.connection.port}`;
+      const minimum = (server: PostgresServer) => `postgres://postgres@${at(server)}/postgres?ssl_min_protocol_version=TLSv1.3`;
+      const forms: [isAccepted: boolean, string, Variables?][] = [
+        [true, `${socket}&requirepeer=${IS_ROOT ? 'nobody' : userInfo().username}`],
+        [false, `${socket}&requirepeer=daemon`],
+        [false, socket, { PGREQUIREPEER: 'no-such-user' }],
+        [true, `${minimum(primary)}&sslmode=require`],
+        [true, minimum(old)],
+        [false, `${minimum(old)}&sslmode=require`],
+        [false, `${minimum(old)}&sslmode=require&sslrootcert=${file('ca.pem')}&sslnegotiation=postgres`],
+        [false, `postgres://certified@${at(primary)}/postgres?sslcertmode=disable`, { HOME: file('user') }],
+      ];
+      for (const [isAccepted, address, variables] of forms) {
+        const { ours, psql } = await outcomes(address, variables);
+        expect([ours.place, psql !== 'fails'], address).toEqual([psql, isAccepted]);
+      }
+    });
+
+    it('rejects a revoked certificate, also if Node trusts its CA', async () => {
+      // The shared test CA may not sign revocations.
+      const openssl = (line: string) => execFileSync('openssl', line.split(' '), { cwd: home, stdio: 'pipe' });
+      const create = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes';
+      openssl(`${create} -subj /CN=revoker -keyout revoker.key -out revoker.pem`);
+      const signed = '-CA revoker.pem -CAkey revoker.key -addext subjectAltName=IP:127.0.0.1';
+      openssl(`${create} -subj /CN=revoked ${signed} -keyout revoked.key -out revoked.pem`);
+      mkdirSync(file('lists'));
+      writeFileSync(file('index'), '');
+      writeFileSync(file('ca.cnf'), '[ca]\ndefault_ca = own\n[own]\ndatabase = index\ndefault_md = sha256\n');
+      const asCa = 'ca -config ca.cnf -cert revoker.pem -keyfile revoker.key';
+      openssl(`${asCa} -gencrl -crldays 1 -out empty.crl`);
+      openssl(`${asCa} -revoke revoked.pem`);
+      openssl(`${asCa} -gencrl -crldays 1 -out lists/revoked.crl`);
+      openssl('rehash lists');
+      if (IS_ROOT) chownSync(file('revoked.key'), NOBODY, NOBODY);
+      const files = [`ssl_cert_file=${file('revoked.pem')}`, `ssl_key_file=${file('revoked.key')}`];
+      await using server = await PostgresServer.start(kind, [...tlsSettings(), ...files]);
+      const address = `postgres://postgres@${at(server)}/postgres?sslmode=verify-full`;
+      const trusted = { PGSSLROOTCERT: file('revoker.pem') };
+      expect((await byFence(address, { ...trusted, PGSSLCRL: file('empty.crl') })).place).toMatch(/tls$/);
+      await using node = await startTestServer();
+      for (const list of [{ PGSSLCRL: file('lists/revoked.crl') }, { PGSSLCRLDIR: file('lists') }]) {
+        expect(byPsql(address, { ...trusted, ...list })).toBe('fails');
+        const env = { ...trusted, ...list, NODE_EXTRA_CA_CERTS: file('revoker.pem'), FENCEPOST_ENDPOINTS: node.endpoints.join() };
+        const { stderr } = await fencepost(['run', 'a', '--fence', address, '--', 'true'], { env }).result();
+        expect(stderr).toContain('revoked');
+      }
+    });
+
+    it('uses TLS beside an encrypted key, and beside PGSSLMODE=disable if the address has its CA', async () => {
+      const address = `postgres://tls@${at(primary)}/postgres?sslrootcert=${file('ca.pem')}`;
+      for (const variables of [{ HOME: file('encrypted') }, { PGSSLMODE: 'disable' }])
+        expect(await byFence(address, variables)).toEqual({ place: `${primary.connection.port} postgres tls` });
+      expect(await byFence(address.replace('tls@', 'plain@'), { PGSSLMODE: 'disable' })).toEqual({
+        place: `${primary.connection.port} postgres plain`,
+        warning: expect.stringContaining('without TLS') as string,
+      });
+    });
+
     it('offers a rejected login to no further host, and reports the reason of each host', async () => {
       const address = `postgres://tls@127.0.0.1:${await freePort()},${at(standby)},${at(primary)}/postgres`;
       expect((await byFence(address, {})).error).toMatch(/ECONNREFUSED.*no pg_hba.conf entry/);
@@ -189,6 +302,9 @@ describe.each(POSTGRES)('$name', (kind) => {
         expect((await command([...words, '--at', address])).stderr).toContain('add sslmode=verify-full');
         expect((await command([...words, '--at', `${address}?sslmode=require`])).stderr).toContain('add sslrootcert=');
       }
+      const socket = `postgres://either@/postgres?host=${home}&port=${primary.connection.port}`;
+      expect((await command(['fence', 'migrate', '--at', socket])).code).toBe(0);
+      expect((await command(['outbox', 'status', '--at', socket])).code).toBe(0);
       await primary.pool().query('create table stock (id int)');
       const migrate = ['fence', 'migrate', '--protect', 'stock=a', '--at', `${address}?sslrootcert=${file('ca.pem')}`];
       expect((await command(migrate)).code).toBe(0);
@@ -206,10 +322,10 @@ describe.each(POSTGRES)('$name', (kind) => {
           stderr: expect.stringContaining('add sslrootcert=') as string,
         });
       }
-      expect(await run('?sslmode=require', { NODE_EXTRA_CA_CERTS: file('ca.pem') })).toMatchObject({
-        code: 0,
-        stderr: '',
-      });
+      for (const more of [{}, { PGSSLROOTCERT: 'system' }]) {
+        const variables = { NODE_EXTRA_CA_CERTS: file('ca.pem'), ...more };
+        expect(await run('?sslmode=require', variables)).toMatchObject({ code: 0, stderr: '' });
+      }
     });
   });
 });

@@ -16,6 +16,14 @@ const VARIABLES = {
   sslcrl: 'PGSSLCRL',
   sslcert: 'PGSSLCERT',
   sslkey: 'PGSSLKEY',
+  sslcrldir: 'PGSSLCRLDIR',
+  sslcertmode: 'PGSSLCERTMODE',
+  ssl_min_protocol_version: 'PGSSLMINPROTOCOLVERSION',
+  requiressl: 'PGREQUIRESSL',
+  channel_binding: 'PGCHANNELBINDING',
+  require_auth: 'PGREQUIREAUTH',
+  gssencmode: 'PGGSSENCMODE',
+  requirepeer: 'PGREQUIREPEER',
 } as const;
 
 export type Setting = keyof typeof VARIABLES;
@@ -71,6 +79,15 @@ export class LibpqAddress {
   setting(name: Setting): string | undefined {
     const value = this.given(name) ?? this.environment[VARIABLES[name]];
     return value === '' ? undefined : value;
+  }
+
+  /** Works like {@link setting}, but throws a `TypeError` for any other value. */
+  choice<Value extends string>(name: Setting, values: readonly Value[]): Value | undefined {
+    const setting = this.setting(name);
+    const value = values.find((each) => each.toLowerCase() === setting?.toLowerCase());
+    if (setting !== undefined && value === undefined)
+      throw new TypeError(`its ${name}, or ${VARIABLES[name]}, must be one of ${values.join(', ')}`);
+    return value;
   }
 
   /** Returns the hosts in the order in which to try them. Throws a `TypeError` if the ports do not fit them. */

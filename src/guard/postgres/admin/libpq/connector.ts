@@ -1,8 +1,9 @@
 /** Finds the server of an address as libpq does: host by host, until one fits `target_session_attrs`. */
 import { codeOf, ResourceError } from '../../../admin/resource-error.js';
 import type { OpenOptions } from '../../../admin/store.js';
-import { PostgresConnection } from '../connection.js';
+import { LoginRefusedError, PostgresConnection } from '../connection.js';
 import type { Host, LibpqAddress } from './address.js';
+import { hasLoginDemands, LoginCheck } from './login.js';
 import { tlsAttempts } from './tls.js';
 
 const IS_STANDBY = 'pg_is_in_recovery()';
@@ -59,7 +60,8 @@ export class Connector {
           this.#dropConnection();
           failures.push(error);
           // Like libpq, offer a rejected login to no further host.
-          if (isRejection(error) && codeOf(error.cause) !== CANNOT_CONNECT_NOW) throw joined(failures);
+          const isRejected = isRejection(error) && codeOf(error.cause) !== CANNOT_CONNECT_NOW;
+          if (isRejected || error.cause instanceof LoginRefusedError) throw joined(failures);
         }
       }
     }
@@ -96,24 +98,28 @@ export class Connector {
     const deadline = performance.now() + this.#hostTimeoutMs();
     const failures: ResourceError[] = [];
     let isRejectedWithTls = false;
-    for (const { ssl, warning } of tlsAttempts(this.#address, host)) {
+    for (const attempt of tlsAttempts(this.#address, host)) {
+      const { ssl } = attempt;
       if (this.#isClosed) throw new Error('the connection was closed');
-      // Less verification cannot change the server's decision.
+      // Less verification cannot change the server's decision, and must not overrule a revocation.
       if (isRejectedWithTls && ssl !== false) continue;
       const connectTimeoutMs = Math.ceil(deadline - performance.now());
       if (connectTimeoutMs <= 0 && failures.length > 0) break;
       const address = this.#address.forDriver(host, { keepsTls: ssl === undefined });
-      const settings = { serverOptions: this.#serverOptions, ssl, connectTimeoutMs: Math.max(connectTimeoutMs, 1) };
+      const login = hasLoginDemands(this.#address) ? new LoginCheck(this.#address, host, attempt) : undefined;
+      const settings = { serverOptions: this.#serverOptions, ssl, login, connectTimeoutMs: Math.max(connectTimeoutMs, 1) };
       const connection = new PostgresConnection(address, this.#options, settings);
       this.#current = connection;
       try {
         await connection.open();
+        const warning = login?.warning ?? attempt.warning;
         return { connection, warning: warning && `${connection.displayAddress} ${warning}.` };
       } catch (error) {
         if (!(error instanceof ResourceError)) throw error;
         this.#dropConnection();
+        if (error.cause instanceof LoginRefusedError) throw error;
         failures.push(error);
-        isRejectedWithTls ||= ssl !== false && isRejection(error);
+        isRejectedWithTls ||= ssl !== false && (isRejection(error) || codeOf(error.cause) === 'CERT_REVOKED');
       }
     }
     // If the server has given a reason, the failed handshakes before it would only mislead.

@@ -5,9 +5,9 @@
  * it. An address that worked then must not become weaker in silence. So that verification is tried before any weaker
  * connection that libpq allows, and the weaker one has a warning. An address that names its CA never does without it.
  */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ConnectionOptions } from 'node:tls';
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { codeOf } from '../../../admin/resource-error.js';
 import { type Host, isSocket, type LibpqAddress, type Setting } from './address.js';
 
@@ -15,45 +15,85 @@ const MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-ful
 /** An address with one of these parameters keeps the meaning that node-postgres gives it. */
 const DRIVER_PARAMETERS = ['ssl', 'uselibpqcompat', 'sslnegotiation'];
 const SYSTEM_BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/cert.pem'];
+const PEM_CRL = /-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----/g;
 const ANY_HOST_NAME = { checkServerIdentity: (): undefined => undefined };
 
 /** One way to connect. */
 export interface TlsAttempt {
   /** The driver's option. If it is undefined, the driver reads the address itself. */
   readonly ssl: ConnectionOptions | false | undefined;
+  /** Whether TLS checks the certificate's CA and host name, if the attempt uses TLS. */
+  readonly verifiesHost?: boolean;
   /** What to tell the user if this attempt succeeds. It continues a sentence that starts with the address. */
   readonly warning?: string | undefined;
 }
 
 /** Returns the attempts in their order. Throws a `TypeError` if a file that the address names cannot be read. */
 export function tlsAttempts(address: LibpqAddress, host: Host): readonly TlsAttempt[] {
-  const mode = address.setting('sslmode') ?? 'prefer';
-  if (!MODES.includes(mode) || DRIVER_PARAMETERS.some((name) => address.given(name) !== undefined))
-    return [{ ssl: undefined }];
-  if (mode === 'disable' || isSocket(host)) return [{ ssl: false }];
+  const mode = modeOf(address);
+  if (!MODES.includes(mode) || DRIVER_PARAMETERS.some((name) => address.given(name) !== undefined)) {
+    const mayNotVerify = address.given('uselibpqcompat') !== undefined || [mode, address.given('ssl')].includes('no-verify');
+    return [{ ssl: undefined, verifiesHost: !mayNotVerify }];
+  }
+  if (isSocket(host) || address.given('sslmode') === 'disable') return [{ ssl: false }];
+  if (mode === 'disable') return attemptsIfVariableDisables(address);
 
-  const identity = identityOf(address);
-  if (address.setting('sslrootcert') === 'system') return [{ ssl: { ...identity, ca: systemRoots(address) } }];
+  const client = clientOptionsOf(address);
+  const asksForTls = driverVerifies(address);
+  const byNodesCas = asksForTls ? [{ ssl: client, verifiesHost: true }] : [];
+  if (address.setting('sslrootcert') === 'system') {
+    const bySystem = { ssl: { ...client, ca: systemRoots(address) }, verifiesHost: true };
+    return address.given('sslrootcert') === undefined ? [bySystem, ...byNodesCas] : [bySystem];
+  }
   const ca = fileOf(address, 'sslrootcert', 'root.crt');
-  const byOwnCa = { ...identity, ca, crl: fileOf(address, 'sslcrl', 'root.crl') };
-  const asLibpq = mode === 'verify-full' ? byOwnCa : { ...byOwnCa, ...ANY_HOST_NAME };
+  const crl = ca === undefined ? undefined : revocationsOf(address);
+  const byOwnCa = { ssl: { ...client, ca, crl }, verifiesHost: true };
+  const asLibpq = mode === 'verify-full' ? byOwnCa : { ssl: { ...byOwnCa.ssl, ...ANY_HOST_NAME } };
 
   if (address.given('sslrootcert') !== undefined) {
-    if (mode.startsWith('verify-')) return [{ ssl: asLibpq }];
+    if (mode === 'verify-full') return [byOwnCa];
     const warning = `has a certificate for another host name, which sslmode=${mode} allows. To accept that without this warning, use sslmode=verify-ca`;
-    return [{ ssl: byOwnCa }, { ssl: asLibpq, warning }];
+    return [byOwnCa, mode === 'verify-ca' ? asLibpq : { ...asLibpq, warning }];
   }
 
-  const asksForTls = driverVerifies(address);
   const warning = asksForTls
     ? `has shown no trusted certificate, which sslmode=${mode} allows. To verify the server, add sslrootcert=CA_FILE to the address`
     : undefined;
-  const verified = [...(ca === undefined ? [] : [{ ssl: asLibpq }]), ...(asksForTls ? [{ ssl: identity }] : [])];
-  const unverified = ca === undefined ? [{ ssl: { ...identity, rejectUnauthorized: false }, warning }] : [];
+  const verified = [...(ca === undefined ? [] : new Set([byOwnCa, asLibpq])), ...byNodesCas];
+  const unverified = ca === undefined ? [{ ssl: { ...client, rejectUnauthorized: false }, warning }] : [];
   const plain = { ssl: false, warning } as const;
   if (mode === 'allow') return [...verified, plain, ...unverified];
   if (mode === 'prefer') return [...verified, ...unverified, plain];
   return mode === 'require' ? [...verified, ...unverified] : verified;
+}
+
+/** Returns the oldest version of TLS that the address allows, if that is stricter than Node's default. */
+export function minimumTlsVersion(address: LibpqAddress): 'TLSv1.3' | undefined {
+  const version = address.choice('ssl_min_protocol_version', ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3']);
+  return version === 'TLSv1.3' ? version : undefined;
+}
+
+export function certificateModeOf(address: LibpqAddress): 'disable' | 'allow' | 'require' {
+  return address.choice('sslcertmode', ['disable', 'allow', 'require']) ?? 'allow';
+}
+
+/** `requiressl=1` is an old spelling of `sslmode=require`. */
+function modeOf(address: LibpqAddress): string {
+  const oldSpelling = (value: string | undefined) => (value?.startsWith('1') === true ? 'require' : undefined);
+  const ofAddress = address.given('sslmode') ?? oldSpelling(address.given('requiressl'));
+  return ofAddress ?? address.setting('sslmode') ?? oldSpelling(address.setting('requiressl')) ?? 'prefer';
+}
+
+/** For node-postgres, a file in the address outranks `PGSSLMODE=disable`. libpq does not even read that file. */
+function attemptsIfVariableDisables(address: LibpqAddress): readonly TlsAttempt[] {
+  const paths = ['sslrootcert', 'sslcert', 'sslkey'].map((name) => address.given(name));
+  if (paths.every((path) => path === undefined)) return [{ ssl: false }];
+  const [ca, cert, key] = paths.map((path) => (path === undefined ? undefined : textIfReadable(path)));
+  const warning = 'was reached without TLS, because PGSSLMODE is disable. To use TLS, add sslmode=verify-full to the address';
+  return [
+    { ssl: { ca, cert, key }, verifiesHost: true },
+    { ssl: false, warning },
+  ];
 }
 
 /** Whether node-postgres would use TLS for this address, given that its mode is not `disable`. */
@@ -63,10 +103,46 @@ function driverVerifies(address: LibpqAddress): boolean {
   return inherited !== undefined && inherited !== 'allow';
 }
 
+/** Returns the options that do not concern the server's certificate. */
+function clientOptionsOf(address: LibpqAddress): ConnectionOptions {
+  const minVersion = minimumTlsVersion(address);
+  return { ...identityOf(address), ...(minVersion === undefined ? {} : { minVersion }) };
+}
+
 function identityOf(address: LibpqAddress): ConnectionOptions {
+  if (certificateModeOf(address) === 'disable') return {};
   const cert = fileOf(address, 'sslcert', 'postgresql.crt');
   if (cert === undefined) return {};
-  return { cert, key: fileOf(address, 'sslkey', 'postgresql.key'), passphrase: address.given('sslpassword') };
+  const identity = { cert, key: fileOf(address, 'sslkey', 'postgresql.key'), passphrase: address.given('sslpassword') };
+  if (address.given('sslcert') !== undefined) return identity;
+  try {
+    createSecureContext(identity);
+    return identity;
+  } catch {
+    // psql would ask for the key's passphrase. The address has not asked for this certificate, and may work without it.
+    return {};
+  }
+}
+
+/** Returns each list of revocations on its own, because Node reads only the first of a file. */
+function revocationsOf(address: LibpqAddress): string[] | undefined {
+  const folder = address.setting('sslcrldir');
+  const usesFile = folder === undefined || address.setting('sslcrl') !== undefined;
+  const texts = [usesFile ? fileOf(address, 'sslcrl', 'root.crl') : '', ...(folder === undefined ? [] : listsIn(folder))];
+  const lists = texts.flatMap((text) => text?.match(PEM_CRL) ?? []);
+  if (folder !== undefined && lists.length === 0)
+    throw new TypeError('its sslcrldir has no list of revocations: add one, and run openssl rehash on the folder');
+  return lists.length === 0 ? undefined : lists;
+}
+
+/** OpenSSL reads only the files that `openssl rehash` has named. */
+function listsIn(folder: string): (string | undefined)[] {
+  try {
+    const names = readdirSync(folder).filter((name) => /^[\da-f]{8}\.r\d+$/.test(name));
+    return names.map((name) => textIfReadable(join(folder, name)));
+  } catch {
+    return [];
+  }
 }
 
 /** Without a bundle of the system, Node's own CAs apply. */
