@@ -1,9 +1,10 @@
 import { UnexpectedAnswerError } from '../../client/errors.js';
-import type { FenceStore, Finding, StoredFence } from '../../guard/admin/store.js';
+import type { FenceStore, StoredFence } from '../../guard/admin/store.js';
 import { type ConnectionSettings, withCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../output/printable.js';
 import { type Cell, pairs, toned } from '../output/table.js';
+import { type Acceptance, isProblem, judge, type JudgedFinding } from './accept.js';
 import { aboveCluster, beyondMaxFloor, type ComparedCluster, type Floor, floorsOf, maxFloor } from './floor.js';
 import { dateOf } from './stored.js';
 
@@ -13,17 +14,23 @@ interface Report {
   readonly fences: number | undefined;
   readonly cluster: ComparedCluster | undefined;
   readonly floors: readonly Floor[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly JudgedFinding[];
 }
 
-/** Runs `fence doctor`. Returns 0 if it finds no problem; notes do not count. */
+interface Request {
+  /** The cluster whose tokens are compared with the fences. */
+  readonly where: ConnectionSettings | undefined;
+  readonly acceptances: readonly Acceptance[];
+}
+
+/** Runs `fence doctor`. Returns 0 if it finds no problem; notes and accepted findings do not count. */
 export async function doctor(
   store: FenceStore,
-  where: ConnectionSettings | undefined,
+  { where, acceptances }: Request,
   io: Io,
   json: boolean,
 ): Promise<number> {
-  const { findings, readable } = await store.diagnose();
+  const { findings, inherited = [], readable } = await store.diagnose();
   const fences: StoredFence[] = [];
   if (readable) for await (const fence of store.fences()) fences.push(fence);
   // Read the revision after the fences, so that it covers every legitimate token among them.
@@ -39,11 +46,11 @@ export async function doctor(
     fences: readable ? fences.length : undefined,
     cluster,
     floors: floorsOf(fences, limit),
-    findings: all.toSorted((a, b) => Number(a.weight === 'note') - Number(b.weight === 'note')),
+    findings: judge(all, inherited, acceptances),
   };
   if (json) io.out(printableJson(asJson(report)));
   else show(report, io);
-  return all.some(({ weight }) => weight === 'fault') ? EXIT.no : EXIT.ok;
+  return report.findings.some(isProblem) ? EXIT.no : EXIT.ok;
 }
 
 /** Uses a linearizable read, because the revision of a lagging follower would make a valid token look forged. */
@@ -62,17 +69,21 @@ async function clusterAt(where: ConnectionSettings, io: Io): Promise<ComparedClu
 }
 
 function show({ resource, fences, cluster, floors, findings }: Report, io: Io): void {
-  const problemCount = findings.filter(({ weight }) => weight === 'fault').length;
+  const problemCount = findings.filter(isProblem).length;
+  const acceptedCount = findings.filter(({ accepted }) => accepted).length;
   const rows: (readonly [string, Cell])[] = [
     ['resource', resource],
     ['fences', fences === undefined ? { text: 'cannot be read', tone: 'bad' } : String(fences)],
     ...(cluster === undefined ? [] : [['cluster', `${cluster.name}, revision ${cluster.revision}`] as const]),
     ...floors.map(({ issuer, floor }) => ['floor', `${floor}, ${issuer ?? 'no issuer named'}`] as const),
     ['found', problemCount === 0 ? { text: 'nothing', tone: 'good' } : { text: String(problemCount), tone: 'bad' }],
+    ...(acceptedCount === 0 ? [] : [['accepted', String(acceptedCount)] as const]),
   ];
   io.out(pairs(rows, io.colour));
-  for (const { code, subject, message, weight } of findings) {
-    const head = weight === 'note' ? toned(`note: ${code}`, 'dim', io.colour) : toned(code, 'bad', io.colour);
+  for (const finding of findings) {
+    const { code, subject, message, accepted } = finding;
+    const label = accepted === true ? 'accepted' : 'note';
+    const head = isProblem(finding) ? toned(code, 'bad', io.colour) : toned(`${label}: ${code}`, 'dim', io.colour);
     io.out(`\n${head}: ${toned(subject, 'strong', io.colour)}\n  ${printable(message)}`);
   }
 }

@@ -3,6 +3,7 @@ import type { ResetRequest } from '../../guard/admin/store.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
+import { readAcceptances } from './accept.js';
 import { doctor } from './doctor.js';
 import { migrate, printMigration } from './migrate.js';
 import { allowIssuer, prune, readIssuer, readPrune } from './prefix.js';
@@ -24,6 +25,7 @@ const SUBCOMMAND_FLAGS: Readonly<Record<string, readonly Action[]>> = {
   'older-than-ms': ['prune'],
   note: ['reset', 'prune', 'allow-issuer'],
   incarnation: ['reset'],
+  accept: ['doctor'],
   endpoints: ['doctor'],
   'ca-file': ['doctor'],
   'cert-file': ['doctor'],
@@ -84,6 +86,13 @@ export const spec: CommandSpec = {
       value: 'ID',
       about:
         'with reset: the incarnation that granted the new token, which is the id that a cluster gets at its bootstrap (default: unchanged)',
+    },
+    {
+      flag: 'accept',
+      value: 'CODE[=SUBJECT]',
+      repeatable: true,
+      about:
+        'with doctor: still show this finding, such as not-durable=fsync, but do not count it as a problem. Without SUBJECT, accept every finding with this code',
     },
     ...CLUSTER_OPTIONS.map((option) =>
       option.flag === 'endpoints'
@@ -157,6 +166,7 @@ Keep passwords off the command line where you can. The PostgreSQL driver reads P
     const request = action === 'reset' ? readReset(input) : undefined;
     const pruning = action === 'prune' ? readPrune(input) : undefined;
     const move = action === 'allow-issuer' ? readIssuer(input) : undefined;
+    const acceptances = readAcceptances(input);
     const where = readEndpoints(input, io);
     input.finish();
     const json = input.has('json');
@@ -170,7 +180,8 @@ Keep passwords off the command line where you can. The PostgreSQL driver reads P
       if (request !== undefined) return await reset(store, request, io, json);
       if (pruning !== undefined) return await prune(store, pruning, io, json);
       if (move !== undefined) return await allowIssuer(store, move, io, json);
-      return await doctor(store, input.value('endpoints') === undefined ? undefined : where, io, json);
+      const cluster = input.value('endpoints') === undefined ? undefined : where;
+      return await doctor(store, { where: cluster, acceptances }, io, json);
     });
   },
 };

@@ -44,9 +44,18 @@ export interface Finding {
   readonly weight: 'fault' | 'note';
 }
 
+/** The fault of an account that has a role with the same fault. */
+export interface InheritedFinding {
+  /** The subject of the role's finding. */
+  readonly role: string;
+  readonly finding: Finding;
+}
+
 /** The result of checking a resource. */
 export interface Diagnosis {
   readonly findings: readonly Finding[];
+  /** These count only once the role's finding is accepted. Until then, that finding stands for them. */
+  readonly inherited?: readonly InheritedFinding[];
   /** Whether the fences can be read. False if their schema is missing or damaged; a finding gives the reason. */
   readonly readable: boolean;
 }

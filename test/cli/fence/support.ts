@@ -1,5 +1,6 @@
 /** Runs `fencepost fence` with the database drivers installed in `test/support/third-party`. */
 import { resolve } from 'node:path';
+import type { JudgedFinding } from '../../../src/cli/fence/accept.js';
 import type { Finding } from '../../../src/guard/admin/store.js';
 import type { PostgresServer } from '../../support/third-party/postgres.js';
 import { type Replies, run, type Run } from '../kit.js';
@@ -21,7 +22,7 @@ interface Report {
   readonly fences: number | null;
   readonly cluster: { readonly name: string; readonly revision: string } | null;
   readonly floors: readonly { readonly issuer: string | null; readonly floor: string; readonly date: string | null }[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly JudgedFinding[];
 }
 
 /** Runs `fence doctor`. Returns its report, and its findings as sorted `code subject` strings. */

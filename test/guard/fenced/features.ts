@@ -67,6 +67,14 @@ async function laterPostgresMigration(adapter: Adapter, database: Database, fiel
   succeeded(await adapter.send('migrate', fields).result());
   const transactions = `select count(distinct at) from upgrades`;
   expect(Number(await database.one(transactions, 'fresh'))).toBe(2);
+
+  // Nothing is left to change.
+  for (const sql of [
+    "create function forbid_ddl() returns event_trigger language plpgsql as 'begin raise ''DDL: %'', tg_tag; end'",
+    'create event trigger forbid_ddl on ddl_command_start execute function forbid_ddl()',
+  ])
+    await database.one(sql, 'fresh');
+  succeeded(await adapter.send('migrate', fields).result());
 }
 
 /** A migration that names no table still updates the protected ones, and accepts a newer schema that serves it. */

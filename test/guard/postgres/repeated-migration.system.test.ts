@@ -1,6 +1,6 @@
 /** Tests that `migrate` runs DDL only to change something, and that it needs no more privileges than that takes. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { addressOf, fence } from '../../cli/fence/support.js';
+import { addressOf, doctor, fence } from '../../cli/fence/support.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
 import { describeEach } from '../../support/matrix.js';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
@@ -100,6 +100,17 @@ describeEach(POSTGRES)('$name', (kind) => {
         expect(await state(), damage).toEqual(healthy);
       }
       expect(await migrate()).toBe(0);
+    });
+
+    it('shows that a schema tool has dropped the schema, which only its owner can', async () => {
+      const { pool, address, migrate } = await create('tool', '');
+      await migrate();
+      await pool.query('alter table books owner to owner');
+      const drop = 'drop schema fencing cascade';
+      await expect(server.pool({ database: 'tool', user: 'owner' }).query(drop)).rejects.toThrow('must be owner');
+      await pool.query(drop);
+      expect((await doctor(address)).faults).toEqual(['not-migrated fencing']);
+      expect((await fence(`migrate --at ${address}`)).out).toContain('version before  none');
     });
 
     it('needs no privilege on the database once the role owns the schema', async () => {

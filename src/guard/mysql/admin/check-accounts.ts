@@ -1,6 +1,6 @@
 /** The `fence doctor` checks for MySQL and MariaDB accounts and roles that can bypass the protection. */
 import { fault, note } from '../../admin/findings.js';
-import type { Finding } from '../../admin/store.js';
+import type { Finding, InheritedFinding } from '../../admin/store.js';
 import { PROTECTED } from './check-tables.js';
 import type { MysqlConnection, Row } from './connection.js';
 import type { Server } from './server.js';
@@ -45,19 +45,46 @@ const SEPARATE_OWNER = `
     where p.db = database() and p.routine_name in ('fencing_advance', 'fencing_enter')
       and hex(concat(p.user, '@', p.host)) <> hex(r.definer))`;
 
+/** Lists each role of MySQL with the accounts that can log in and have it, directly or through other roles. */
+const MEMBERS = `
+  with recursive members as (
+    select e.from_user, e.from_host, e.to_user, e.to_host from mysql.role_edges e
+    union select m.from_user, m.from_host, e.to_user, e.to_host
+    from members m join mysql.role_edges e on e.from_user = m.to_user and e.from_host = m.to_host
+  )
+  select concat('''', m.from_user, '''@''', m.from_host, '''') as role, concat('''', u.user, '''@''', u.host, '''') as account
+  from members m join mysql.user u on u.user = m.to_user and u.host = m.to_host where u.account_locked = 'N' order by 2, 1`;
+
+/** Every installation has these accounts. */
+const BUILT_IN = /^'(?:root|mysql)'@/;
+
 /** Reports superusers, and accounts that can drop a trigger, truncate a protected table or write fences directly. */
-export async function diagnoseAccounts(connection: MysqlConnection, server: Server): Promise<readonly Finding[]> {
+export async function diagnoseAccounts(
+  connection: MysqlConnection,
+  server: Server,
+): Promise<{ readonly findings: readonly Finding[]; readonly inherited: readonly InheritedFinding[] }> {
   const [row] = await connection.query(SEPARATE_OWNER);
   const owner = row && String(row['owner']).replace(/^(.*)@(.*)$/s, "'$1'@'$2'");
-  return (await connection.query(accountsSql(server))).flatMap((account) => findingsOf(account, owner));
+  const findings = (await connection.query(accountsSql(server))).flatMap((account) => findingsOf(account, owner));
+  const members = server.product === 'MySQL' ? await connection.query(MEMBERS) : [];
+  const inherited = members
+    .filter(({ account }) => account !== owner && !BUILT_IN.test(String(account)))
+    .flatMap(({ role, account }) =>
+      findings
+        .filter(({ subject, weight }) => subject === role && weight === 'fault')
+        .map(({ code, subject }) => ({
+          role: subject,
+          finding: fault(code, account, `has the role ${subject}, and can bypass fencing as that role can: revoke it`),
+        })),
+    );
+  return { findings, inherited };
 }
 
 function findingsOf({ account, ...privileges }: Row, owner: string | undefined): readonly Finding[] {
   const can = (privilege: string): boolean => Number(privileges[privilege]) === 1;
   if (can('superuser'))
     return [
-      // Every installation has these accounts.
-      /^'(?:root|mysql)'@/.test(String(account))
+      BUILT_IN.test(String(account))
         ? note('account-superuser', account, 'is a superuser and can bypass fencing: applications must not use it')
         : fault(
             'account-superuser',

@@ -154,9 +154,11 @@ class MysqlStore implements FenceStore {
     if (missing.length === 0) findings.push(...(await diagnoseFloors(this.#connection)));
     if (this.#server.product === 'MySQL' && missing.length === 0)
       findings.push(...(await diagnoseClaims(this.#connection)), ...(await diagnoseReadOnly(this.#connection)));
-    findings.push(...(await diagnoseAccounts(this.#connection, this.#server)));
+    const accounts = await diagnoseAccounts(this.#connection, this.#server);
+    findings.push(...accounts.findings);
     findings.push(...(await diagnoseServer(this.#connection, this.#server)));
-    return { findings, readable: !missing.some((name) => name.startsWith('fencing_fence')) };
+    const readable = !missing.some((name) => name.startsWith('fencing_fence'));
+    return { findings, inherited: accounts.inherited, readable };
   }
 
   async close() {

@@ -1,0 +1,55 @@
+/** `fence doctor --accept`: the findings that an operator has chosen to live with. */
+import type { Finding, InheritedFinding } from '../../guard/admin/store.js';
+import type { Input } from '../arguments/input.js';
+
+const CODE_AND_SUBJECT = /^([a-z]+(?:-[a-z]+)*)(?:=(.+))?$/s;
+
+export interface Acceptance {
+  readonly code: string;
+  /** Undefined stands for every subject. */
+  readonly subject: string | undefined;
+}
+
+export interface JudgedFinding extends Finding {
+  /** Only an accepted fault has this field. */
+  readonly accepted?: true;
+}
+
+export function readAcceptances(input: Input): readonly Acceptance[] {
+  return input.texts('accept').flatMap((text) => {
+    const [, code, subject] = CODE_AND_SUBJECT.exec(text) ?? [];
+    if (code !== undefined) return [{ code, subject }];
+    input.addProblem(
+      `--accept ${JSON.stringify(text)} must be CODE or CODE=SUBJECT, such as not-durable=fsync for the finding "not-durable: fsync"`,
+    );
+    return [];
+  });
+}
+
+/** Marks the accepted faults, and adds those that an accepted role would hide. Problems come first, and notes last. */
+export function judge(
+  findings: readonly Finding[],
+  inherited: readonly InheritedFinding[],
+  acceptances: readonly Acceptance[],
+): readonly JudgedFinding[] {
+  const isAccepted = ({ code, subject }: Pick<Finding, 'code' | 'subject'>): boolean =>
+    acceptances.some((each) => each.code === code && namesSubject(each, subject));
+  const uncovered = inherited.filter(({ role, finding }) => isAccepted({ code: finding.code, subject: role }));
+  const all = [...findings, ...uncovered.map(({ finding }) => finding)];
+  const faults = all.filter(({ weight }) => weight === 'fault');
+  return [
+    ...faults.filter((fault) => !isAccepted(fault)),
+    ...faults.filter(isAccepted).map((fault) => ({ ...fault, accepted: true as const })),
+    ...all.filter(({ weight }) => weight === 'note'),
+  ];
+}
+
+/** Whether the finding makes `doctor` exit with code 1. */
+export function isProblem({ weight, accepted }: JudgedFinding): boolean {
+  return weight === 'fault' && accepted !== true;
+}
+
+/** A shell removes the quotes of a MySQL account that is pasted from the report. */
+function namesSubject({ subject: named }: Acceptance, subject: string): boolean {
+  return named === undefined || named === subject || named === subject.replace(/^'(.*)'@'(.*)'$/s, '$1@$2');
+}
