@@ -8,7 +8,8 @@ const FOLDER = 'src/guard/postgres';
 const CALL = /(?<=exit definitions when fencing\.is_installed\()[^)]*/;
 const FUNCTION = /^create or replace function fencing\.(\w+)([^]*?) as \$\$([^]*?)\$\$;/gm;
 const SETTING = /\bset (\w+) = '?(.+?)'?(?=\s+set |$)/gm;
-const RELATION = /^ *create (?:unlogged |or replace )?(?:table|sequence|view|index) (?:if not exists )?(?:fencing\.)?(\w+)/gm;
+const RELATION =
+  /^ *create (?:unlogged |or replace )?(?:table|sequence|view|index) (?:if not exists )?(?:fencing\.)?(\w+)/gm;
 const TRIGGER = /^ *create (?:constraint )?trigger (\w+)/gm;
 /** Matches as many names as fit on one line. */
 const LINE_OF_NAMES = /\S.{0,110}(?= |$)/g;

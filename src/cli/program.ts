@@ -241,7 +241,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
 function redirect(command: Command, io: Io): Command {
   return command
     .exitOverride()
-    .configureHelp({ optionTerm: (option) => option.flags.replace('[', '<').replace(']', '>') })
+    .configureHelp({ optionTerm: (option) => option.flags.replace(/\[(.*)\]/, '<$1>') })
     .configureOutput({
       writeOut: (text) => {
         io.out(text.trimEnd());

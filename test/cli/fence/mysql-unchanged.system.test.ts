@@ -9,6 +9,7 @@ import { doctor, fence, FOLDER } from './support.js';
 
 const VERSION_5 = RELEASES[4];
 const VERSION_6 = RELEASES[5];
+const VERSION_7 = RELEASES[6];
 const FLAGS = '--grant app --protect books=a --protect-column stock=domain --only-columns stock=qty';
 const SETTINGS = [
   { table: 'books', domain: 'a' },
@@ -56,7 +57,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
     it('writes only its grants to the binary log', async () => {
       await skippedByMigrate();
       server.apply('flush binary logs');
-      const [log] = server.apply('show binary logs').match(/binlog\.\d+(?=.*\n$)/) ?? [];
+      const [log] = /binlog\.\d+(?=.*\n$)/.exec(server.apply('show binary logs')) ?? [];
       await skippedByMigrate();
       const events = server.apply(`show binlog events in '${String(log)}'`).split('\n');
       const statements = events.filter((event) => /\t(?:Query|Table_map)\t/.test(event));
@@ -78,6 +79,16 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
         expect([await skippedByMigrate(), await outdated()]).toEqual([[], []]);
       },
     );
+
+    it('needs no trigger after 0.7.0, and undoes what the files of that release bring back', async (context) => {
+      const behind = async () => (await doctor(at('root'))).faults.filter((each) => each.startsWith('version-'));
+      await install(VERSION_7, context);
+      distrustOwner();
+      expect([await skippedByMigrate(), await behind()]).toEqual([[], []]);
+      await install(VERSION_7, context);
+      expect(await behind()).toContain('version-behind fencing_plan_triggers');
+      expect([await skippedByMigrate(), await behind()]).toEqual([[], []]);
+    });
 
     it('fails as before if it must change settings or restore a lost trigger, and cannot', async (context) => {
       await install(VERSION_6, context);

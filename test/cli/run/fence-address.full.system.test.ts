@@ -88,7 +88,10 @@ describe.each(POSTGRES)('$name', (kind) => {
     /** The newest psql is the oracle for every server, because older ones lack some parameters. */
     function byPsql(address: string, variables: Variables): string {
       const env = { PATH: process.env['PATH'], HOME: home, PGGSSENCMODE: 'disable', ...variables };
-      const psql = spawnSync(join(NEWER_POSTGRES.bin ?? '', 'psql'), ['-XAtw', '-c', WHERE, address], { env, encoding: 'utf8' });
+      const psql = spawnSync(join(NEWER_POSTGRES.bin ?? '', 'psql'), ['-XAtw', '-c', WHERE, address], {
+        env,
+        encoding: 'utf8',
+      });
       return psql.status === 0 ? psql.stdout.trim() : 'fails';
     }
 
@@ -214,7 +217,8 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     it('accepts a verified certificate in place of channel binding, and warns if psql would fail', async () => {
       const query = `sslmode=require&sslrootcert=${file('ca.pem')}&channel_binding=require`;
-      const login = (role: string, host = at(primary)) => byFence(`postgres://${role}:secret@${host}/postgres?${query}`, {});
+      const login = (role: string, host = at(primary)) =>
+        byFence(`postgres://${role}:secret@${host}/postgres?${query}`, {});
       const place = `${primary.connection.port} postgres tls`;
       expect(await login('scram')).toEqual({ place, warning: undefined });
       expect(await login('clear')).toEqual({ place, warning: expect.stringContaining('channel_binding') as string });
@@ -224,7 +228,8 @@ describe.each(POSTGRES)('$name', (kind) => {
     it('checks the peer of a socket, the version of TLS and the client certificate like psql', async () => {
       await using old = await PostgresServer.start(kind, [...tlsSettings(), 'ssl_max_protocol_version=TLSv1.2']);
       const socket = `postgres://either@/postgres?host=${home}&port=${primary.connection.port}`;
-      const minimum = (server: PostgresServer) => `postgres://postgres@${at(server)}/postgres?ssl_min_protocol_version=TLSv1.3`;
+      const minimum = (server: PostgresServer) =>
+        `postgres://postgres@${at(server)}/postgres?ssl_min_protocol_version=TLSv1.3`;
       const forms: [isAccepted: boolean, string, Variables?][] = [
         [true, `${socket}&requirepeer=${IS_ROOT ? 'nobody' : userInfo().username}`],
         [false, `${socket}&requirepeer=daemon`],
@@ -265,7 +270,12 @@ describe.each(POSTGRES)('$name', (kind) => {
       await using node = await startTestServer();
       for (const list of [{ PGSSLCRL: file('lists/revoked.crl') }, { PGSSLCRLDIR: file('lists') }]) {
         expect(byPsql(address, { ...trusted, ...list })).toBe('fails');
-        const env = { ...trusted, ...list, NODE_EXTRA_CA_CERTS: file('revoker.pem'), FENCEPOST_ENDPOINTS: node.endpoints.join() };
+        const env = {
+          ...trusted,
+          ...list,
+          NODE_EXTRA_CA_CERTS: file('revoker.pem'),
+          FENCEPOST_ENDPOINTS: node.endpoints.join(),
+        };
         const { stderr } = await fencepost(['run', 'a', '--fence', address, '--', 'true'], { env }).result();
         expect(stderr).toContain('revoked');
       }

@@ -111,7 +111,6 @@ type Report =
   | { type: 'inside' }
   | { type: 'done'; status: string; stale?: boolean; message?: string };
 
-
 describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
   `the recipes, on ${NEWER_POSTGRES.name} and ${PGBOUNCER.name}`,
   () => {

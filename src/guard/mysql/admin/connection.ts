@@ -130,7 +130,8 @@ export function isContention(error: unknown): boolean {
   return CONTENTION.includes(errnoOf((error as Error).cause) ?? 0);
 }
 
-export const BINARY_LOG_RULE = 'with a binary log, creating a trigger needs SUPER or log_bin_trust_function_creators = 1';
+export const BINARY_LOG_RULE =
+  'with a binary log, creating a trigger needs SUPER or log_bin_trust_function_creators = 1';
 
 const PRIVILEGE_ADVICE = '; connect as the owner of the fencing procedures, with read access to the mysql database';
 const ACCOUNT_ADVICE = '; the account of --grant must exist: create it, or name its host as USER@HOST';

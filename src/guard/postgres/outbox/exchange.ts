@@ -86,7 +86,8 @@ function markOf({ queue, maxAttempts }: Rules, { claimed, failure }: Result): st
   const message = `${literal(queue)}, ${literal(claimed.id)}`;
   if (failure === undefined) return `select fencing.outbox_mark(${message})`;
   const options = setOptions({ retry_after_ms: failure.retryAfterMs, pause_ms: failure.pauseMs });
-  const mark = (error: string): string => `fencing.outbox_mark(${message}, ${error}, ${failure.park ? 0 : maxAttempts})`;
+  const mark = (error: string): string =>
+    `fencing.outbox_mark(${message}, ${error}, ${failure.park ? 0 : maxAttempts})`;
   const ascii = asciiOf(failure.error);
   if (ascii === failure.error) return `${options}; select ${mark(literal(ascii))}`;
   // A database in another encoding would reject the whole query for one character that it cannot store.
@@ -101,7 +102,9 @@ function markOf({ queue, maxAttempts }: Rules, { claimed, failure }: Result): st
 
 /** Writes each character outside ASCII as its escape in JavaScript, except the mark of a shortened response. */
 function asciiOf(text: string): string {
-  return text.replaceAll('…', '...').replace(/\P{ASCII}/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16) ?? ''}}`);
+  return text
+    .replaceAll('…', '...')
+    .replace(/\P{ASCII}/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16) ?? ''}}`);
 }
 
 export function setOptions(options: object): string {

@@ -107,7 +107,12 @@ export class Connector {
       if (connectTimeoutMs <= 0 && failures.length > 0) break;
       const address = this.#address.forDriver(host, { keepsTls: ssl === undefined });
       const login = hasLoginDemands(this.#address) ? new LoginCheck(this.#address, host, attempt) : undefined;
-      const settings = { serverOptions: this.#serverOptions, ssl, login, connectTimeoutMs: Math.max(connectTimeoutMs, 1) };
+      const settings = {
+        serverOptions: this.#serverOptions,
+        ssl,
+        login,
+        connectTimeoutMs: Math.max(connectTimeoutMs, 1),
+      };
       const connection = new PostgresConnection(address, this.#options, settings);
       this.#current = connection;
       try {

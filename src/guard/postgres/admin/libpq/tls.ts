@@ -32,7 +32,8 @@ export interface TlsAttempt {
 export function tlsAttempts(address: LibpqAddress, host: Host): readonly TlsAttempt[] {
   const mode = modeOf(address);
   if (!MODES.includes(mode) || DRIVER_PARAMETERS.some((name) => address.given(name) !== undefined)) {
-    const mayNotVerify = address.given('uselibpqcompat') !== undefined || [mode, address.given('ssl')].includes('no-verify');
+    const mayNotVerify =
+      address.given('uselibpqcompat') !== undefined || [mode, address.given('ssl')].includes('no-verify');
     return [{ ssl: undefined, verifiesHost: !mayNotVerify }];
   }
   if (isSocket(host) || address.given('sslmode') === 'disable') return [{ ssl: false }];
@@ -89,7 +90,8 @@ function attemptsIfVariableDisables(address: LibpqAddress): readonly TlsAttempt[
   const paths = ['sslrootcert', 'sslcert', 'sslkey'].map((name) => address.given(name));
   if (paths.every((path) => path === undefined)) return [{ ssl: false }];
   const [ca, cert, key] = paths.map((path) => (path === undefined ? undefined : textIfReadable(path)));
-  const warning = 'was reached without TLS, because PGSSLMODE is disable. To use TLS, add sslmode=verify-full to the address';
+  const warning =
+    'was reached without TLS, because PGSSLMODE is disable. To use TLS, add sslmode=verify-full to the address';
   return [
     { ssl: { ca, cert, key }, verifiesHost: true },
     { ssl: false, warning },
@@ -128,7 +130,10 @@ function identityOf(address: LibpqAddress): ConnectionOptions {
 function revocationsOf(address: LibpqAddress): string[] | undefined {
   const folder = address.setting('sslcrldir');
   const usesFile = folder === undefined || address.setting('sslcrl') !== undefined;
-  const texts = [usesFile ? fileOf(address, 'sslcrl', 'root.crl') : '', ...(folder === undefined ? [] : listsIn(folder))];
+  const texts = [
+    usesFile ? fileOf(address, 'sslcrl', 'root.crl') : '',
+    ...(folder === undefined ? [] : listsIn(folder)),
+  ];
   const lists = texts.flatMap((text) => text?.match(PEM_CRL) ?? []);
   if (folder !== undefined && lists.length === 0)
     throw new TypeError('its sslcrldir has no list of revocations: add one, and run openssl rehash on the folder');
