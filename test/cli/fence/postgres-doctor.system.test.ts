@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
-import { newPool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
+import { newPool, OLDEST_POSTGRES, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { addressOf, doctor, fence, FOLDER } from './support.js';
 import { describeEach } from '../../support/matrix.js';
@@ -218,7 +218,11 @@ describeEach(POSTGRES)('fence doctor on $name', (kind) => {
       expect((await doctor(at)).notes).not.toContain(note);
     });
 
-    it.each(FAULTS.map(([make, repair, found]) => ({ make, repair, found })))(
+    // PostgreSQL 15 added grants on parameters.
+    const hasParameterGrants = kind !== OLDEST_POSTGRES;
+    const possibleFaults = FAULTS.filter(([make]) => hasParameterGrants || !make.join().includes('on parameter'));
+
+    it.each(possibleFaults.map(([make, repair, found]) => ({ make, repair, found })))(
       'finds $found, case %$',
       async ({ make, repair, found }) => {
         await all(make);
@@ -331,12 +335,13 @@ describeEach(POSTGRES)('fence doctor on $name', (kind) => {
       });
     });
 
-    it('a role that may set session_replication_role is only a note while all triggers always fire', async () => {
-      await db.pool.query('grant set on parameter session_replication_role to app');
-      const { code, notes } = await doctor(at);
-      await db.pool.query('revoke set on parameter session_replication_role from app');
-      expect({ code, notes }).toEqual({ code: 0, notes: ['role-replica app', 'role-superuser postgres'] });
-    });
+    if (hasParameterGrants)
+      it('a role that may set session_replication_role is only a note while all triggers always fire', async () => {
+        await db.pool.query('grant set on parameter session_replication_role to app');
+        const { code, notes } = await doctor(at);
+        await db.pool.query('revoke set on parameter session_replication_role from app');
+        expect({ code, notes }).toEqual({ code: 0, notes: ['role-replica app', 'role-superuser postgres'] });
+      });
 
     it('reports the writes that observe mode counted, with role, code and domain', async () => {
       await all([OBSERVE, 'update stock set qty = 1', 'update stock set qty = 2']);

@@ -1,6 +1,6 @@
 /** Tests protected tables, which reject any client's write unless its transaction has advanced the fence. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { POSTGRES } from '../../support/third-party/postgres.js';
+import { OLDEST_POSTGRES, POSTGRES } from '../../support/third-party/postgres.js';
 import { D } from '../lease.js';
 import { FencedDatabase, refused } from './database.js';
 import { describeEach } from '../../support/matrix.js';
@@ -21,7 +21,10 @@ describeEach(POSTGRES)('$name', (kind) => {
       'update stock set qty = 0',
       'delete from stock where id = 1',
       'truncate stock',
-      'merge into stock s using (select 1 as id) n on s.id = n.id when matched then update set qty = 9',
+      // PostgreSQL 15 added MERGE.
+      ...(kind === OLDEST_POSTGRES
+        ? []
+        : ['merge into stock s using (select 1 as id) n on s.id = n.id when matched then update set qty = 9']),
     ];
     const rows = () => db.one('select json_agg(s order by id) from stock s');
 

@@ -45,7 +45,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('ded71f9374a6700c9921f0876300a655fed41deddac6c662c8e3b377c912d2a9',
+  exit definitions when fencing.is_installed('082e2ae4c56ca0121a079e6c70f824dd37dced127f97f38ffbe864de40a970dc',
     'is_installed alter_briefly compatible_from tenure_id publish_deadline limit_transaction limit_work evict
     full_issuer floor_of rejects_raise flush rely_on try_advance check_snapshot add_snapshot_trigger
     drop_old_constraints claims_in store_claims set_claim claim_of connection_lease claim_for_write claims
@@ -59,7 +59,7 @@ end if;
 create or replace function fencing.is_installed(digest text, names text) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  wanted name[] := regexp_split_to_array(names, '[[:space:]]+');
+  wanted name[] := string_to_array(translate(names, chr(10), ' '), ' ');
   descriptions text[] := array(
     select concat_ws(' ', 'function', p.proname, p.provolatile, case when p.prosecdef then 'definer' end,
         case when p.proisstrict then 'strict' end, array_to_string(p.proconfig, ' '), p.prosrc) collate "C"
