@@ -77,7 +77,7 @@ describe('more rows than a function may have arguments', () => {
   it('are printed by fence doctor', async () => {
     let printed = 0;
     const io = { out: () => printed++ } as unknown as Io;
-    expect(await doctor(store, undefined, io, false)).toBe(1);
+    expect(await doctor(store, { where: undefined, acceptances: [] }, io, false)).toBe(1);
     expect(printed).toBe(COUNT + 1);
   });
 });
