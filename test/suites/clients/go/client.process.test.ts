@@ -29,7 +29,9 @@ async function testDrivers(
   if (missing !== undefined) context.skip(missing.name);
   const databases = await servers.describeDatabases(postgres, mysql);
   const passed = await goTest(DRIVER_TESTS, { FENCEPOST_TEST_DATABASES: JSON.stringify(databases) });
-  expect(passed.filter((name) => name.startsWith('TestAStaleTokenWritesNothing/'))).toHaveLength(2);
+  expect(passed.filter((name) => name.startsWith('TestAStaleTokenWritesNothing/'))).toHaveLength(
+    postgres.length + mysql.length,
+  );
 }
 
 beforeAll(async () => {
@@ -96,7 +98,7 @@ describe('the Go client', () => {
 
   it('fences transactions on PostgreSQL and MariaDB', (context) => testDrivers(context, POSTGRES.slice(0, 1), MARIADB));
 
-  it('fences transactions on a newer PostgreSQL and MySQL', { tags: ['full'] }, (context) =>
+  it('fences transactions on the other versions of PostgreSQL and on MySQL', { tags: ['full'] }, (context) =>
     testDrivers(context, POSTGRES.slice(1), [MYSQL]),
   );
 });
