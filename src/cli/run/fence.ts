@@ -2,7 +2,7 @@
 import { addAbortListener } from 'node:events';
 import { errorMessage } from '../../base/error-message.js';
 import type { Lease } from '../../client/lease/lease.js';
-import { openFailure } from '../../guard/admin/open-failure.js';
+import { isAmbiguous, openFailure } from '../../guard/admin/open-failure.js';
 import { ResourceError } from '../../guard/admin/resource-error.js';
 import { LibpqAddress } from '../../guard/postgres/admin/libpq/address.js';
 import { type Connected, Connector } from '../../guard/postgres/admin/libpq/connector.js';
@@ -33,10 +33,16 @@ export class FencedDatabase {
 
   /**
    * Finds a wrong address before the lease is requested. A standby would otherwise find it only at its takeover.
-   * Rejects with a `ResourceError`.
+   * Calls `warn` for each unknown parameter. Rejects with a `ResourceError`.
    */
-  async check(signal: AbortSignal): Promise<void> {
+  async check(signal: AbortSignal, warn: (warning: string) => void): Promise<void> {
+    const address = new LibpqAddress(this.#address, this.#io.environment);
+    const warnings = address.unknownParameters().map(parameterWarning);
+    // Until the login has succeeded, such a name may be the rest of a password with an unescaped `?` or `&`.
+    const mayShowPassword = isAmbiguous(this.#address) || address.given('password') !== undefined;
+    if (!mayShowPassword) for (const warning of warnings) warn(warning);
     await this.#use(signal, 0, () => Promise.resolve());
+    if (mayShowPassword) for (const warning of warnings) warn(warning);
   }
 
   /** Raises the fence to the lease's token. Returns warnings for the user, or rejects with a `ResourceError`. */
@@ -115,4 +121,8 @@ export class FencedDatabase {
 
 function uncheckedWarning(error: unknown): string {
   return `The protection of the tables could not be checked (${errorMessage(error)}). To check it, run fencepost fence doctor.`;
+}
+
+function parameterWarning(name: string): string {
+  return `--fence ignores the unknown parameter ${JSON.stringify(name)} of its address. Check its spelling, or remove it.`;
 }

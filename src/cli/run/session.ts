@@ -144,7 +144,7 @@ export class Session {
 
     const database = new FencedDatabase(job.fence, this.#options.connection.timeoutMs, this.#io);
     try {
-      await database.check(this.interrupted);
+      await database.check(this.interrupted, this.say);
     } catch (error) {
       return this.#reportDatabase(error);
     }

@@ -16,14 +16,19 @@ const UNAMBIGUOUS = new RegExp(
 
 const ADDRESS_HINT = 'write it as SCHEME://USER:PASSWORD@HOST:PORT/DATABASE, with special characters as %XX';
 
+/** Whether a part of the password could be mistaken for another component of the address. */
+export function isAmbiguous(address: string): boolean {
+  // A file path has no components that a driver could confuse.
+  return !address.startsWith('sqlite:') && !UNAMBIGUOUS.test(address);
+}
+
 /**
  * Returns the error to report when opening `address` threw `error`. Hides the details if the address is ambiguous.
  * `source` names the flag or variable that gave the address.
  */
 export function openFailure(address: string, source: string, error: unknown): ResourceError {
   const known = error instanceof ResourceError ? error : undefined;
-  // A file path has no components that a driver could confuse.
-  const quotable = address.startsWith('sqlite:') || UNAMBIGUOUS.test(address);
+  const quotable = !isAmbiguous(address);
   if (known !== undefined && (quotable || known.code === 'NO_DRIVER')) return known;
   const code = codeOf(known?.cause ?? error);
   const message = quotable

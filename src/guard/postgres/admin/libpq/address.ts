@@ -1,5 +1,6 @@
 /** Reads a database address as libpq does, so that one address serves psql and `--fence`. */
 import type { Environment } from '../lease-option.js';
+import { KNOWN_PARAMETERS } from './parameters.js';
 
 const URI = /^(postgres(?:ql)?:\/\/(?:[^/?#]*@)?)([^/?#]*)([^?#]*)(?:\?([^#]*))?/;
 const HOST_AND_PORT = /^(?:\[(.*)\]|([^:]*))(?::(.*))?$/;
@@ -88,6 +89,12 @@ export class LibpqAddress {
     if (setting !== undefined && value === undefined)
       throw new TypeError(`its ${name}, or ${VARIABLES[name]}, must be one of ${values.join(', ')}`);
     return value;
+  }
+
+  /** Returns the names of the parameters that are probably misspelled, each once. */
+  unknownParameters(): readonly string[] {
+    const names = new Set(new URLSearchParams(this.#query.join('&')).keys());
+    return [...names].filter((name) => !KNOWN_PARAMETERS.has(name));
   }
 
   /** Returns the hosts in the order in which to try them. Throws a `TypeError` if the ports do not fit them. */
