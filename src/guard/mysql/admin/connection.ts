@@ -62,8 +62,7 @@ export class MysqlConnection {
       await this.#client.connect();
     } catch (error) {
       const message = `${this.displayAddress} cannot be reached: ${driverMessage(error) || codeOf(error)}`;
-      // The driver has one code for every failed handshake.
-      const advice = codeOf(error) === 'HANDSHAKE_SSL_ERROR' ? EXTRA_CA_ADVICE : '';
+      const advice = LOGIN_ADVICE[codeOf(error)] ?? '';
       throw new ResourceError('NO_CONNECTION', message + advice, { cause: error });
     }
     try {
@@ -132,6 +131,15 @@ export function isContention(error: unknown): boolean {
 
 export const BINARY_LOG_RULE =
   'with a binary log, creating a trigger needs SUPER or log_bin_trust_function_creators = 1';
+
+/** Advice to append to a failure to connect, by the driver's code. */
+const LOGIN_ADVICE: Readonly<Record<string, string>> = {
+  // The driver has one code for every failed handshake.
+  HANDSHAKE_SSL_ERROR: EXTRA_CA_ADVICE,
+  // The driver's message ends with a full stop, and names its options but not their form in an address.
+  PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED:
+    ' Append ?ssl=%7B%7D to the address to use TLS, or ?allowPublicKeyRetrieval=true if you trust the network',
+};
 
 const PRIVILEGE_ADVICE = '; connect as the owner of the fencing procedures, with read access to the mysql database';
 const ACCOUNT_ADVICE = '; the account of --grant must exist: create it, or name its host as USER@HOST';
