@@ -36,6 +36,18 @@ describe('without a server', () => {
     expect(err).not.toContain('secret');
   });
 
+  it.each([
+    ['ops:secret@:7/orders?host=/no/folder', 7],
+    [':7/orders?host=/no/folder', 7],
+    ['ops@:7?host=/no/folder', 7],
+    ['ops@:/orders?host=/no/folder&port=8', 8],
+    ['ops@:7/orders?host=/no/folder&port=8', 8],
+  ])('postgres://%s leads to the socket of port %i, as with psql', async (rest, port) => {
+    const { code, err } = await fence(`migrate --at postgres://${rest}`);
+    expect([code, err]).toEqual([3, expect.stringContaining(`ENOENT /no/folder/.s.PGSQL.${port}`)]);
+    expect(err).not.toContain('secret');
+  });
+
   it('the error is a JSON document with --json', async () => {
     const { code, out, err } = await fence(`doctor --json --at ${at}`);
     expect({ code, err }).toEqual({ code: 3, err: '' });

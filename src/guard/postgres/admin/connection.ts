@@ -72,14 +72,14 @@ export class PostgresConnection {
     this.#timeoutMs = timeoutMs;
     this.#login = login;
     this.#client = new Client({
-      connectionString: address,
+      connectionString: withoutLonePort(address),
       connectionTimeoutMillis: connectTimeoutMs,
       application_name: 'fencepost fence',
       options: serverOptions,
       ssl,
       enableChannelBinding: login?.bindsChannel,
     });
-    const { protocol, host, pathname } = new URL(withoutLoneUser(address));
+    const { protocol, host, pathname } = new URL(asUrl(address));
     this.displayAddress = `${protocol}//${host}${pathname}`;
     // An unhandled event would crash the process. The next query reports the lost connection.
     this.#client.on('error', () => undefined);
@@ -206,9 +206,18 @@ export class PostgresConnection {
   }
 }
 
-/** Makes a URL of an address with a user but no host, such as `postgres://app@/shop?host=/socket`, which `pg` accepts. */
-export function withoutLoneUser(address: string): string {
-  return address.replace(/^([a-z]+:\/\/)[^/?#]*@(?=\/)/, '$1');
+/** Makes a URL of an address with a user or a port but no host, such as `postgres://app@:5433/shop?host=/socket`. */
+export function asUrl(address: string): string {
+  return withoutLonePort(address).replace(/^([a-z]+:\/\/)[^/?#]*@(?=\/)/, '$1');
+}
+
+/** Moves a port that follows no host into the parameters, because `pg` rejects it where libpq accepts it. */
+function withoutLonePort(address: string): string {
+  const match = /^([a-z]+:\/\/(?:[^/?#]*@)?):(\d*)(\/[^?#]*)?(?:\?([^#]*))?$/.exec(address);
+  if (match === null) return address;
+  const [, start = '', port = '', path = '/', query = ''] = match;
+  // A later parameter `port` takes precedence, as in libpq.
+  return `${start}${path}?port=${port}&${query}`;
 }
 
 /** Advice to append to an error, by SQLSTATE. */

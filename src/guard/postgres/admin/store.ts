@@ -20,7 +20,7 @@ import { diagnoseRoles } from './check-roles.js';
 import { diagnoseServer } from './check-server.js';
 import { diagnoseTables } from './check-tables.js';
 import { isLibpqAddress } from './libpq/address.js';
-import { PostgresConnection, withoutLoneUser } from './connection.js';
+import { asUrl, PostgresConnection } from './connection.js';
 import { grantStatement, installedVersion, migrate, printedMigration, protectStatement } from './migrate.js';
 import { diagnoseOutbox } from './outbox.js';
 
@@ -36,7 +36,7 @@ export const postgres: SchemaKind = {
   grant: grantStatement,
   protect: protectStatement,
   addressError(address) {
-    if (URL.canParse(withoutLoneUser(address))) return undefined;
+    if (URL.canParse(asUrl(address))) return undefined;
     return isLibpqAddress(address)
       ? 'must name exactly one host, that of the primary'
       : 'is not a URL; write special characters as %XX';
