@@ -117,7 +117,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       const { pool, address, migrate } = await create('foreign_database', '', 'owner');
       await pool.query(['books', 'parts', 'parts_a'].map((name) => `alter table ${name} owner to owner`).join(';'));
       const remedy = 'create schema fencing authorization owner';
-      expect((await fence(`migrate --at ${address}`)).err).toContain(remedy);
+      const { err } = await fence(`migrate --at ${address}`);
+      expect(err).toContain(remedy);
+      expect(err).not.toContain('--grant');
       await pool.query(remedy);
       await migrate();
       expect(await migrate()).toBe(0);

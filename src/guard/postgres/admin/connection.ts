@@ -150,13 +150,9 @@ export class PostgresConnection {
       const { rows } = await (values.length === 0 ? this.#client.query(sql) : this.#client.query(sql, values));
       return rows;
     } catch (error) {
-      throw new ResourceError(
-        'REFUSED',
-        `${this.displayAddress} refused: ${driverMessage(error)}${ADVICE[codeOf(error)] ?? ''}`,
-        {
-          cause: error,
-        },
-      );
+      throw new ResourceError('REFUSED', `${this.displayAddress} refused: ${driverMessage(error)}${adviceFor(error)}`, {
+        cause: error,
+      });
     }
   }
 
@@ -218,6 +214,12 @@ function withoutLonePort(address: string): string {
   const [, start = '', port = '', path = '/', query = ''] = match;
   // A later parameter `port` takes precedence, as in libpq.
   return `${start}${path}?port=${port}&${query}`;
+}
+
+function adviceFor(error: unknown): string {
+  // This error of `fencing.sql` has its own remedy, and only its text tells it from other missing privileges.
+  if (driverMessage(error).startsWith('permission denied to create the schema fencing')) return '';
+  return ADVICE[codeOf(error)] ?? '';
 }
 
 /** Advice to append to an error, by SQLSTATE. */
