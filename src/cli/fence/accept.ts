@@ -3,6 +3,8 @@ import type { Finding, InheritedFinding } from '../../guard/admin/store.js';
 import type { Input } from '../arguments/input.js';
 
 const CODE_AND_SUBJECT = /^([a-z]+(?:-[a-z]+)*)(?:=(.+))?$/s;
+/** With one of these findings, `doctor` skips checks or cannot read the fences. Exit code 0 would then prove nothing. */
+const UNACCEPTABLE_CODES = ['not-migrated', 'procedure-missing', 'fence-table', 'damaged'];
 
 export interface Acceptance {
   readonly code: string;
@@ -18,10 +20,15 @@ export interface JudgedFinding extends Finding {
 export function readAcceptances(input: Input): readonly Acceptance[] {
   return input.texts('accept').flatMap((text) => {
     const [, code, subject] = CODE_AND_SUBJECT.exec(text) ?? [];
-    if (code !== undefined) return [{ code, subject }];
-    input.addProblem(
-      `--accept ${JSON.stringify(text)} must be CODE or CODE=SUBJECT, such as not-durable=fsync for the finding "not-durable: fsync"`,
-    );
+    if (code === undefined)
+      input.addProblem(
+        `--accept ${JSON.stringify(text)} must be CODE or CODE=SUBJECT, such as not-durable=fsync for the finding "not-durable: fsync"`,
+      );
+    else if (UNACCEPTABLE_CODES.includes(code))
+      input.addProblem(
+        `--accept cannot accept ${code}, because with that finding doctor cannot check the fences: remove the flag, and apply the finding's remedy`,
+      );
+    else return [{ code, subject }];
     return [];
   });
 }

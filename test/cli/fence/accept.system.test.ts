@@ -6,6 +6,11 @@ import { addressOf, doctor, fence } from './support.js';
 it.each([
   ['doctor --accept not-durable=', /--accept "not-durable=" must be CODE or CODE=SUBJECT/],
   ['doctor --accept not-durable:fsync', /must be CODE or CODE=SUBJECT/],
+  ['doctor --accept not-migrated', /--accept cannot accept not-migrated, because .* cannot check the fences/],
+  ['doctor --accept not-migrated=fencing', /cannot accept not-migrated/],
+  ['doctor --accept fence-table', /cannot accept fence-table/],
+  ['doctor --accept damaged=orders', /cannot accept damaged/],
+  ['doctor --accept procedure-missing', /cannot accept procedure-missing/],
   ['migrate --accept not-durable', /--accept applies only to doctor/],
 ])('fence %s is a usage error', async (line, message) => {
   const { code, err } = await fence(`${line} --at postgres://127.0.0.1:1/shop`);
