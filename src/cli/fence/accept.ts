@@ -12,6 +12,8 @@ export interface Acceptance {
   readonly subject: string | undefined;
 }
 
+type Heading = Pick<Finding, 'code' | 'subject'>;
+
 export interface JudgedFinding extends Finding {
   /** Only an accepted fault has this field. */
   readonly accepted?: true;
@@ -39,8 +41,7 @@ export function judge(
   inherited: readonly InheritedFinding[],
   acceptances: readonly Acceptance[],
 ): readonly JudgedFinding[] {
-  const isAccepted = ({ code, subject }: Pick<Finding, 'code' | 'subject'>): boolean =>
-    acceptances.some((each) => each.code === code && namesSubject(each, subject));
+  const isAccepted = (finding: Heading): boolean => acceptances.some((each) => matches(each, finding));
   const uncovered = inherited.filter(({ role, finding }) => isAccepted({ code: finding.code, subject: role }));
   const all = [...findings, ...uncovered.map(({ finding }) => finding)];
   const faults = all.filter(({ weight }) => weight === 'fault');
@@ -54,6 +55,18 @@ export function judge(
 /** Whether the finding makes `doctor` exit with code 1. */
 export function isProblem({ weight, accepted }: JudgedFinding): boolean {
   return weight === 'fault' && accepted !== true;
+}
+
+/** Returns a note for each acceptance that matches no finding. It is mistyped, or its finding has gone. */
+export function unmatchedNotes(acceptances: readonly Acceptance[], findings: readonly Finding[]): readonly string[] {
+  return acceptances
+    .filter((each) => !findings.some((finding) => matches(each, finding)))
+    .map(({ code, subject }) => (subject === undefined ? code : `${code}=${subject}`))
+    .map((text) => `--accept ${text} matches no finding. Each flag takes one CODE=SUBJECT, spelled as in the report.`);
+}
+
+function matches(acceptance: Acceptance, { code, subject }: Heading): boolean {
+  return acceptance.code === code && namesSubject(acceptance, subject);
 }
 
 /** A shell removes the quotes of a MySQL account that is pasted from the report. */

@@ -4,7 +4,7 @@ import { type ConnectionSettings, withCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../output/printable.js';
 import { type Cell, pairs, toned } from '../output/table.js';
-import { type Acceptance, isProblem, judge, type JudgedFinding } from './accept.js';
+import { type Acceptance, isProblem, judge, type JudgedFinding, unmatchedNotes } from './accept.js';
 import { aboveCluster, beyondMaxFloor, type ComparedCluster, type Floor, floorsOf, maxFloor } from './floor.js';
 import { dateOf } from './stored.js';
 
@@ -50,6 +50,7 @@ export async function doctor(
   };
   if (json) io.out(printableJson(asJson(report)));
   else show(report, io);
+  for (const note of unmatchedNotes(acceptances, report.findings)) io.err(`fencepost fence: ${printable(note)}`);
   return report.findings.some(isProblem) ? EXIT.no : EXIT.ok;
 }
 

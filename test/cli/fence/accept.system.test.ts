@@ -34,7 +34,15 @@ it('shows an accepted finding, and fails for every other', async (context) => {
   expect(await verdict('not-durable=fsync', 'not-durable=full_page_writes')).toEqual(both);
   expect(await verdict('not-durable')).toEqual(both);
 
-  const { out } = await fence(`doctor --accept not-durable=fsync --at ${at}`);
+  for (const typo of ['not-durabel=fsync', 'not-durable=fsnyc', 'not-durable=fsync,full_page_writes', 'standby']) {
+    const { code, err } = await fence(`doctor --json --accept not-durable --accept ${typo} --at ${at}`);
+    expect([code, err.split('\n')]).toEqual([0, [expect.stringContaining(`--accept ${typo} matches no finding`)]]);
+  }
+  // A note is a finding too.
+  expect((await fence(`doctor --accept no-protected-tables --at ${at}`)).err).toBe('');
+
+  const { out, err } = await fence(`doctor --accept not-durable=fsync --at ${at}`);
+  expect(err).toBe('');
   expect(out).toMatch(/^found +1\naccepted +1$/m);
   expect(out).toMatch(/^not-durable: full_page_writes\n.*\n\naccepted: not-durable: fsync\n {2}is off/m);
 });
