@@ -172,7 +172,7 @@ def test_a_later_call_reloads_all_but_the_version(block, balance, session, lease
         assert (account.balance, account.version, account.owner.id) == (600, 1, 2)
     with pytest.raises(orm.exc.StaleDataError), block(session, lease):
         account.balance = balance
-    assert warned("changed the version") == 1
+    assert warned("changed the version of an entity of the class ") == 1
 
 
 @both_calls

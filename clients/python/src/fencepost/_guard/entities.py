@@ -165,6 +165,7 @@ def _warn_of_the_rest(loaded: Loaded) -> None:
 def _warn_of_new_version(loaded: Loaded) -> None:
     if has_new_version(loaded):
         warn_once(
-            f"fenced has reloaded a {loaded.state.class_.__name__} with a newer version, so its version column cannot "
-            "reject a value that was computed before the fence. Compute new values inside the block."
+            f"fenced has reloaded an entity of the class {loaded.state.class_.__name__} with a newer version, so its "
+            "version column cannot reject a value that was computed before the fence. Compute new values inside the "
+            "block."
         )

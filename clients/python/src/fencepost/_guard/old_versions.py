@@ -32,8 +32,9 @@ def keep_old_version(session: Any, loaded: Loaded, old_references: dict[str, Any
         _watched_sessions.add(session)
         sys.modules["sqlalchemy.event"].listen(session, "before_flush", _force_updates)
     warn_once(
-        f"Another writer has changed the version of a {state.class_.__name__}. The guard has reloaded only its other "
-        "columns, so a change raises StaleDataError. To change it, first call session.refresh in the block."
+        f"Another writer has changed the version of an entity of the class {state.class_.__name__}. The guard has "
+        "reloaded only its other columns, so a change raises StaleDataError. To change it, first call session.refresh "
+        "in the block."
     )
 
 

@@ -88,8 +88,9 @@ final class LoadedEntities {
       each.warnOfCollections();
       each.refresh(LockModeType.NONE);
       if (each.hasOtherVersionThan(each.entity)) {
-        Guards.warnOnce("SpringFence has refreshed a " + each.persister.getEntityName() + " with a newer version, so "
-            + "@Version cannot reject a value that was computed before the fence. Compute new values inside the work.");
+        Guards.warnOnce("SpringFence has refreshed an entity of the class " + each.persister.getEntityName()
+            + " with a newer version, so @Version cannot reject a value that was computed before the fence. Compute new "
+            + "values inside the work.");
       }
     }
   }
@@ -208,8 +209,9 @@ final class LoadedEntities {
         && entities.stream().noneMatch(each -> each.persister.isVersioned() || each.row() == null);
     for (var each : repairable()) {
       if (session.contains(each.entity) && !each.repair(connection, oldSnapshot, mayCascade)) {
-        Guards.warnOnce("A " + each.persister.getEntityName() + " from before SpringFence.advance may keep old "
-            + "values, and so undo a later write to its row. Use SpringFence.fenced, or load it after the fence.");
+        Guards.warnOnce("An entity of the class " + each.persister.getEntityName() + " from before SpringFence.advance "
+            + "may keep old values, and so undo a later write to its row. Use SpringFence.fenced, or load it after the "
+            + "fence.");
       }
     }
   }
@@ -324,17 +326,17 @@ final class LoadedEntities {
       Object copy = other.find(persister.getMappedClass(), id);
       if (copy == null) {
         // Row-level security may only hide the row. If the entity were detached, its later changes would be lost.
-        Guards.warnOnce("An open view holds a " + persister.getEntityName() + " whose row is deleted or hidden, so it "
-            + "was not refreshed. Detach it, or call EntityManager.refresh after the fence.");
+        Guards.warnOnce("An open view holds an entity of the class " + persister.getEntityName() + " whose row is "
+            + "deleted or hidden, so it was not refreshed. Detach it, or call EntityManager.refresh after the fence.");
         return;
       }
       var kept = new ArrayList<>(edited);
       if (hasOtherVersionThan(copy)) {
         // The program may have computed new values from the old ones, and relies on the flush to report the conflict.
         kept.add(persister.getVersionProperty());
-        Guards.warnOnce("Another writer has changed the version of a " + persister.getEntityName() + ". Only its other "
-            + "columns were refreshed, so a change fails the optimistic lock, unless it assigns the row's current values. "
-            + "To change it, call EntityManager.refresh in the work, and compute the new values there.");
+        Guards.warnOnce("Another writer has changed the version of an entity of the class " + persister.getEntityName()
+            + ". Only its other columns were refreshed, so a change fails the optimistic lock, unless it assigns the row's "
+            + "current values. To change it, call EntityManager.refresh in the work, and compute the new values there.");
       }
       if (copyColumns(copy, kept)) runPostLoad();
     }
