@@ -206,6 +206,20 @@ def test_the_first_fence_keeps_the_version_and_a_pending_change(session, lease):
         session.commit()
 
 
+@pytest.mark.parametrize("token", [5, 6], ids=["later", "first"])
+@pytest.mark.parametrize("balance", [110, 600], ids=["new", "current"])
+def test_fence_keeps_a_version_that_it_cannot_reload(token, balance, session, lease):
+    account = outdated_account(fence, session, replace(lease, token=5))
+    session.execute(sqlalchemy.text("set local search_path = other_tenant"))
+    fencepost.fence(session, replace(lease, token=token))
+    session.execute(sqlalchemy.text("set local search_path = public"))
+    assert session.get(Account, 1) is account
+    assert (account.balance, account.version) == (600, 1)
+    account.balance = balance
+    with pytest.raises(orm.exc.StaleDataError):
+        session.commit()
+
+
 def test_a_later_fence_keeps_pending_changes(session, lease):
     with fence(session, lease):
         edited, deleted = session.get(Node, 2), session.get(Node, 3)

@@ -6,6 +6,7 @@ from weakref import WeakSet
 
 from .driver import is_mysql
 from .entities import Loaded, loaded_entities, try_reload
+from .old_versions import keep_unread_version
 from .repeated_reload import others_than, reload_again, reload_changes
 from .session_tokens import tokens_of
 from .sqlalchemy import connections_of
@@ -67,6 +68,8 @@ def refresh_entities(session: Any, domain: object, token: object, *, reload_once
             return
         reload_again(session, connection, newer)
         reload_changes(session, connection, versioned)
+        for each in (*newer, *versioned):
+            keep_unread_version(session, each)
         if not entities or try_reload(session, connection, entities):
             return
     seen.incomplete |= bool(entities)

@@ -26,16 +26,29 @@ def keep_old_version(session: Any, loaded: Loaded, old_references: dict[str, Any
     name = version_name(state)
     assert name is not None
     sys.modules["sqlalchemy.orm.attributes"].set_committed_value(entity, name, values[name])
-    # After an earlier reload, `values` are already newer than the version.
-    state.info[_OLD_VALUES] = values | old_references | _values_at_version(state)
-    if session not in _watched_sessions:
-        _watched_sessions.add(session)
-        sys.modules["sqlalchemy.event"].listen(session, "before_flush", _force_updates)
+    _remember(session, state, values | old_references)
     warn_once(
         f"Another writer has changed the version of an entity of the class {state.class_.__name__}. The guard has "
         "reloaded only its other columns, so a change raises StaleDataError. To change it, first call session.refresh "
         "in the block."
     )
+
+
+def keep_unread_version(session: Any, loaded: Loaded) -> None:
+    """A failed reload leaves the columns to a later `Session.get`, which must not load the version either."""
+    _, state, values = loaded
+    name = version_name(state)
+    if name in values and name in state.expired_attributes:
+        state.expired_attributes.remove(name)
+        _remember(session, state, values)
+
+
+def _remember(session: Any, state: Any, values: dict[str, Any]) -> None:
+    # After an earlier reload, `values` are already newer than the version.
+    state.info[_OLD_VALUES] = values | _values_at_version(state)
+    if session not in _watched_sessions:
+        _watched_sessions.add(session)
+        sys.modules["sqlalchemy.event"].listen(session, "before_flush", _force_updates)
 
 
 def _values_at_version(state: Any) -> dict[str, Any]:
