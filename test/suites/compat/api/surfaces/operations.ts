@@ -39,8 +39,9 @@ export function observeOperations(root: string): Promise<string[]> {
     for (const line of ['grow gpu 4', 'shrink --yes gpu 3', 'list g', 'delete --yes gpu', 'grow other 2'])
       await step(`semaphore ${line}`, `semaphore ${line} --json ${cluster}`);
 
-    await step('snapshot save', `snapshot save --json --local a.backup ${cluster}`);
+    // The first save waits until the node's snapshot has the semaphores. With --local, the second one would not.
     await step('snapshot save --keep', `snapshot save --json hourly.backup --keep 2 ${cluster}`);
+    await step('snapshot save', `snapshot save --json --local a.backup ${cluster}`);
     await step('snapshot inspect', 'snapshot inspect --json a.backup');
     await step('snapshot inspect of another file', 'snapshot inspect --json access.json');
     await step('snapshot restore', 'snapshot restore --json a.backup --data-dir restored --floor 5 --hold 1s');
