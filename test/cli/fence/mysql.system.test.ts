@@ -48,17 +48,18 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
     afterAll(() => db[Symbol.asyncDispose]());
     beforeEach(() => db.clear());
 
-    it.runIf(kind.product === 'MySQL')('a first login without TLS names the parameters that allow it', async () => {
-      await db.pool.query("create user fresh identified by 'secret'");
-      await db.pool.query('grant all on app.* to fresh');
-      const fresh = at.replace('root', 'fresh:secret');
-      // Older versions of the driver fetch the server's key without being allowed to.
-      const { code, err } = await fence(`show --at ${fresh}`, undefined, ROOT);
-      expect(code).toBe(3);
-      for (const parameter of ['?ssl=%7B%7D', '?allowPublicKeyRetrieval=true']) expect(err).toContain(parameter);
-      expect((await fence(`show --at ${fresh}?allowPublicKeyRetrieval=true`, undefined, ROOT)).code).toBe(0);
-      await db.pool.query('drop user fresh');
-    });
+    if (kind.product === 'MySQL')
+      it('a first login without TLS names the parameters that allow it', async () => {
+        await db.pool.query("create user fresh identified by 'secret'");
+        await db.pool.query('grant all on app.* to fresh');
+        const fresh = at.replace('root', 'fresh:secret');
+        // Older versions of the driver fetch the server's key without being allowed to.
+        const { code, err } = await fence(`show --at ${fresh}`, undefined, ROOT);
+        expect(code).toBe(3);
+        for (const parameter of ['?ssl=%7B%7D', '?allowPublicKeyRetrieval=true']) expect(err).toContain(parameter);
+        expect((await fence(`show --at ${fresh}?allowPublicKeyRetrieval=true`, undefined, ROOT)).code).toBe(0);
+        await db.pool.query('drop user fresh');
+      });
 
     it('migrate creates the schema for a guard, upgrades an older one, and leaves a newer one unchanged', async () => {
       await db.pool.query('create database bare');
