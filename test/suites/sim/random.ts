@@ -34,7 +34,8 @@ export function between(random: Random, low: number, high: number): number {
 
 /** Returns a log-uniform number from `low` to `high`, which favours small values. `low` must be positive. */
 export function skewed(random: Random, low: number, high: number): number {
-  return low * (high / low) ** (nextUint32(random) / 2 ** 32);
+  // The last bit of `**` differs between versions of Node.js, so a seed would not replay on another.
+  return low * Math.exp(Math.log(high / low) * (nextUint32(random) / 2 ** 32));
 }
 
 /** Like {@link skewed}, but rounded to an integer. */
