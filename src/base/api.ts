@@ -19,6 +19,7 @@ import type {
 } from './semaphores.js';
 import type { LimitsChange, SharedLimits } from './shared-limits.js';
 import type { WorkEnd } from './work-outcome.js';
+import type { Verdict } from './verdict.js';
 
 /** Identifies one lease. No other lease ever has the same domain and token. */
 export interface LeaseRef {
@@ -195,6 +196,8 @@ export interface GetStatusCall {
   readonly includeStopping?: boolean;
   /** Also returns `grantFreezeLeftMs`. */
   readonly includeGrantFreeze?: boolean;
+  /** Also returns the `verdict` of each member. */
+  readonly includeVerdicts?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -362,6 +365,8 @@ export interface MemberView {
   readonly reachable: boolean;
   /** The number of log entries that the member lacks. Only the leader reports this. */
   readonly lag: number;
+  /** Present if `includeVerdicts` was set and the node has one. A follower reports only a member that it cannot reach. */
+  readonly verdict?: Verdict | undefined;
 }
 /** One node's view of the cluster. */
 export interface GetStatusAnswer {

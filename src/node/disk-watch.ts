@@ -18,6 +18,7 @@ export function watchDisk(
 ): () => void {
   const findLostFile = ports.lostFileCheck(dataDir);
   let stopped = false;
+  let areExhausted = false;
   let timer: NodeJS.Timeout | undefined;
   const check = async (): Promise<void> => {
     const [free, lost] = await Promise.allSettled([ports.diskFree(dataDir), findLostFile()]);
@@ -29,6 +30,9 @@ export function watchDisk(
     // An error such as a lack of file descriptors says nothing about the files.
     if (lost.status === 'rejected')
       log.warn('the files of the data directory cannot be checked', { error: errorMessage(lost.reason) });
+    const lacksDescriptor = lost.status === 'rejected' && isOutOfDescriptors(lost.reason);
+    if (lacksDescriptor !== areExhausted) dispatch({ type: 'descriptors', areExhausted: lacksDescriptor });
+    areExhausted = lacksDescriptor;
     if (free.status === 'fulfilled') dispatch({ type: 'diskFree', bytes: free.value });
     else log.warn('the free space of the data directory cannot be read', { error: errorMessage(free.reason) });
     timer = setTimeout(poll, POLL_MS);
@@ -43,4 +47,9 @@ export function watchDisk(
     stopped = true;
     clearTimeout(timer);
   };
+}
+
+/** The limit is that of the process, or that of the whole system. */
+function isOutOfDescriptors(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && (error.code === 'EMFILE' || error.code === 'ENFILE');
 }

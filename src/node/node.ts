@@ -191,6 +191,7 @@ export class Node {
         this.#replica !== undefined && outranks(this.#replica.context.raft, caller, admitted),
       lastPosition: () => this.#replica && lastPosition(this.#replica.context.raft.log),
       lastCallAt: () => this.#lastCallAt,
+      echoTimeoutMs: config.electionMaxMs,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
       onEarlyHello: (hello) => this.#bootstrap?.dialled(hello),
       openSnapshot: () => {
@@ -398,6 +399,7 @@ export class Node {
       format: this.#config.maxClusterVersion,
       memoryQuotaBytes: replica.context.options.memoryQuotaBytes,
       editsQuotas: true,
+      echoes: true,
     };
     this.#transport.activate(hello);
     this.#calls.attach(this.#monitor.withPeerReads(dispatch, this.#calls));

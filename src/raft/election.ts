@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.js';
 import { backoff } from './backoff.js';
 import { configurationFor, currentConfiguration, isListed, isVoter, openConfigurations } from './configuration.js';
+import { isShunned } from './fitness.js';
 import { becomeLeader } from './leader.js';
 import { isUpToDate, lastPosition } from './log.js';
 import { keyOf, type ConfiguredMember, sameMember } from './member.js';
@@ -71,7 +72,8 @@ function askWhetherListed(raft: Raft): void {
   sendPreVotes(raft);
 }
 
-function sendPreVotes(raft: Raft): { readonly term: number; readonly attempt: number } {
+/** Asks the other voters for a pre-vote, as a new attempt. */
+export function sendPreVotes(raft: Raft): { readonly term: number; readonly attempt: number } {
   const term = raft.hard.term + 1;
   const attempt = ++raft.attempt;
   const last = lastPosition(raft.log);
@@ -85,7 +87,7 @@ function sendPreVotes(raft: Raft): { readonly term: number; readonly attempt: nu
  * Starts an election in the next term. The requests are sent, and this node's own vote is counted, only once that vote
  * is durable. Otherwise the node could crash and vote a second time in the same term.
  */
-function startElection(raft: Raft, transfer: boolean): void {
+export function startElection(raft: Raft, transfer: boolean): void {
   assert(mayCampaign(raft), 'a member that may not campaign requested votes');
   const { self } = raft.options;
   const term = raft.hard.term + 1;
@@ -132,7 +134,8 @@ function rejectUnlisted(raft: Raft, from: Member): boolean {
 export function onPreVote(raft: Raft, message: PreVote): void {
   if (rejectUnlisted(raft, message.from)) return;
   const { term } = raft.hard;
-  const granted = message.term > term && !isSticky(raft) && isUpToDate(message.last, lastPosition(raft.log));
+  const wantsLeader = !isSticky(raft) && !isShunned(raft, message.from.node);
+  const granted = message.term > term && wantsLeader && isUpToDate(message.last, lastPosition(raft.log));
   const { from: to, attempt } = message;
   const reply = { type: 'preVoteReply', from: raft.options.self, to, granted, attempt } as const;
   if (granted) send(raft, { ...reply, term: message.term });
@@ -228,6 +231,11 @@ export function onPeerDown(raft: Raft, leader: Member, term: number): void {
   const rested =
     early.lastAt === undefined || raft.ticks - early.lastAt >= EARLY_CAMPAIGN_GAP * options.electionMaxTicks;
   if (early.term === term || early.dueAt !== undefined || !rested) return;
+  early.dueAt = raft.ticks + staggerTicks(raft, leader);
+}
+
+/** Returns how long this follower waits before it campaigns against `leader`. Each further voter waits longer. */
+export function staggerTicks(raft: Raft, leader: Member): number {
   const survivors = currentConfiguration(raft.configurations).members.filter(
     ({ voter, key }) => voter && key !== keyOf(leader),
   );
@@ -235,8 +243,8 @@ export function onPeerDown(raft: Raft, leader: Member, term: number): void {
     0,
     survivors.findIndex(({ key }) => key === raft.key),
   );
-  // Even the first waits, because a follower that has not seen the exit yet would reject its pre-vote.
-  early.dueAt = raft.ticks + Math.floor((options.electionMinTicks * (1 + 2 * rank)) / 8);
+  // Even the first waits, because a follower that has not seen the failure yet would reject its pre-vote.
+  return Math.floor((raft.options.electionMinTicks * (1 + 2 * rank)) / 8);
 }
 
 /**

@@ -56,6 +56,7 @@ function conflictHint(raft: Raft, prev: Position): Position | undefined {
  */
 export function onHeartbeat(raft: Raft, message: Heartbeat): void {
   hearLeader(raft, message.from);
+  raft.challenge.isLeaderStuck = message.stuck === true;
   checkAcknowledged(raft, message);
   raiseCommit(raft, message.commit);
   sendWhenTermDurable(raft, heartbeatReply(raft, message, message.round));

@@ -1,10 +1,10 @@
 import { assert } from '../base/assert.js';
 import { adopt, currentConfiguration } from './configuration.js';
 import { endDeferrals } from './deferral.js';
+import { judgeCommits, quorumRepliedAt } from './evidence.js';
 import { appendEntry, entriesIn, lastIndexOf, payloadBytes } from './log.js';
 import { sameMember } from './member.js';
 import { createPeer } from './progress.js';
-import { quorumValue } from './quorum.js';
 import { sendHeartbeats } from './read-index.js';
 import { becomeFollower } from './role.js';
 import { emit, type LeaderState, type Raft } from './state.js';
@@ -30,6 +30,7 @@ export function becomeLeader(raft: Raft): void {
     uncommittedBytes: payloadBytes(entriesIn(log, raft.commit, next - 1)),
     lastIndexAtTick: next,
     heartbeatElapsed: 0,
+    commits: { index: raft.commit, progressedAt: raft.ticks, isStuck: false },
     rounds: { issued: 0, confirmed: 0, wanted: false },
     transfer: undefined,
   };
@@ -45,23 +46,17 @@ export function becomeLeader(raft: Raft): void {
  */
 export function tickLeader(raft: Raft, leader: LeaderState, quorumTimeouts: number): void {
   const { electionMinTicks, heartbeatTicks } = raft.options;
-  const heard = quorumHeardAt(raft, leader);
+  const heard = quorumRepliedAt(raft, leader);
   assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, after the current tick ${raft.ticks}`);
   if (raft.ticks - heard >= quorumTimeouts * electionMinTicks) {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
   }
+  judgeCommits(raft, leader, quorumTimeouts);
   endDeferrals(raft, leader);
   tickTransfer(raft, leader);
   leader.heartbeatElapsed++;
   if (leader.heartbeatElapsed >= heartbeatTicks) sendHeartbeats(raft, leader);
-}
-
-/** Returns the last tick at or after which the leader has heard from a quorum. */
-export function quorumHeardAt(raft: Raft, leader: LeaderState): number {
-  return quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
-    voter === raft.key ? raft.ticks : (leader.peers.get(voter)?.heardAt ?? 0),
-  );
 }
 
 /** Appends a command if this member is the leader and is within its limits. Emits `proposed` or `rejected`. */

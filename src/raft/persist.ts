@@ -9,6 +9,7 @@ export function createPersistence(lastIndex: number, term: number): Persistence 
   return {
     seq: 0,
     submittedAt: 0,
+    completedAt: 0,
     inFlight: undefined,
     submittedTo: lastIndex,
     stable: lastIndex,
@@ -102,6 +103,7 @@ export function completeWrite(raft: Raft, seq: number): readonly Message[] {
     () => `write ${seq} is reported durable, but the write in flight is ${inFlight?.seq ?? 'none'}`,
   );
   persistence.inFlight = undefined;
+  persistence.completedAt = raft.ticks;
   assert(
     inFlight.end <= lastIndexOf(raft.log),
     () => `entries up to ${inFlight.end} are durable beyond the end of the log`,

@@ -47,7 +47,15 @@ export interface Peer {
   /** Whether new entries wait for the next tick; see `deferral.ts`. */
   deferred: boolean;
   /** The tick of the latest reply in this term. It starts as the tick at which this record was created. */
-  heardAt: number;
+  repliedAt: number;
+  /** The tick since which the replies have come without a gap; see `evidence.ts`. */
+  contactSince: number;
+  /** How many ticks the two periods of contact before that one lasted. Infinity stands for a period that there was not. */
+  earlierContacts: readonly [number, number];
+  /** The last tick at which the member acknowledged a new entry, or replied while it lacked none. */
+  progressedAt: number;
+  /** The last tick at which the member needed a snapshot, or had made no progress for a maximum election timeout. */
+  laggedAt: number;
   /** The latest ReadIndex round that the member has acknowledged. */
   round: number;
   diskLow: boolean;
@@ -68,7 +76,11 @@ export function createPeer(listed: ConfiguredMember, next: number, tick: number)
     sentCommit: 0,
     sentAt: tick,
     deferred: false,
-    heardAt: tick,
+    repliedAt: tick,
+    contactSince: tick,
+    earlierContacts: [Infinity, Infinity],
+    progressedAt: tick,
+    laggedAt: tick,
     round: 0,
     diskLow: false,
     acknowledged: { match: 0, request: 0 },

@@ -58,6 +58,8 @@ export function createRaft(options: RaftOptions, restored: Restored): Raft {
     persistence: createPersistence(lastIndexOf(log), hard.term),
     timer: { elapsed: 0, terms: 0, timeout: drawTimeout(random, options), heardAt: undefined },
     early: { dueAt: undefined, term: undefined, lastAt: undefined },
+    challenge: { isLeaderStuck: false, dueAt: undefined, poll: undefined, ledAt: 0, doubted: undefined },
+    paths: new Map(),
     attempt: 0,
     removed: false,
     matched: false,

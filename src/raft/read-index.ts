@@ -67,6 +67,14 @@ export function sendHeartbeats(raft: Raft, leader: LeaderState): void {
   const { self: from } = raft.options;
   for (const { member: to, match } of leader.peers.values()) {
     const commit = Math.min(match, raft.commit);
-    send(raft, { type: 'heartbeat', from, to, term: raft.hard.term, commit, round: leader.rounds.issued });
+    const heartbeat = {
+      type: 'heartbeat',
+      from,
+      to,
+      term: raft.hard.term,
+      commit,
+      round: leader.rounds.issued,
+    } as const;
+    send(raft, leader.commits.isStuck ? { ...heartbeat, stuck: true } : heartbeat);
   }
 }

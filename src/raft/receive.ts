@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.js';
+import { onPollReply } from './challenge.js';
 import { onNotMember, onPreVote, onPreVoteReply, onTimeoutNow, onVote, onVoteReply } from './election.js';
 import { replyToStaleLeader, onAppend, onHeartbeat, onInstallSnapshot } from './follower.js';
 import { sameMember } from './member.js';
@@ -18,7 +19,8 @@ export function receive(raft: Raft, message: Message): void {
       onPreVote(raft, message);
       return;
     case 'preVoteReply':
-      onPreVoteReply(raft, message);
+      if (raft.role.type === 'follower') onPollReply(raft, message);
+      else onPreVoteReply(raft, message);
       return;
     case 'vote':
       onVote(raft, message);

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import { advanceCommit } from './commit.js';
+import { noteReply } from './evidence.js';
 import { entriesWithin, entryAt, lastAtOrBelow, lastIndexOf, payloadBytes, termAt } from './log.js';
 import { keyOf } from './member.js';
 import { becomeProbe, becomeReplicate, becomeSnapshot, type Peer, raiseMatch, windowLeft } from './progress.js';
@@ -90,7 +91,7 @@ function sendSnapshot(raft: Raft, peer: Peer): void {
 export function onAppendReply(raft: Raft, leader: LeaderState, message: AppendReply): void {
   const peer = leader.peers.get(keyOf(message.from));
   if (peer === undefined || message.request > peer.request) return;
-  peer.heardAt = raft.ticks;
+  noteReply(raft, peer);
   peer.diskLow = message.diskLow;
   detectRollback(raft, peer, message);
   if (message.result.type === 'conflict') onConflict(raft, peer, message.request, message.result.hint);
@@ -117,6 +118,7 @@ function onMatched(raft: Raft, leader: LeaderState, peer: Peer, request: number,
     index <= lastIndexOf(raft.log),
     () => `${peer.key} acknowledged entry ${index}, but the leader's log ends at ${lastIndexOf(raft.log)}`,
   );
+  if (index > peer.match) peer.progressedAt = raft.ticks;
   raiseMatch(peer, index);
   const { flow } = peer;
   const found = flow.type === 'probe' && request >= peer.since;
@@ -142,7 +144,7 @@ function onConflict(raft: Raft, peer: Peer, request: number, hint: Position): vo
 export function onHeartbeatReply(raft: Raft, leader: LeaderState, message: HeartbeatReply): void {
   const peer = leader.peers.get(keyOf(message.from));
   if (peer === undefined) return;
-  peer.heardAt = raft.ticks;
+  noteReply(raft, peer);
   peer.diskLow = message.diskLow;
   countRound(raft, leader, peer, message);
   const { flow } = peer;

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import { nextInt, type Random } from '../base/random.js';
+import { doubtsLeader } from './fitness.js';
 import { sameMember } from './member.js';
 import { setHard } from './persist.js';
 import type { Raft } from './state.js';
@@ -25,6 +26,7 @@ export function becomeFollower(raft: Raft, term: number, leader: Member | undefi
   if (term > raft.hard.term) {
     setHard(raft, { term, vote: undefined });
     raft.timer.terms++;
+    raft.challenge.isLeaderStuck = false;
     raft.timer.heardAt = undefined;
     raft.early.dueAt = undefined;
   }
@@ -51,9 +53,13 @@ export function hearLeader(raft: Raft, leader: Member): void {
   raft.removed = false;
 }
 
-/** Leader stickiness: true if this node is the leader, or has heard from one within the minimum election timeout. */
+/**
+ * Leader stickiness: true if this node is the leader, or has heard from one within the minimum election timeout and does
+ * not doubt it.
+ */
 export function isSticky(raft: Raft): boolean {
   if (raft.role.type === 'leader') return true;
+  if (doubtsLeader(raft)) return false;
   const { heardAt } = raft.timer;
   return heardAt !== undefined && raft.ticks - heardAt < raft.options.electionMinTicks;
 }

@@ -1,8 +1,9 @@
+import type { NodeId } from '../base/ids.js';
 import type { Random } from '../base/random.js';
 import type { Configurations } from './configuration.js';
 import type { Log } from './log.js';
 import type { Peer } from './progress.js';
-import type { Effect, HardState, Member, MemberKey, Message, RaftOptions, SnapshotMeta } from './types.js';
+import type { Effect, HardState, Member, MemberKey, Message, PathState, RaftOptions, SnapshotMeta } from './types.js';
 
 /** A follower, whether or not it knows a leader. */
 export interface FollowerState {
@@ -50,6 +51,8 @@ export interface LeaderState {
   /** The end of the log at the latest tick; see `deferral.ts`. */
   lastIndexAtTick: number;
   heartbeatElapsed: number;
+  /** The commit index at the latest tick, and the last tick at which it rose or had reached the end of the log. */
+  readonly commits: { index: number; progressedAt: number; isStuck: boolean };
   readonly rounds: Rounds;
   transfer: LeadershipTransfer | undefined;
 }
@@ -72,6 +75,8 @@ export interface Persistence {
   seq: number;
   /** The tick at which the latest write was submitted. */
   submittedAt: number;
+  /** The tick at which the latest completed write became durable. */
+  completedAt: number;
   inFlight: { readonly seq: number; readonly term: number; readonly install: boolean; end: number } | undefined;
   /** Entries up to this index are durable or in the write in flight. Later entries wait for the next write. */
   submittedTo: number;
@@ -106,6 +111,20 @@ export interface EarlyCampaign {
   lastAt: number | undefined;
 }
 
+/** A follower's attempt to replace a leader that fails halfway; see `challenge.ts`. */
+export interface Challenge {
+  /** Whether the latest heartbeat of this term said that the leader cannot commit. */
+  isLeaderStuck: boolean;
+  /** The tick at which the next poll is due. */
+  dueAt: number | undefined;
+  /** The latest pre-vote. */
+  poll: { readonly attempt: number; readonly votes: Map<MemberKey, boolean> } | undefined;
+  /** The last tick at which this member knew a leader. */
+  ledAt: number;
+  /** That leader, if this member doubted it then. */
+  doubted: NodeId | undefined;
+}
+
 /** The whole state of one member's Raft core, as plain data. Only `step` and `flush` change it. */
 export interface Raft {
   readonly options: RaftOptions;
@@ -127,6 +146,8 @@ export interface Raft {
   readonly persistence: Persistence;
   readonly timer: Timer;
   readonly early: EarlyCampaign;
+  readonly challenge: Challenge;
+  readonly paths: Map<NodeId, PathState>;
   /** The number of the latest campaign. */
   attempt: number;
   /** A leader has reported that this member is unlisted. The member does not campaign until a leader contacts it. */

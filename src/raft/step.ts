@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import { endBackoff } from './backoff.js';
+import { tickChallenge } from './challenge.js';
 import { advanceCommit } from './commit.js';
 import { trimConfigurations } from './configuration.js';
 import { onPeerDown, onStalled, onVoteReply, tickElection } from './election.js';
@@ -36,6 +37,7 @@ function dispatch(raft: Raft, input: Input): void {
       raft.ticks++;
       if (raft.role.type === 'leader') tickLeader(raft, raft.role, input.quorumTimeouts ?? 1);
       else tickElection(raft);
+      tickChallenge(raft);
       return;
     case 'message':
       receive(raft, input.message);
@@ -81,6 +83,9 @@ function dispatch(raft: Raft, input: Input): void {
       return;
     case 'peerDown':
       onPeerDown(raft, input.leader, input.term);
+      return;
+    case 'path':
+      raft.paths.set(input.node, input.state);
       return;
     case 'stalled':
       onStalled(raft, input.stalled);

@@ -56,14 +56,13 @@ function mayLead(raft: Raft, peer: Peer): boolean {
   return currentConfiguration(raft.configurations).configuration.voters.some((voter) => keyOf(voter) === peer.key);
 }
 
-/** Returns the voter with the highest match index. Ties go to the voter heard last, then to the first by key. */
+/**
+ * Returns the voter with the highest match index. Ties go to the voter that replied last, then to the first by key. A voter
+ * that gets no large messages is chosen only if all are like that.
+ */
 function furthestVoter(raft: Raft, leader: LeaderState): Peer | undefined {
-  let best: Peer | undefined;
-  for (const peer of leader.peers.values()) {
-    if (!mayLead(raft, peer)) continue;
-    if (best === undefined || peer.match > best.match || (peer.match === best.match && peer.heardAt > best.heardAt)) {
-      best = peer;
-    }
-  }
+  const voters = [...leader.peers.values()].filter((peer) => mayLead(raft, peer));
+  const fit = voters.filter(({ member }) => raft.paths.get(member.node) !== 'late');
+  const [best] = (fit.length > 0 ? fit : voters).sort((a, b) => b.match - a.match || b.repliedAt - a.repliedAt);
   return best;
 }

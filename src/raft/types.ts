@@ -141,6 +141,8 @@ export interface Heartbeat extends Envelope {
   readonly commit: number;
   /** The leader's latest ReadIndex round, a counter within its term. */
   readonly round: number;
+  /** Set while the leader cannot commit; see `evidence.ts`. Releases before 0.8.0 neither send nor read it. */
+  readonly stuck?: boolean | undefined;
 }
 /** Acknowledges a heartbeat and its round. It does not wait for log writes. */
 export interface HeartbeatReply extends Envelope {
@@ -149,6 +151,8 @@ export interface HeartbeatReply extends Envelope {
   readonly diskLow: boolean;
   /** The sender's wall clock in Unix milliseconds. The core neither sets nor reads it, and the first release sends none. */
   readonly unixMs?: number | undefined;
+  /** The sender's own problem, if it has one. The core neither sets nor reads it. */
+  readonly ailment?: string | undefined;
 }
 /**
  * Asks the core to install a snapshot from `from` that is fully staged. The receiving node creates this message itself
@@ -234,6 +238,12 @@ export type Rejection =
   | 'notVoter'
   | 'reconfiguring';
 
+/**
+ * Whether full-size messages pass between this node and another. A path is `late` from an overdue echo until a prompt one,
+ * and then `recovering` for a few seconds. It is `unknown` before the first echo, and if the other node is older than 0.8.0.
+ */
+export type PathState = 'unknown' | 'steady' | 'late' | 'recovering';
+
 /** The inputs of the core. */
 export type Input =
   /** A leader waits for its quorum for `quorumTimeouts` minimum election timeouts, by default for one. */
@@ -270,6 +280,8 @@ export type Input =
   | { readonly type: 'unreachable'; readonly to: Member }
   /** This node has observed that the leader's process exited. See `replica/peers/failure-detector.ts`. */
   | { readonly type: 'peerDown'; readonly leader: Member; readonly term: number }
+  /** The path to `node` has a new state. */
+  | { readonly type: 'path'; readonly node: NodeId; readonly state: PathState }
   /** The disk or the event loop has stalled beyond the election timeout, or the stall has ended. */
   | { readonly type: 'stalled'; readonly stalled: boolean }
   /** Whether this node's free disk space is below the minimum. */

@@ -1,5 +1,6 @@
 /** Read-only views of the core. */
 import { configurationFor, currentConfiguration, isListed } from './configuration.js';
+import { isInContact } from './evidence.js';
 import { lastIndexOf, termAt } from './log.js';
 import * as persist from './persist.js';
 import type { Raft } from './state.js';
@@ -89,6 +90,17 @@ export interface FollowerView {
   readonly match: number;
   /** Whether the member has replied within the minimum election timeout. */
   readonly active: boolean;
+  /** The ticks since its last reply. */
+  readonly silentTicks: number;
+  /** The length of its latest period of contact, which is a series of replies without a gap. */
+  readonly contactTicks: number;
+  /** The lengths of the two periods before that one, or Infinity for each that there was not. */
+  readonly earlierContactTicks: readonly number[];
+  /** For how long it has lacked entries without acknowledging one, as of its last reply. */
+  readonly stalledTicks: number;
+  /** For how long it has kept up with the log. */
+  readonly keptUpTicks: number;
+  readonly needsSnapshot: boolean;
   readonly diskLow: boolean;
   readonly voter: boolean;
 }
@@ -96,12 +108,18 @@ export interface FollowerView {
 /** Returns the other members in key order, or an empty list if this member is not the leader. */
 export function followers(raft: Raft): readonly FollowerView[] {
   if (raft.role.type !== 'leader') return [];
-  return [...raft.role.peers.values()].map(({ member, match, heardAt, diskLow, voter }) => ({
-    member,
-    match,
-    active: raft.ticks - heardAt < raft.options.electionMinTicks,
-    diskLow,
-    voter,
+  return [...raft.role.peers.values()].map((peer) => ({
+    member: peer.member,
+    match: peer.match,
+    active: isInContact(raft, peer),
+    silentTicks: raft.ticks - peer.repliedAt,
+    contactTicks: peer.repliedAt - peer.contactSince,
+    earlierContactTicks: peer.earlierContacts,
+    stalledTicks: peer.repliedAt - Math.max(peer.progressedAt, peer.contactSince),
+    keptUpTicks: peer.repliedAt - peer.laggedAt,
+    needsSnapshot: peer.flow.type === 'snapshot',
+    diskLow: peer.diskLow,
+    voter: peer.voter,
   }));
 }
 

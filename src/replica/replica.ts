@@ -8,8 +8,10 @@ import type { Effect as RaftEffect } from '../raft/types.js';
 import { applyUpTo, restore } from './apply.js';
 import { createContext } from './create-context.js';
 import { alarmRolledBack } from './health/alarms.js';
+import { recordDescriptors } from './health/descriptors.js';
 import { recordDiskFree } from './health/disk-space.js';
 import { reportServing, startStopping, stopWhenIdle } from './health/serving.js';
+import { withAilment } from './health/verdicts.js';
 import { quorumTimeouts, watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
 import { serveWaiting } from './leader/dispatch.js';
@@ -23,6 +25,7 @@ import { transferAborted, resign } from './membership/leader-transfer.js';
 import { updateMemoryLimits } from './memory/quota.js';
 import type { Meter } from './metrics.js';
 import { PARTS } from './parts.js';
+import { handlePath, noteAilment } from './peers/evidence.js';
 import { handleHello, heardFrom, probed, streamEnded } from './peers/failure-detector.js';
 import type { EntryCodec } from './ports.js';
 import { resumeReads } from './reads/tick.js';
@@ -113,7 +116,10 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
   switch (event.type) {
     case 'message':
       heardFrom(context, event.message.from.node);
-      if (event.message.type === 'heartbeatReply') noteClock(context, event.message);
+      if (event.message.type === 'heartbeatReply') {
+        noteClock(context, event.message);
+        noteAilment(context, event.message);
+      }
       handle(context, step(context.raft, { type: 'message', message: event.message }));
       return;
     case 'call':
@@ -153,6 +159,12 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       for (const { node, directory } of listedMembers(context)) {
         if (node === event.node) handle(context, step(context.raft, { type: 'unreachable', to: { node, directory } }));
       }
+      return;
+    case 'path':
+      handle(context, handlePath(context, event));
+      return;
+    case 'descriptors':
+      recordDescriptors(context, event.areExhausted);
       return;
     case 'probed':
       handle(context, probed(context, event.node, event.outcome));
@@ -239,7 +251,7 @@ function handle(context: Context, effects: readonly RaftEffect[]): void {
 function handleOne(context: Context, effect: RaftEffect): void {
   switch (effect.type) {
     case 'send':
-      context.out.push({ type: 'send', message: withClock(context, effect.message) });
+      context.out.push({ type: 'send', message: withAilment(context, withClock(context, effect.message)) });
       return;
     case 'persist':
       writeStarted(context, `log ${effect.write.seq}`);

@@ -16,6 +16,7 @@ import type {
   Member,
   MemberAddress,
   Message,
+  PathState,
   Position,
   SnapshotMeta,
 } from '../raft/types.js';
@@ -162,7 +163,9 @@ export type Event =
   /** The result of the `identify` effect with the same node and address. */
   | { readonly type: 'identified'; readonly node: NodeId; readonly peerAddress: string; readonly outcome: Identity }
   /** The handshake of a new stream from `node`. */
-  | ({ readonly type: 'hello' } & Omit<Hello, 'cluster' | 'incarnation' | 'last'>)
+  | ({ readonly type: 'hello' } & Omit<Hello, 'cluster' | 'incarnation' | 'last' | 'echoes'>)
+  /** The path to `node` has a new state. */
+  | { readonly type: 'path'; readonly node: NodeId; readonly state: PathState }
   /** The log write with this number is durable. */
   | { readonly type: 'written'; readonly seq: number }
   /** The snapshot at this applied index is durable. */
@@ -177,6 +180,8 @@ export type Event =
   | { readonly type: 'snapshotSent'; readonly to: Member; readonly index: number; readonly ok: boolean }
   /** Free bytes on the file system of the data directory. */
   | { readonly type: 'diskFree'; readonly bytes: number }
+  /** The process has run out of file descriptors, or has some again. */
+  | { readonly type: 'descriptors'; readonly areExhausted: boolean }
   /** The process will soon shut down. The replica transfers leadership, and keeps forwarding calls. */
   | { readonly type: 'resign' }
   /** The process is shutting down. The replica transfers leadership, rejects new calls and then emits `stopped`. */

@@ -14,7 +14,7 @@ export const CONNECT_TIMEOUT_MS = 2_000;
 export const CLOSE_GRACE_MS = 500;
 
 /** The kinds of long-lived stream between two nodes. Each stream has its own connection. */
-export type StreamKind = 'control' | 'append' | 'forward';
+export type StreamKind = 'control' | 'append' | 'forward' | 'echo';
 /** The streams of the peer service: the long-lived ones, and one for each snapshot transfer. */
 export type IncomingKind = StreamKind | 'snapshot';
 
@@ -23,6 +23,7 @@ export const PATHS = {
   control: '/fencepost.internal.v1.PeerService/Control',
   append: '/fencepost.internal.v1.PeerService/Append',
   forward: '/fencepost.internal.v1.PeerService/Forward',
+  echo: '/fencepost.internal.v1.PeerService/Echo',
   snapshot: '/fencepost.internal.v1.PeerService/InstallSnapshot',
   form: '/fencepost.internal.v1.PeerService/Form',
   memberStatus: '/fencepost.internal.v1.MonitorService/GetMemberStatus',

@@ -12,6 +12,7 @@ import { ForwardIds } from './forward-ids.js';
 import { helloProblem } from './handshake.js';
 import { receiveMessages } from './message-stream.js';
 import { OutageLog } from './outage-log.js';
+import { PathTest } from './path.js';
 import { type LinkOwner, PeerLink } from './peer-link.js';
 import type { Platform } from './platform.js';
 import type { SendQueueLimits } from './send-queue.js';
@@ -21,6 +22,7 @@ const LIMITS: Readonly<Record<StreamKind, SendQueueLimits>> = {
   control: { count: 1_024, bytes: 1024 * 1024 },
   append: { count: 1_024, bytes: 2 * MAX_INFLIGHT_BYTES },
   forward: { count: MAX_PARKED_CALLS, bytes: 16 * 1024 * 1024 },
+  echo: { count: 1, bytes: 1024 * 1024 },
 };
 
 type Forward = Extract<Effect, { readonly type: 'forward' }>;
@@ -28,14 +30,16 @@ type Forward = Extract<Effect, { readonly type: 'forward' }>;
 /** The options of the transport that a {@link Peer} uses. */
 interface PeerOptions {
   readonly log: Log;
+  readonly echoTimeoutMs: number;
   readonly lastPosition: () => Position | undefined;
 }
 
 /**
- * The three outgoing streams to one peer, and the events that they report. The object lasts for the life of the
+ * The four outgoing streams to one peer, and the events that they report. The object lasts for the life of the
  * process, even if the peer changes its address or leaves the configuration.
  */
 export class Peer {
+  readonly path: PathTest;
   readonly #platform: Platform;
   readonly #self: Hello;
   readonly #node: NodeId;
@@ -56,7 +60,22 @@ export class Peer {
     this.#forwarded = new ForwardIds(self.boot);
     this.#emit = emit;
     this.#options = options;
-    this.#links = { control: this.#link('control'), append: this.#link('append'), forward: this.#link('forward') };
+    this.#links = {
+      control: this.#link('control'),
+      append: this.#link('append'),
+      forward: this.#link('forward'),
+      echo: this.#link('echo'),
+    };
+    this.path = new PathTest({
+      platform,
+      timeoutMs: options.echoTimeoutMs,
+      send: (frame) => {
+        if (this.#links.echo.phase === 'open') this.#links.echo.send(frame);
+      },
+      report: (state) => {
+        this.#emitLater({ type: 'path', node, state });
+      },
+    });
   }
 
   /** The peer's `host:port`, or undefined while it is not dialled. */
@@ -75,7 +94,9 @@ export class Peer {
     this.#address = address;
     this.#outages = address === undefined ? undefined : new OutageLog(this.#options.log, this.#node, address);
     for (const link of Object.values(this.#links)) link.suspend();
-    if (address !== undefined) for (const link of Object.values(this.#links)) link.start();
+    this.path.stop();
+    const { control, append, forward } = this.#links;
+    if (address !== undefined) for (const link of [control, append, forward]) link.start();
   }
 
   /** Ends any backoff early, because the peer has just connected to this node. */
@@ -106,7 +127,27 @@ export class Peer {
 
   /** Closes the streams. */
   async close(): Promise<void> {
+    this.path.stop();
     await Promise.all(Object.values(this.#links).map((link) => link.close()));
+  }
+
+  /** The event is deferred, because its cause may be the effect that changes the peer's address. */
+  #emitLater(event: Event): void {
+    queueMicrotask(() => {
+      this.#emit(event);
+    });
+  }
+
+  /** Only the hello on the control stream says whether the peer's release returns echoes. */
+  #greeted(other: Hello): void {
+    this.#other = other;
+    if (other.echoes === true) {
+      this.#links.echo.start();
+      this.path.start(other.boot);
+    } else {
+      this.#links.echo.suspend();
+      this.path.stop();
+    }
   }
 
   #link(kind: StreamKind): PeerLink {
@@ -124,12 +165,13 @@ export class Peer {
         const other = decodeHello(hello);
         const problem = helloProblem(this.#self, other, node);
         if (problem !== undefined) throw new Error(problem);
-        if (kind === 'control') this.#other = other;
+        if (kind === 'control') this.#greeted(other);
       },
       frame: (frame) => {
         // An append stream carries only empty liveness frames back.
         if (kind === 'control' && this.#other !== undefined)
           receiveMessages(frame, this.#self.node, this.#other, this.#emit);
+        if (kind === 'echo') this.path.echoed();
         if (kind !== 'forward') return;
         for (const part of decodeFrame(frame, 'forward response').parts) {
           const { id: number, result } = decodeForwardedResult(part);
@@ -139,17 +181,15 @@ export class Peer {
       },
       lost: () => {
         if (kind === 'forward') this.#forwarded.clear();
-        // The event is deferred, because this callback may run inside the effect that changes the peer's address.
-        queueMicrotask(() => {
-          this.#emit(lost);
-        });
+        if (kind !== 'echo') this.#emitLater(lost);
       },
       dropped: () => {
         // A forwarded call that did not fit has already failed with an error of its own.
-        if (kind !== 'forward') this.#emit(lost);
+        if (kind === 'control' || kind === 'append') this.#emit(lost);
       },
       opened: () => {
         this.#outages?.opened(kind);
+        if (kind === 'echo') this.path.opened();
       },
       failed: (failure) => {
         this.#outages?.failed(kind, failure, this.#platform.nowMs());

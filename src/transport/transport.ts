@@ -20,6 +20,7 @@ import { grpcPlatform } from './grpc-platform.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { isReply, MessageStream } from './message-stream.js';
 import { type MemberReporter, MonitorClient, type PeerMonitor } from './monitor.js';
+import { echoFrames } from './path.js';
 import { PeerServer } from './peer-server.js';
 import { Peer } from './peer.js';
 import type { Platform } from './platform.js';
@@ -50,6 +51,8 @@ export interface TransportOptions {
   readonly openSnapshot: () => SnapshotReader;
   /** Returns the monotonic time of this node's last client call. A throttled snapshot yields only to recent calls. */
   readonly lastCallAt: () => number;
+  /** The path to a peer is late if a large message has not returned within this many milliseconds. */
+  readonly echoTimeoutMs: number;
   readonly log: Log;
 }
 
@@ -245,8 +248,14 @@ export class PeerTransport implements Transport {
         this.#forwarded.set(hello.node, stream);
         return stream;
       }
+      case 'echo':
+        return echoFrames(incoming);
       case 'snapshot': {
-        const receiver = new SnapshotReceiver(incoming, hello, this.#emit, (ended) => {
+        const emit = (event: Event): void => {
+          if (event.type === 'chunk') this.#peers.get(node)?.path.noteChunk();
+          this.#emit(event);
+        };
+        const receiver = new SnapshotReceiver(incoming, hello, emit, (ended) => {
           if (this.#receivers.get(ended.from.node) === ended) this.#receivers.delete(ended.from.node);
         });
         this.#receivers.set(hello.node, receiver);

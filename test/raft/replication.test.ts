@@ -244,9 +244,9 @@ describe('a replicating leader', () => {
     core.tick(9);
     core.receive(heartbeatReply(C));
     core.tick(1);
-    expect(followers(core.raft)).toEqual([
-      { member: B, match: 1, active: false, diskLow: true, voter: true },
-      { member: C, match: 1, active: true, diskLow: false, voter: true },
+    expect(followers(core.raft)).toMatchObject([
+      { member: B, match: 1, active: false, silentTicks: 10, diskLow: true, voter: true },
+      { member: C, match: 1, active: true, silentTicks: 1, diskLow: false, voter: true },
     ]);
   });
 });

@@ -21,6 +21,7 @@ const transport = createTransport({
   outranks: () => false,
   lastPosition: () => undefined,
   lastCallAt: () => -Infinity,
+  echoTimeoutMs: 1_000,
   log: () => undefined,
 });
 await transport.listen();

@@ -104,6 +104,7 @@ export class TestNode {
       reporter: options.reporter ?? NO_REPORTS,
       outranks: options.outranks ?? (() => false),
       lastPosition: () => options.last,
+      echoTimeoutMs: 1_000,
       lastCallAt: options.lastCallAt ?? (() => -Infinity),
       log: (level, message, fields) => this.lines.push({ level, message, fields }),
     });

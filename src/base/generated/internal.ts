@@ -147,6 +147,8 @@ export interface Hello {
   readonly editsQuotas?: boolean | undefined;
   /** The end of the sender's log when it dialled. It helps to choose between two directories of one node. */
   readonly last?: Position | undefined;
+  /** Whether the sender has the method Echo. */
+  readonly echoes?: boolean | undefined;
 }
 
 /**
@@ -190,6 +192,22 @@ export interface AppendRequest {
 export interface AppendResponse {
   /** Set only in the first message of the stream. */
   readonly hello: Hello | undefined;
+}
+
+/** A frame of the Echo stream. */
+export interface EchoRequest {
+  /** Set only in the first message of the stream. */
+  readonly hello: Hello | undefined;
+  /** Bytes without a meaning. */
+  readonly padding: readonly Uint8Array[];
+}
+
+/** Carries the responder's Hello, and then the padding of each request. */
+export interface EchoResponse {
+  /** Set only in the first message of the stream. */
+  readonly hello: Hello | undefined;
+  /** The bytes of the request. */
+  readonly padding: readonly Uint8Array[];
 }
 
 /** A frame of the InstallSnapshot stream. */
@@ -324,6 +342,8 @@ export interface Heartbeat {
   readonly commit: number;
   /** The leader's latest ReadIndex round. */
   readonly round: number;
+  /** Set while the leader has entries that it cannot commit. */
+  readonly stuck?: boolean | undefined;
 }
 
 /** Acknowledges a ReadIndex round. */
@@ -335,6 +355,8 @@ export interface HeartbeatReply {
   readonly diskLow: boolean;
   /** The follower's wall clock, in milliseconds since 1970, or 0 if not reported. */
   readonly unixMs?: number | undefined;
+  /** "slow_disk" or "no_descriptors" if the follower has that problem. */
+  readonly ailment?: string | undefined;
 }
 
 /** Asks the receiver to install the snapshot that it has staged. */

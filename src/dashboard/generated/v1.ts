@@ -69,6 +69,7 @@ export interface GetStatusRequest {
   readonly includeLimitChecks?: boolean;
   readonly includeStopping?: boolean;
   readonly includeGrantFreeze?: boolean;
+  readonly includeVerdicts?: boolean;
 }
 
 export interface GetStatusResponse {
@@ -132,6 +133,8 @@ export interface Member {
   readonly reachable?: boolean;
   readonly lag?: string;
   readonly directoryId?: string;
+  readonly condition?: string;
+  readonly reason?: string;
 }
 
 export interface TransferLeadershipRequest {

@@ -8,6 +8,7 @@ import { step } from '../../raft/raft.js';
 import type { MemberAddress } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
 import { rolledBackMembers } from '../health/alarms.js';
+import { impairedMembers } from '../health/verdicts.js';
 import { reject, respond } from '../leader/respond.js';
 import type { LeaderRequest } from '../leader/state.js';
 import { nextEntryVersion } from '../revisions/cluster-version.js';
@@ -86,6 +87,7 @@ function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
     since: index,
     lastIndex: lastIndex(raft),
     followers: followers(raft),
+    impaired: impairedMembers(context),
     rolledBack: rolledBackMembers(context),
   };
   return nextStep(facts, call, found);

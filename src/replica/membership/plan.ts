@@ -25,7 +25,9 @@ export interface MemberFacts {
   readonly since: number;
   /** The last index of the leader's log. */
   readonly lastIndex: number;
-  readonly followers: readonly FollowerView[];
+  readonly followers: readonly Pick<FollowerView, 'member' | 'match' | 'active' | 'diskLow' | 'voter'>[];
+  /** The members that fail halfway, with the cause. */
+  readonly impaired: readonly { readonly member: Member; readonly reason: string }[];
   /** The members that have lost acknowledged entries. One of an older release keeps running. */
   readonly rolledBack: readonly Member[];
 }
@@ -207,15 +209,23 @@ function waitForCatchUp({ followers, since, lastIndex }: MemberFacts, learner: M
 
 /** Returns undefined if a majority of the new `voters` responds or the change is forced; otherwise waits or rejects. */
 function checkQuorum(
-  { self, followers }: MemberFacts,
+  { self, followers, impaired }: MemberFacts,
   voters: readonly Member[],
   force: boolean,
 ): MemberStep | undefined {
   const others = voters.filter((voter) => !sameMember(voter, self));
-  const viewOf = (voter: Member): FollowerView | undefined => followers.find(({ member }) => sameMember(member, voter));
+  const viewOf = (voter: Member): MemberFacts['followers'][number] | undefined =>
+    followers.find(({ member }) => sameMember(member, voter));
   // A new leader counts all followers as active for one election timeout. Only a match above 0 proves a response.
   const unresponsive = others.filter((voter) => viewOf(voter)?.active !== true || viewOf(voter)?.match === 0);
-  if (force || 2 * unresponsive.length < voters.length) return undefined;
+  const failing = impaired.filter(({ member }) => others.some((voter) => sameMember(voter, member)));
+  const unusable = new Set([...unresponsive, ...failing.map(({ member }) => member)].map(keyOf));
+  if (force || 2 * unusable.size < voters.length) return undefined;
+  if (2 * unresponsive.length < voters.length) {
+    const causes = failing.map(({ reason }) => reason).join('; ');
+    const text = `the new configuration would have ${voters.length} voters, of which too few work (${causes})`;
+    return reject('WOULD_LOSE_QUORUM', `${text}: repair them first, or force the change`);
+  }
   const text = `the new configuration would have ${voters.length} voters, and the leader has no response from ${namesOf(unresponsive)}`;
   if (unresponsive.some((voter) => viewOf(voter)?.active === true)) return wait(`${text} yet`);
   return reject('WOULD_LOSE_QUORUM', `${text}: start them first, or force the change`);

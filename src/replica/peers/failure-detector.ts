@@ -50,6 +50,7 @@ export function handleHello(context: Context, hello: Extract<Event, { type: 'hel
   const peer = viewOf(context, node);
   const before = peer.boot;
   peer.boot = boot;
+  if (before !== boot) peer.bootSeenAt = context.time.nowMs;
   peer.memoryQuotaBytes = hello.memoryQuotaBytes;
   peer.maxClusterVersion = hello.format;
   peer.editsQuotas = hello.editsQuotas;
@@ -99,7 +100,8 @@ function isLeader(context: Context, node: NodeId): boolean {
   return leaderOf(context.raft)?.node === node && node !== context.options.self.node;
 }
 
-function viewOf(context: Context, node: NodeId): PeerView {
+/** Returns the facts about `node`, for a change. */
+export function viewOf(context: Context, node: NodeId): PeerView {
   let peer = context.peers.views.get(node);
   if (peer === undefined) {
     peer = {

@@ -3,6 +3,7 @@ import {
   type DomainView,
   type GetAnswer,
   type GetStatusAnswer,
+  type MemberView,
   type ListAnswer,
   type ListCall,
   SHOWN_WAITERS,
@@ -15,6 +16,7 @@ import { asPresented, firstShare, sharesOf } from '../../lease/shares.js';
 import { commitIndex, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { grantFreezeAlarm, leaseLeftMs } from '../expiry/tracking.js';
 import { lostEntryAlarms, raisedAlarms } from '../health/alarms.js';
+import { impairedMembers, verdictOn } from '../health/verdicts.js';
 import { slowDiskAlarm } from '../health/watchdog.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
 import { explainedLeaseView } from '../lifelines/status.js';
@@ -89,11 +91,12 @@ export function statusResponse(context: Context): GetStatusAnswer {
     durableRevision: loggedRevisionOf(context, stableIndex(raft)),
     committedRevision: revisionOf(context, commitIndex(raft)),
     appliedRevision: context.lease.revision,
-    members: memberViews(context),
+    members: memberViews(context).map((view) => withVerdict(context, view)),
     alarms: [
       ...raisedAlarms(context),
       slowDiskAlarm(context),
       ...lostEntryAlarms(context),
+      ...impairedMembers(context).map(({ reason }) => reason),
       notMemberAlarm(context),
       ...directoryAlarms(context),
       grantFreezeAlarm(context),
@@ -102,6 +105,12 @@ export function statusResponse(context: Context): GetStatusAnswer {
     limits: sharedLimits(context.lease.limits),
     clusterVersion: { current: context.lease.clusterVersion, max: options.maxClusterVersion },
   };
+}
+
+function withVerdict(context: Context, view: MemberView): MemberView {
+  const { node, directory } = view;
+  const verdict = directory && verdictOn(context, { node, directory });
+  return verdict === undefined ? view : { ...view, verdict };
 }
 
 /** Tells the operator what to do if this node has the cluster's Genesis but is not a member, as far as it knows. */

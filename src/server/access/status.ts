@@ -35,6 +35,9 @@ export function statusFor(policy: Policy, principal: string, status: GetStatusAn
 export function requestedParts(status: GetStatusAnswer, call: GetStatusCall): GetStatusAnswer {
   return changeEachNode(status, ({ warnings, initRun, limitChecks, stopping, grantFreezeLeftMs, ...rest }) => ({
     ...rest,
+    ...(call.includeVerdicts !== true && {
+      members: rest.members.map((member) => ({ ...member, verdict: undefined })),
+    }),
     ...(call.includeWarnings === true && warnings && { warnings }),
     ...(call.includeInitRun === true && initRun !== undefined && { initRun }),
     ...(call.includeLimitChecks === true && limitChecks && { limitChecks }),

@@ -499,6 +499,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
   let $memoryQuotaBytes = 0;
   let $editsQuotas: boolean | undefined;
   let $last: types.Hello['last'] | undefined;
+  let $echoes: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -538,6 +539,10 @@ function readHello(from: FieldReader, outer: number): types.Hello {
         rules.wireType(tag, 2, 'last');
         $last = readPosition(from, from.enter());
         break;
+      case 10:
+        rules.wireType(tag, 0, 'echoes');
+        $echoes = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -556,6 +561,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
   if ($memoryQuotaBytes !== 0) message.memoryQuotaBytes = $memoryQuotaBytes;
   if ($editsQuotas !== undefined) message.editsQuotas = $editsQuotas;
   if ($last !== undefined) message.last = $last;
+  if ($echoes !== undefined) message.echoes = $echoes;
   return message;
 }
 
@@ -573,6 +579,7 @@ function writeHello(to: FieldWriter, message: types.Hello): void {
     writePosition(to, message.last);
     to.end(begun);
   }
+  if (message.echoes !== undefined) to.bool(10, message.echoes);
 }
 
 export const Frame: runtime.Codec<types.Frame> = { read: readFrame, write: writeFrame };
@@ -774,6 +781,78 @@ function writeAppendResponse(to: FieldWriter, message: types.AppendResponse): vo
     writeHello(to, message.hello);
     to.end(begun);
   }
+}
+
+export const EchoRequest: runtime.Codec<types.EchoRequest> = { read: readEchoRequest, write: writeEchoRequest };
+
+function readEchoRequest(from: FieldReader, outer: number): types.EchoRequest {
+  let $hello: types.EchoRequest['hello'] | undefined;
+  let $padding: types.EchoRequest['padding'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'hello');
+        $hello = readHello(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'padding');
+        ($padding ??= []).push(from.bytes());
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.EchoRequest> = { hello: $hello, padding: $padding ?? runtime.EMPTY };
+  return message;
+}
+
+function writeEchoRequest(to: FieldWriter, message: types.EchoRequest): void {
+  if (message.hello !== undefined) {
+    const begun = to.begin(1);
+    writeHello(to, message.hello);
+    to.end(begun);
+  }
+  for (const value of message.padding) to.bytes(2, value);
+}
+
+export const EchoResponse: runtime.Codec<types.EchoResponse> = { read: readEchoResponse, write: writeEchoResponse };
+
+function readEchoResponse(from: FieldReader, outer: number): types.EchoResponse {
+  let $hello: types.EchoResponse['hello'] | undefined;
+  let $padding: types.EchoResponse['padding'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'hello');
+        $hello = readHello(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'padding');
+        ($padding ??= []).push(from.bytes());
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.EchoResponse> = { hello: $hello, padding: $padding ?? runtime.EMPTY };
+  return message;
+}
+
+function writeEchoResponse(to: FieldWriter, message: types.EchoResponse): void {
+  if (message.hello !== undefined) {
+    const begun = to.begin(1);
+    writeHello(to, message.hello);
+    to.end(begun);
+  }
+  for (const value of message.padding) to.bytes(2, value);
 }
 
 export const InstallSnapshotRequest: runtime.Codec<types.InstallSnapshotRequest> = {
@@ -1365,6 +1444,7 @@ export const Heartbeat: runtime.Codec<types.Heartbeat> = { read: readHeartbeat, 
 function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
   let $commit = 0;
   let $round = 0;
+  let $stuck: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1376,6 +1456,10 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
         rules.wireType(tag, 0, 'round');
         $round = from.safeInteger('round');
         break;
+      case 3:
+        rules.wireType(tag, 0, 'stuck');
+        $stuck = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1384,12 +1468,14 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
   }
   from.leave(outer);
   const message: runtime.Mutable<types.Heartbeat> = { type: 'heartbeat', commit: $commit, round: $round };
+  if ($stuck !== undefined) message.stuck = $stuck;
   return message;
 }
 
 function writeHeartbeat(to: FieldWriter, message: types.Heartbeat): void {
   to.uint64(1, message.commit, 'commit');
   to.uint64(2, message.round, 'round');
+  if (message.stuck !== undefined) to.bool(3, message.stuck);
 }
 
 export const HeartbeatReply: runtime.Codec<types.HeartbeatReply> = {
@@ -1401,6 +1487,7 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
   let $round = 0;
   let $diskLow = false;
   let $unixMs = 0;
+  let $ailment: string | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1416,6 +1503,10 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
         rules.wireType(tag, 0, 'unixMs');
         $unixMs = from.safeInteger('unixMs');
         break;
+      case 4:
+        rules.wireType(tag, 2, 'ailment');
+        $ailment = from.string();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1425,6 +1516,7 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
   from.leave(outer);
   const message: runtime.Mutable<types.HeartbeatReply> = { type: 'heartbeatReply', round: $round, diskLow: $diskLow };
   if ($unixMs !== 0) message.unixMs = $unixMs;
+  if ($ailment !== undefined) message.ailment = rules.text($ailment, 'ailment');
   return message;
 }
 
@@ -1432,6 +1524,7 @@ function writeHeartbeatReply(to: FieldWriter, message: types.HeartbeatReply): vo
   to.uint64(1, message.round, 'round');
   to.bool(2, message.diskLow);
   to.uint64(3, message.unixMs ?? 0, 'unixMs');
+  if (message.ailment !== undefined) to.cleanString(4, message.ailment, 'ailment');
 }
 
 export const InstallSnapshot: runtime.Codec<types.InstallSnapshot> = {

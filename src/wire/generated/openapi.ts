@@ -425,6 +425,10 @@ export const OPENAPI: object = {
           includeLimitChecks: { description: 'Also returns the limit_checks.', type: 'boolean' },
           includeStopping: { description: 'Also returns stopping.', type: 'boolean' },
           includeGrantFreeze: { description: 'Also returns grant_freeze_left_ms.', type: 'boolean' },
+          includeVerdicts: {
+            description: 'Also returns the condition and the reason of each member.',
+            type: 'boolean',
+          },
         },
         additionalProperties: false,
       },
@@ -1239,6 +1243,15 @@ export const OPENAPI: object = {
             pattern: '^-?[0-9]+$',
           },
           directoryId: { description: "The id of the member's data directory.", type: 'string' },
+          condition: {
+            description:
+              'The verdict on the member, from several seconds of evidence: "working", "unproven", "catching_up", "silent",\n"unsteady", "no_large_messages", "stuck", "slow_disk" or "no_descriptors". The leader has one for every member, and\na follower only for a member to which its own path fails. Empty unless include_verdicts was set, and if the node is\nolder than this field.',
+            type: 'string',
+          },
+          reason: {
+            description: 'One line with the cause and the next step. Empty if the condition is "working" or empty.',
+            type: 'string',
+          },
         },
       },
       Limits: {

@@ -193,6 +193,7 @@ export interface GetStatusRequest {
   readonly includeLimitChecks: boolean;
   readonly includeStopping: boolean;
   readonly includeGrantFreeze: boolean;
+  readonly includeVerdicts: boolean;
 }
 
 export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
@@ -204,6 +205,7 @@ export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
     { id: 4, name: 'includeLimitChecks', protoName: 'include_limit_checks', kind: 'bool', omitDefault: true },
     { id: 5, name: 'includeStopping', protoName: 'include_stopping', kind: 'bool', omitDefault: true },
     { id: 6, name: 'includeGrantFreeze', protoName: 'include_grant_freeze', kind: 'bool', omitDefault: true },
+    { id: 7, name: 'includeVerdicts', protoName: 'include_verdicts', kind: 'bool', omitDefault: true },
   ],
   read: readGetStatusRequest,
   write: writeGetStatusRequest,
@@ -216,6 +218,7 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
   let $includeLimitChecks: boolean = false;
   let $includeStopping: boolean = false;
   let $includeGrantFreeze: boolean = false;
+  let $includeVerdicts: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -237,6 +240,9 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
       case 6:
         $includeGrantFreeze = from.bool();
         break;
+      case 7:
+        $includeVerdicts = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -249,6 +255,7 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
     includeLimitChecks: $includeLimitChecks,
     includeStopping: $includeStopping,
     includeGrantFreeze: $includeGrantFreeze,
+    includeVerdicts: $includeVerdicts,
   };
 }
 
@@ -261,6 +268,7 @@ function writeGetStatusRequest(to: FieldWriter, message: runtime.Init<GetStatusR
   if (message.includeStopping !== undefined && message.includeStopping !== false) to.bool(5, message.includeStopping);
   if (message.includeGrantFreeze !== undefined && message.includeGrantFreeze !== false)
     to.bool(6, message.includeGrantFreeze);
+  if (message.includeVerdicts !== undefined && message.includeVerdicts !== false) to.bool(7, message.includeVerdicts);
 }
 
 export interface GetStatusResponse {
@@ -754,6 +762,8 @@ export interface Member {
   readonly reachable: boolean;
   readonly lag: runtime.Int64;
   readonly directoryId: string;
+  readonly condition: string;
+  readonly reason: string;
 }
 
 export const Member: runtime.MessageType<Member> = {
@@ -765,6 +775,8 @@ export const Member: runtime.MessageType<Member> = {
     { id: 4, name: 'reachable', protoName: 'reachable', kind: 'bool' },
     { id: 5, name: 'lag', protoName: 'lag', kind: 'int64' },
     { id: 6, name: 'directoryId', protoName: 'directory_id', kind: 'string' },
+    { id: 7, name: 'condition', protoName: 'condition', kind: 'string', omitDefault: true },
+    { id: 8, name: 'reason', protoName: 'reason', kind: 'string', omitDefault: true },
   ],
   read: readMember,
   write: writeMember,
@@ -777,6 +789,8 @@ function readMember(from: FieldReader, outer: number): Member {
   let $reachable: boolean = false;
   let $lag: runtime.Int64 = 0;
   let $directoryId: string = '';
+  let $condition: string = '';
+  let $reason: string = '';
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -798,6 +812,12 @@ function readMember(from: FieldReader, outer: number): Member {
       case 6:
         $directoryId = from.string();
         break;
+      case 7:
+        $condition = from.string();
+        break;
+      case 8:
+        $reason = from.string();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -810,6 +830,8 @@ function readMember(from: FieldReader, outer: number): Member {
     reachable: $reachable,
     lag: $lag,
     directoryId: $directoryId,
+    condition: $condition,
+    reason: $reason,
   };
 }
 
@@ -820,6 +842,8 @@ function writeMember(to: FieldWriter, message: runtime.Init<Member>): void {
   if (message.reachable !== undefined && message.reachable !== false) to.bool(4, message.reachable);
   if (message.lag !== undefined && message.lag !== 0) to.int64(5, message.lag, 'lag');
   if (message.directoryId !== undefined && message.directoryId !== '') to.string(6, message.directoryId);
+  if (message.condition !== undefined && message.condition !== '') to.string(7, message.condition);
+  if (message.reason !== undefined && message.reason !== '') to.string(8, message.reason);
 }
 
 export interface TransferLeadershipRequest {

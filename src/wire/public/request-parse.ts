@@ -131,6 +131,7 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
         ...(request.message.includeLimitChecks && { includeLimitChecks: true }),
         ...(request.message.includeStopping && { includeStopping: true }),
         ...(request.message.includeGrantFreeze && { includeGrantFreeze: true }),
+        ...(request.message.includeVerdicts && { includeVerdicts: true }),
       };
     case 'getHistory':
       return parseHistory(request.message, problems);

@@ -327,6 +327,7 @@ function readMember(member: v1.Member): MemberView {
     voter: member.voter,
     reachable: member.reachable,
     lag: integer('lag', member.lag),
+    ...(member.condition !== '' && { verdict: { condition: member.condition, reason: member.reason } }),
   };
 }
 

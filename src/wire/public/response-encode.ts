@@ -99,5 +99,5 @@ function wireDomain(view: DomainView): Init<v1.Domain> {
 }
 
 function wireMember(member: MemberView): Init<v1.Member> {
-  return { ...member, nodeId: member.node, directoryId: member.directory };
+  return { ...member, ...member.verdict, nodeId: member.node, directoryId: member.directory };
 }

@@ -22,12 +22,15 @@ interface Given {
   readonly heard?: string;
   /** The match index of each follower. The default is all 5 000 entries. */
   readonly match?: number;
+  /** The members that fail halfway. */
+  readonly impaired?: string;
   /** The log index of the configuration. */
   readonly since?: number;
 }
 
 /** n1 leads and has 5 000 entries. */
-function factsOf({ voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_000, since = 7 }: Given): MemberFacts {
+function factsOf(given: Given): MemberFacts {
+  const { voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_000, since = 7, impaired = '' } = given;
   const roster = { voters: members(voters), learners: members(learners) };
   const all = [...roster.voters, ...roster.learners];
   const active = heard === undefined ? all : members(heard);
@@ -41,6 +44,7 @@ function factsOf({ voters = 'n1/a n2/a n3/a', learners = '', heard, match = 5_00
     since,
     lastIndex: 5_000,
     rolledBack: [],
+    impaired: members(impaired).map((member) => ({ member, reason: `${member.node} is stuck` })),
     followers: all.slice(1).map((member) => ({
       member,
       match,
@@ -163,6 +167,12 @@ describe('remove', () => {
     expect(next({ ...remove, node: N('n1') }, { voters: 'n1/a' }, undefined, true)).toMatch(
       /^WOULD_LOSE_QUORUM: n1 is the only/,
     );
+  });
+
+  it('does not count on a voter that fails halfway, but removes one', () => {
+    expect(next(remove, { impaired: 'n3/a' })).toMatch(/^WOULD_LOSE_QUORUM: .*\(n3 is stuck\): repair them first/);
+    expect(next(remove, { impaired: 'n3/a' }, undefined, true)).toContain('n1/a n3/a |');
+    expect(next(remove, { impaired: 'n2/a' })).toContain('n1/a n3/a |');
   });
 
   it('waits while a new leader does not yet know which members respond', () => {

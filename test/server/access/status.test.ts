@@ -3,7 +3,7 @@ import type { GetStatusAnswer } from '../../../src/base/api.js';
 import { requestedParts, statusFor } from '../../../src/server/access/status.js';
 
 const limitChecks = ['team/job', 'secret/job'].map((domain) => ({ domain }));
-const own = { type: 'getStatus', alarms: [], limitChecks };
+const own = { type: 'getStatus', alarms: [], limitChecks, members: [{ verdict: { condition: 'stuck' } }] };
 const status = { ...own, peers: [{ type: 'answered', node: 'n2', status: own }] } as unknown as GetStatusAnswer;
 const domainsIn = (shown: GetStatusAnswer): string[] => JSON.stringify(shown).match(/\w+\/job/g) ?? [];
 
@@ -24,4 +24,10 @@ it('tells of a shutdown and of a grant freeze only on request', () => {
   expect(requestedParts(full, { type: 'getStatus' })).not.toHaveProperty('grantFreezeLeftMs');
   const asked = requestedParts(full, { type: 'getStatus', includeStopping: true, includeGrantFreeze: true });
   expect(asked).toMatchObject({ stopping: true, grantFreezeLeftMs: 5 });
+});
+
+it("sends the verdicts only on request, also in the peers' statuses", () => {
+  const verdictsIn = (shown: GetStatusAnswer) => JSON.stringify(shown).match(/stuck/g) ?? [];
+  expect(verdictsIn(requestedParts(status, { type: 'getStatus' }))).toHaveLength(0);
+  expect(verdictsIn(requestedParts(status, { type: 'getStatus', includeVerdicts: true }))).toHaveLength(2);
 });

@@ -291,7 +291,7 @@ export class SimMember implements Server {
       genesis: state.store?.loaded.genesis,
       restored: found.restored,
     });
-    const transport = openPeerPort(network, this, state, this.#dispatcher(state));
+    const transport = openPeerPort(network, this, state, this.#dispatcher(state), parameters.replica.electionMaxMs);
     state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state, transport));
     state.bootstrap.tick();
   }
@@ -375,7 +375,14 @@ export class SimMember implements Server {
       dispatch: this.#dispatcher(state),
     });
     const { cluster, incarnation } = genesis;
-    const hello = { cluster, incarnation, ...member, boot: state.boot, format: maxClusterVersion };
+    const hello = {
+      cluster,
+      incarnation,
+      ...member,
+      boot: state.boot,
+      format: maxClusterVersion,
+      echoes: maxClusterVersion > 1,
+    };
     network.joined(hello);
     transport.activate(hello);
     const executor = createExecutor(watched, {

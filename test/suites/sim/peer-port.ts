@@ -14,6 +14,7 @@ export function openPeerPort(
   { node, machine }: { readonly node: NodeId; readonly machine: Machine },
   state: Omit<ProcessState, 'run' | 'processor' | 'buffered'>,
   dispatch: (event: Event) => void,
+  echoTimeoutMs = 1_000,
 ): Transport {
   const { runtime, parameters } = network.wire;
   const process = network.attach(node, state.boot, dispatch);
@@ -35,6 +36,7 @@ export function openPeerPort(
       state.running !== undefined && outranks(state.running.replica.context.raft, caller, admitted),
     lastPosition: () => state.running && lastPosition(state.running.replica.context.raft.log),
     lastCallAt: () => state.lastCallAt,
+    echoTimeoutMs,
     openSnapshot() {
       const reader = state.store?.openSnapshot() ?? unexpected();
       // The disk also completes the reads of a paused process, whose transfer must not continue.

@@ -109,6 +109,8 @@ function eventText(event: Event): string {
     case 'streamEnded':
     case 'unreachable':
     case 'probed':
+    case 'path':
+    case 'descriptors':
     case 'identified':
     case 'hello':
     case 'snapshotWritten':

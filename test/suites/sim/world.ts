@@ -161,6 +161,7 @@ export class World {
       runtime,
       { ...parameters.clients, codecs },
       () => this.members,
+      this.network.wire.impairments,
       this.resource,
       this.report,
       this.#watches,

@@ -251,6 +251,8 @@ function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
     case 'chunksEnded':
     case 'snapshotWritten':
     case 'diskFree':
+    case 'descriptors':
+    case 'path':
     case 'forwardLost':
     case 'forwardResult':
     case 'identified':

@@ -127,9 +127,14 @@ class SimServerStream extends EventEmitter implements ServerStream {
   write(frame: Buffer, flushed?: () => void): void {
     if (!this.#process.alive) return;
     for (const packet of this.#stream.kind === 'snapshot' ? [frame] : split(frame))
-      this.#stream.send('acceptor', () => {
-        this.#client.receive(packet);
-      });
+      this.#stream.send(
+        'acceptor',
+        () => {
+          this.#client.receive(packet);
+        },
+        'inOrder',
+        packet.byteLength,
+      );
     flushed?.();
   }
 

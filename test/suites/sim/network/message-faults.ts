@@ -36,9 +36,11 @@ export class MessageFaults {
           take(each);
         },
         delivery,
+        each.byteLength,
       );
     };
-    if (stream.kind === 'forward' || stream.kind === 'snapshot' || frame.byteLength === 0) {
+    const carriesRaft = stream.kind === 'control' || stream.kind === 'append';
+    if (!carriesRaft || frame.byteLength === 0) {
       deliver(frame, 'inOrder');
       if (stream.kind === 'snapshot' && this.#duplicatesChunk(of('chunkTwice'), frame)) deliver(frame, 'inOrder');
       return;

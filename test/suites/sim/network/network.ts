@@ -175,6 +175,9 @@ export class SimNetwork {
   createStream(kind: IncomingKind, dialer: End, to: NodeId): Stream {
     const stream = new Stream(this.wire, kind, dialer, to, (over) => this.#streams.delete(over));
     this.#streams.add(stream);
+    stream.whenJammed(() => {
+      this.#startKeepAliveTimers(stream, () => true);
+    });
     return stream;
   }
 

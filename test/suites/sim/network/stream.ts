@@ -63,6 +63,11 @@ export class Stream {
     this.#pipes[side].drained = drained;
   }
 
+  /** Calls `jammed` when a message blocks one direction for good. */
+  whenJammed(jammed: () => void): void {
+    this.#pipes.dialer.jammed = this.#pipes.acceptor.jammed = jammed;
+  }
+
   /** Whether the stream connects these two machines, in either direction. */
   joins(left: NodeId, right: NodeId): boolean {
     return this.#pipes.dialer.joins(left, right);
@@ -104,11 +109,15 @@ export class Stream {
   }
 
   /** Sends a packet. On arrival `task` runs in the process at the other end, if that end is still open. */
-  send(from: Side, task: () => void, delivery: Delivery = 'inOrder'): void {
+  send(from: Side, task: () => void, delivery: Delivery = 'inOrder', bytes = 0): void {
     const to = otherSide(from);
-    this.#pipes[from].send(() => {
-      this.#runAt(to, task);
-    }, delivery);
+    this.#pipes[from].send(
+      () => {
+        this.#runAt(to, task);
+      },
+      delivery,
+      bytes,
+    );
   }
 
   /** Closes this end and notifies the other. After a `reset`, packets in flight may be lost. */

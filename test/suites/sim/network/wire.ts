@@ -2,11 +2,13 @@ import type { NodeId } from '../../../../src/base/ids.js';
 import type { Random } from '../../../../src/base/random.js';
 import type { SimRuntime } from '../ports.js';
 import { between, chance, split, type Streams } from '../random.js';
+import { type Flow, Impairments } from './impairments.js';
 import { type NetworkParameters, SPIKE_FACTOR } from './parameters.js';
 
 /** The directed links between machines, with their latency, partitions and stalls. */
 export class Wire {
   readonly runtime: SimRuntime;
+  readonly impairments: Impairments;
   parameters: NetworkParameters;
   /** The blocked links, keyed `from>to`. Each partition of a link gets a unique number. */
   readonly #partitions = new Map<string, number>();
@@ -21,6 +23,7 @@ export class Wire {
     this.runtime = runtime;
     this.#streams = split(runtime.random);
     this.parameters = parameters;
+    this.impairments = new Impairments({ ...runtime, random: this.#streams('impairments') });
   }
 
   /** Returns the random stream that one direction of a link has for `purpose`. */
@@ -65,8 +68,9 @@ export class Wire {
     for (const pipe of [...this.#waiting]) if (pipe.joins(from, to)) pipe.release();
   }
 
-  /** Ends all partitions and stalls. */
+  /** Ends all partitions, stalls and impairments. */
   healAll(): void {
+    this.impairments.clear();
     this.#partitions.clear();
     this.#stalledUntil.clear();
     for (const pipe of [...this.#waiting]) pipe.release();
@@ -106,6 +110,9 @@ export class Pipe {
   inFlight = 0;
   /** Is called after each arrival, when the sender may have room again. */
   drained: (() => void) | undefined;
+  /** Is called when a message blocks the pipe for good. */
+  jammed: (() => void) | undefined;
+  readonly #flow: Flow;
   readonly #wire: Wire;
   readonly #from: NodeId;
   readonly #to: NodeId;
@@ -115,20 +122,28 @@ export class Pipe {
   #held: Packet[] = [];
   #lastAt = 0;
   #closed = false;
+  #isJammed = false;
 
   constructor(wire: Wire, from: NodeId, to: NodeId, kind: string) {
     this.#wire = wire;
     this.#from = from;
     this.#to = to;
+    this.#flow = { nodes: [from, to], kind, busyUntil: 0 };
     this.#delays = wire.randomOf(from, to, `${kind} delays`);
   }
 
   /** Sends a packet, and calls `arrive` when it has arrived. */
-  send(arrive: () => void, delivery: Delivery = 'inOrder'): void {
-    if (this.#closed) return;
+  send(arrive: () => void, delivery: Delivery = 'inOrder', bytes = 0): void {
+    if (this.#closed || this.#isJammed) return;
     const { scheduler, coverage } = this.#wire.runtime;
     const packet: Packet = { arrive, connect: delivery === 'connect' };
-    const at = scheduler.now + this.#wire.delay(this.#from, this.#to, this.#delays);
+    const impairedMs = this.#wire.impairments.delayMs(this.#flow, bytes);
+    if (impairedMs === Infinity) {
+      this.#isJammed = true;
+      this.jammed?.();
+      return;
+    }
+    const at = scheduler.now + this.#wire.delay(this.#from, this.#to, this.#delays) + impairedMs;
     this.inFlight++;
     if (delivery === 'alone' || delivery === 'past') {
       if (delivery === 'alone') {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../src/base/ids.js';
 import type { ChannelPorts } from '../clients/client-ports.js';
+import type { Flow } from '../network/impairments.js';
 import { between, weighted } from '../random.js';
 import type { ClientFrame, NodeFrame } from './frames.js';
 
@@ -14,6 +15,10 @@ interface Segment {
   readonly deliver: () => void;
 }
 
+interface Direction extends Flow {
+  readonly segments: Segment[];
+}
+
 /**
  * One TCP connection from a client process to a node. Each direction delivers a prefix of its frames, in order. A lost
  * frame is sent again, resets the connection, or leaves it silent like a middlebox that has dropped its state.
@@ -22,8 +27,8 @@ export class SimSocket {
   readonly #ports: ChannelPorts;
   readonly #node: NodeId;
   readonly #receive: (frame: NodeFrame) => void;
-  readonly #toNode: Segment[] = [];
-  readonly #toClient: Segment[] = [];
+  readonly #toNode: Direction;
+  readonly #toClient: Direction;
   readonly #unread: NodeFrame[] = [];
   readonly #unregister: () => void;
   #atNode: ((frame: ClientFrame) => void) | undefined;
@@ -35,6 +40,8 @@ export class SimSocket {
     this.#ports = ports;
     this.#node = node;
     this.#receive = receive;
+    this.#toNode = { nodes: [node], kind: 'client', busyUntil: 0, segments: [] };
+    this.#toClient = { ...this.#toNode, segments: [] };
     // The kernel closes the connections of a process that is killed.
     this.#unregister = ports.process.onEnd(() => {
       this.close();
@@ -45,7 +52,7 @@ export class SimSocket {
   }
 
   send(frame: ClientFrame): void {
-    if (!this.#closed) this.#transmit(this.#toNode, () => this.#atNode?.(frame));
+    if (!this.#closed) this.#transmit(this.#toNode, () => this.#atNode?.(frame), frame);
   }
 
   close(): void {
@@ -57,9 +64,13 @@ export class SimSocket {
   #connect(): void {
     const { servers, name, links } = this.#ports;
     const respond = (frame: NodeFrame): void => {
-      this.#transmit(this.#toClient, () => {
-        this.#atClient(frame);
-      });
+      this.#transmit(
+        this.#toClient,
+        () => {
+          this.#atClient(frame);
+        },
+        frame,
+      );
     };
     const server = servers().find(({ node }) => node === this.#node);
     if (server?.listening !== true) {
@@ -84,21 +95,29 @@ export class SimSocket {
     });
   }
 
-  #transmit(direction: Segment[], deliver: () => void): void {
+  #transmit(direction: Direction, deliver: () => void, frame?: ClientFrame | NodeFrame): void {
     if (this.#broken) return;
-    const { links } = this.#ports;
+    const { links, impairments, runtime } = this.#ports;
+    const { segments } = direction;
     const segment = { arrived: false, deliver };
-    direction.push(segment);
+    segments.push(segment);
     const arrive = (): void => {
       segment.arrived = true;
-      while (!this.#broken && direction[0]?.arrived === true) direction.shift()?.deliver();
+      while (!this.#broken && segments[0]?.arrived === true) segments.shift()?.deliver();
     };
     const send = (): void => {
       links.transmit(this.#node, arrive, () => {
         this.#lost(send);
       });
     };
-    if (links.losesFrame()) this.#lost(send);
+    const bytes = frame !== undefined && 'bytes' in frame ? frame.bytes.byteLength : 0;
+    const impairedMs = impairments.delayMs(direction, bytes);
+    if (impairedMs === Infinity) {
+      runtime.scheduler.after(KEEP_ALIVE_MS, () => {
+        this.#break(() => 0, true);
+      });
+    } else if (impairedMs > 0) runtime.scheduler.after(impairedMs, send);
+    else if (links.losesFrame()) this.#lost(send);
     else send();
   }
 
@@ -117,8 +136,15 @@ export class SimSocket {
       scheduler.after(delayMs(), sendAgain);
       return;
     }
+    this.#break(delayMs, fate === 'silent');
+  }
+
+  /** Ends the connection. Each end learns of that after its own `delayMs`. */
+  #break(delayMs: () => number, timedOut: boolean): void {
+    if (this.#broken) return;
+    const { scheduler } = this.#ports.runtime;
     this.#broken = true;
-    scheduler.after(delayMs(), () => this.#atNode?.({ type: 'close', timedOut: fate === 'silent' }));
+    scheduler.after(delayMs(), () => this.#atNode?.({ type: 'close', timedOut }));
     scheduler.after(delayMs(), () => {
       this.#atClient({ type: 'close' });
     });

@@ -131,6 +131,8 @@ export class PathCounter implements Observer {
       case 'chunksEnded':
       case 'staged':
       case 'diskFree':
+      case 'descriptors':
+      case 'path':
       case 'watch':
       case 'watchReady':
       case 'watchClosed':

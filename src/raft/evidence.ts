@@ -1,0 +1,54 @@
+/**
+ * What a leader knows of its members. A reply is no proof of progress, so each question has its own evidence:
+ *
+ * - **Contact:** the member replies. Check-quorum needs no more, because a leader that hears nobody cannot be told to go.
+ * - **Progress:** the member stores the entries that it lacks, and the leader commits them.
+ *
+ * `fitness.ts` has the third question, whether a member should lead.
+ */
+import { currentConfiguration } from './configuration.js';
+import { lastIndexOf } from './log.js';
+import type { Peer } from './progress.js';
+import { quorumValue } from './quorum.js';
+import type { LeaderState, Raft } from './state.js';
+
+/** Records a reply of any kind. */
+export function noteReply(raft: Raft, peer: Peer): void {
+  const { ticks } = raft;
+  if (!isInContact(raft, peer)) {
+    peer.earlierContacts = [peer.earlierContacts[1], peer.repliedAt - peer.contactSince];
+    peer.contactSince = ticks;
+  }
+  peer.repliedAt = ticks;
+  // A member that lacks nothing owes no progress. A snapshot has a timeout of its own.
+  if (peer.match >= lastIndexOf(raft.log) || peer.flow.type === 'snapshot') peer.progressedAt = ticks;
+  if (peer.flow.type === 'snapshot' || ticks - peer.progressedAt >= raft.options.electionMaxTicks)
+    peer.laggedAt = ticks;
+}
+
+/** Whether the member has replied within the minimum election timeout. */
+export function isInContact(raft: Raft, peer: Peer): boolean {
+  return raft.ticks - peer.repliedAt < raft.options.electionMinTicks;
+}
+
+/** Returns the last tick at or after which a quorum has replied to the leader. */
+export function quorumRepliedAt(raft: Raft, leader: LeaderState): number {
+  return quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
+    voter === raft.key ? raft.ticks : (leader.peers.get(voter)?.repliedAt ?? 0),
+  );
+}
+
+/**
+ * Decides at each tick whether the leader is stuck: it has entries to commit, but has committed none for `timeouts`
+ * maximum election timeouts. A wait for a snapshot does not count, because another leader would have to start it again.
+ */
+export function judgeCommits(raft: Raft, leader: LeaderState, timeouts: number): void {
+  const { commits } = leader;
+  if (raft.commit > commits.index || raft.commit === lastIndexOf(raft.log)) {
+    commits.index = raft.commit;
+    commits.progressedAt = raft.ticks;
+  }
+  const isOverdue = raft.ticks - commits.progressedAt >= timeouts * raft.options.electionMaxTicks;
+  commits.isStuck =
+    isOverdue && ![...leader.peers.values()].some(({ voter, flow }) => voter && flow.type === 'snapshot');
+}

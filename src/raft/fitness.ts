@@ -1,0 +1,47 @@
+/**
+ * Whether a member is fit to lead. A leader can fail halfway: with a wrong MTU, its heartbeats arrive, but its entries do
+ * not. Each follower judges that for itself, and only if it knows a quorum that would do better. If all paths or all disks
+ * are bad, nobody knows one, and these rules change nothing.
+ */
+import type { NodeId } from '../base/ids.js';
+import { currentConfiguration } from './configuration.js';
+import { quorumValue } from './quorum.js';
+import type { Raft } from './state.js';
+
+/** An unfit candidate is shunned for this many maximum election timeouts, which leaves time for a split vote. */
+const SHUNNED_TIMEOUTS = 3;
+
+/** Whether this follower wants another leader. It then supports a challenger, although it still hears the leader. */
+export function doubtsLeader(raft: Raft): boolean {
+  const { leader } = raft;
+  // A member whose disk hangs could not store its vote.
+  if (leader === undefined || raft.role.type !== 'follower' || raft.stalled) return false;
+  const getsNoEntries = raft.challenge.isLeaderStuck && isDiskIdle(raft);
+  const getsNoLargeMessages = raft.paths.get(leader.node) === 'late';
+  return (getsNoEntries || getsNoLargeMessages) && hasQuorumWithout(raft, leader.node);
+}
+
+/**
+ * Whether `node` gets no pre-vote, because it would be doubted as a leader. A deposed leader has the longest log, so it could
+ * otherwise win again at once. If no better leader emerges in time, a bad one is better than none.
+ */
+export function isShunned(raft: Raft, node: NodeId): boolean {
+  const { challenge, options } = raft;
+  const isUnfit = challenge.doubted === node || raft.paths.get(node) === 'late';
+  const canWait = raft.ticks - challenge.ledAt < SHUNNED_TIMEOUTS * options.electionMaxTicks;
+  return isUnfit && canWait && hasQuorumWithout(raft, node);
+}
+
+/** A follower that has just written may itself be what the leader waits for. */
+function isDiskIdle({ persistence, ticks, options }: Raft): boolean {
+  return persistence.inFlight === undefined && ticks - persistence.completedAt >= options.electionMinTicks;
+}
+
+/** Whether this member and those with a steady path to it form a quorum that does not need `node`. */
+function hasQuorumWithout(raft: Raft, node: NodeId): boolean {
+  const { members, voterSets } = currentConfiguration(raft.configurations);
+  const able = members
+    .filter(({ key, member }) => key === raft.key || (member.node !== node && raft.paths.get(member.node) === 'steady'))
+    .map(({ key }) => key);
+  return quorumValue(voterSets, (voter) => (able.includes(voter) ? 1 : 0)) === 1;
+}
