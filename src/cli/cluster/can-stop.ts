@@ -1,10 +1,12 @@
 /** `fencepost member can-stop`, which guards a step that stops a node. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { GetStatusAnswer } from '../../base/api.js';
+import type { GetStatusAnswer, GetStatusCall, MemberView } from '../../base/api.js';
 import type { NodeId } from '../../base/ids.js';
+import { canStandIn, EVIDENCE_WAIT_MS, isPending } from '../../base/verdict.js';
 import type { Cluster } from '../connection/cluster.js';
 
 const POLL_MS = 500;
+const STATUS: GetStatusCall = { type: 'getStatus', allMembers: true, includeStopping: true, includeVerdicts: true };
 
 export interface StopVerdict {
   readonly canStop: boolean;
@@ -12,34 +14,44 @@ export interface StopVerdict {
   readonly reason: string;
 }
 
+/** A verdict that `awaitsEvidence` may turn into a yes within seconds. */
+type Judgement = StopVerdict & { readonly awaitsEvidence?: boolean };
+
 /**
- * Asks for up to `waitMs`, because an election may be in flight. Each endpoint is polled by itself, because the node in
- * question may hang, or may deny the caller's token. Rejects if every endpoint fails.
+ * Asks for up to `waitMs`, because an election may be in flight, and longer if only evidence is missing. Each endpoint is
+ * polled by itself, because the node in question may hang, or may deny the caller's token. Rejects if every endpoint fails.
  */
 export async function canStop(cluster: Cluster, node: NodeId, waitMs: number): Promise<StopVerdict> {
-  const end = performance.now() + waitMs;
-  let latest: StopVerdict | undefined;
+  const startMs = performance.now();
+  let latest: Judgement | undefined;
+  let namedLeader: NodeId | undefined;
   const poll = async (endpoint: string): Promise<void> => {
     for (;;) {
-      const { answer } = await cluster.ask(endpoint, { type: 'getStatus', allMembers: true, includeStopping: true });
-      latest = verdictOf(answer, node) ?? latest;
-      if (latest?.canStop === true || performance.now() + POLL_MS >= end) return;
+      const { answer } = await cluster.ask(endpoint, STATUS);
+      latest = judgeStop(answer, node) ?? latest;
+      namedLeader = answer.leader;
+      const limitMs = latest?.awaitsEvidence === true ? Math.max(waitMs, EVIDENCE_WAIT_MS) : waitMs;
+      if (latest?.canStop === true || performance.now() + POLL_MS >= startMs + limitMs) return;
       await sleep(POLL_MS);
     }
   };
   // The other polls end when the caller closes the connection.
   const polls = cluster.endpoints.map(poll);
   await Promise.any(polls).catch(() => Promise.all(polls));
-  return latest ?? { canStop: false, reason: `do not stop ${node}: the cluster has no leader; run fencepost health` };
+  if (latest !== undefined) return { canStop: latest.canStop, reason: latest.reason };
+  const obstacle =
+    namedLeader === undefined ? 'the cluster has no leader' : `the leader ${namedLeader} gives no status`;
+  return { canStop: false, reason: `do not stop ${node}: ${obstacle}; run fencepost health` };
 }
 
-/** Returns undefined if the responses include no leader's. */
-function verdictOf(own: GetStatusAnswer, node: NodeId): StopVerdict | undefined {
+/** Judges a stop by one node's status and that of its peers. Returns undefined if those include no leader's. */
+export function judgeStop(own: GetStatusAnswer, node: NodeId): Judgement | undefined {
   const peers = (own.peers ?? []).flatMap((peer) => (peer.type === 'answered' ? [peer.status] : []));
   const answers = [own, ...peers].toSorted((left, right) => right.term - left.term);
   const leader = answers.find(({ role }) => role === 'leader');
   if (leader === undefined) return undefined;
-  if (!leader.members.some((member) => member.node === node))
+  const target = leader.members.find((member) => member.node === node);
+  if (target === undefined)
     return { canStop: false, reason: `${node} is not a member; check the name with fencepost member list` };
 
   // The leader needs an election timeout to miss a member, so each one must also have responded just now.
@@ -47,20 +59,34 @@ function verdictOf(own: GetStatusAnswer, node: NodeId): StopVerdict | undefined 
   const voters = leader.members.filter(({ voter }) => voter);
   const others = voters.filter((voter) => voter.node !== node);
   // A node that is shutting down still votes, but is about to exit.
-  const isStopping = (name: NodeId): boolean =>
-    answers.some((answer) => answer.node === name && answer.stopping === true);
-  const stopping = others.map((voter) => voter.node).filter(isStopping);
-  const broken = others
-    .filter((voter) => !isStopping(voter.node) && (!voter.reachable || !following.includes(voter.node)))
-    .map((voter) => voter.node);
-  const up = others.length - stopping.length - broken.length;
+  const stopping = others.filter((voter) => answers.some((each) => each.node === voter.node && each.stopping === true));
+  const staying = others.filter((voter) => !stopping.includes(voter));
+  const down = staying.filter((voter) => !voter.reachable || !following.includes(voter.node));
+  const impaired = staying.filter((voter) => !down.includes(voter) && !canStandIn(voter.verdict, target.verdict));
+  const working = staying.filter((voter) => !down.includes(voter) && !impaired.includes(voter));
+  const up = node === leader.node ? largestGroup(working, answers) : working.length;
   const needed = Math.floor(voters.length / 2) + 1;
   const count = `without it, ${up} of ${voters.length} voters are up, and a majority is ${needed}`;
   if (up >= needed) return { canStop: true, reason: `${node} can stop: ${count}` };
+
   const steps = [
-    ...stopping.map((name) => `${name} is shutting down, so wait until it is up again`),
-    ...(broken.length > 0 ? [`repair ${broken.join(', ')} first`] : []),
+    ...stopping.map((voter) => `${voter.node} is shutting down, so wait until it is up again`),
+    ...(down.length > 0 ? [`repair ${down.map((voter) => voter.node).join(', ')} first`] : []),
+    ...impaired.flatMap(({ verdict }) => verdict?.reason ?? []),
+    ...(up < working.length ? ['the other voters exchange no large messages, so run fencepost health'] : []),
   ];
   const next = steps.length === 0 ? 'add members first' : steps.join('; ');
-  return { canStop: false, reason: `do not stop ${node}: ${count}; ${next}` };
+  const pending = impaired.filter(({ verdict }) => verdict !== undefined && isPending(verdict));
+  const awaitsEvidence = pending.length > 0 && up + pending.length >= needed;
+  return { canStop: false, reason: `do not stop ${node}: ${count}; ${next}`, awaitsEvidence };
+}
+
+/** Returns how many of `voters` the best next leader reaches, including itself. */
+function largestGroup(voters: readonly MemberView[], answers: readonly GetStatusAnswer[]): number {
+  const sizes = voters.map((next) => {
+    const seen = answers.find(({ node }) => node === next.node)?.members ?? [];
+    const unreached = seen.filter(({ verdict }) => verdict !== undefined).map(({ node }) => node);
+    return voters.filter(({ node }) => !unreached.includes(node)).length;
+  });
+  return Math.max(0, ...sizes);
 }

@@ -1,7 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { MemberView } from '../../base/api.js';
-import type { NodeId } from '../../base/ids.js';
+import { EVIDENCE_WAIT_MS } from '../../base/verdict.js';
 import { FencepostError } from '../../client/errors.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/options.js';
@@ -11,18 +10,16 @@ import { API_ENDPOINTS_OPTION, apiPortWarnings, readApiEndpoints } from './api-p
 import { initRunWarnings } from './init-runs.js';
 import { missedWorkField, printMissedWork } from './missed-work.js';
 import { ownCertificateWarnings } from './own-certificates.js';
+import { pendingVerdicts, problemsOf } from './problems.js';
 import { toned } from '../output/table.js';
 import {
-  alarmsOf,
   answersOf,
   type ClusterStatus,
   leaderOf,
   membersOf,
   nodeWarningsOf,
-  noLeader,
   olderVersion,
   queryCluster,
-  withNextStep,
 } from './survey.js';
 
 const POLL_MS = 500;
@@ -40,6 +37,9 @@ export const spec: CommandSpec = {
   notes: `Checks all members, even if you give only one endpoint, and prints one line for each problem. An alarm is a problem
 that a node reports about itself or the cluster, such as low disk space.
 
+The leader judges each member by 4 s of evidence. Right after a restart, an election or a hiccup, the command waits up to
+12 s for that evidence.
+
 The command also lists each domain that exceeds a limit in the setting monitoredDomains, such as a scheduled job
 that has not run in time. Those lines do not change the exit code.`,
   exitCodes: `Exit codes: 0 there is a leader, every member is up, and no node has an alarm; 1 a member is down, a node has an
@@ -52,7 +52,7 @@ the call.`,
     input.finish();
     const status = await untilHealthy(waitMs, () => withCluster(io, connection, queryCluster));
     const leader = leaderOf(status.nodes);
-    const problems = problemsOf(status, leader);
+    const problems = problemsOf(status);
     const warnings = [
       ...ownCertificateWarnings(connection.tls),
       ...warningsOf(status),
@@ -74,71 +74,24 @@ the call.`,
   },
 };
 
-/** Returns the first healthy status, or the one after `waitMs`. A node denies a new token until it has reloaded. */
+/**
+ * Returns the first healthy status, or the one after `waitMs`. If only evidence is missing, it waits for that too. A node
+ * denies a new token until it has reloaded.
+ */
 async function untilHealthy(waitMs: number, query: () => Promise<ClusterStatus>): Promise<ClusterStatus> {
-  const end = performance.now() + waitMs;
-  while (performance.now() < end) {
+  const startMs = performance.now();
+  for (;;) {
+    const waitedMs = performance.now() - startMs;
     try {
       const status = await query();
-      if (problemsOf(status, leaderOf(status.nodes)).length === 0) return status;
+      const isHealthy = problemsOf(status).length === 0;
+      const awaitsEvidence = pendingVerdicts(status).length > 0 && waitedMs < EVIDENCE_WAIT_MS;
+      if (isHealthy ? !awaitsEvidence : waitedMs >= waitMs) return status;
     } catch (error) {
-      if (!(error instanceof FencepostError)) throw error;
+      if (!(error instanceof FencepostError) || waitedMs >= waitMs) throw error;
     }
     await sleep(POLL_MS);
   }
-  return await query();
-}
-
-function problemsOf(status: ClusterStatus, leader: NodeId | undefined): string[] {
-  const { fromLeader, members } = membersOf(status.nodes, status.relayed);
-  const problems = [
-    ...(leader === undefined ? [noLeader(status)] : []),
-    ...severalClusters(status),
-    ...members.flatMap((member) => memberProblem(status, member, fromLeader, leader) ?? []),
-    ...alarmsOf(status),
-  ];
-  // Two endpoints may reach one node, and a node that is being replaced is listed twice.
-  return [...new Set(problems)];
-}
-
-/** A member is up if it responds to someone, is not shutting down, and if neither it nor the leader misses the other. */
-function memberProblem(
-  status: ClusterStatus,
-  { node, reachable }: MemberView,
-  fromLeader: boolean,
-  leader: NodeId | undefined,
-): string | undefined {
-  const own = answersOf(status).find((answer) => answer.node === node);
-  const relayed = status.relayed.find((peer) => peer.node === node);
-  if (relayed?.type === 'failed')
-    return `${node} is down: it did not respond to ${relayed.via}: ${withNextStep(relayed.error)}`;
-  if (own?.stopping === true) return `${node} is down: it is shutting down; start it again once it has exited`;
-  if (fromLeader && !reachable)
-    return `${node} is down: the leader does not hear from it; check its log and its peer address`;
-  if (own !== undefined && own.leader === undefined && leader !== undefined)
-    return `${node} is down: it knows no leader; check its log and its peer address`;
-  if (own === undefined && relayed === undefined && !fromLeader)
-    return `${node} could not be checked, because the endpoint runs an older version; add its client address to --endpoints`;
-  return undefined;
-}
-
-/** Endpoints of different clusters would each hide the other's missing members. */
-function severalClusters({ nodes }: ClusterStatus): string[] {
-  const names = new Set<string>();
-  const endpoints = new Map<string, string[]>();
-  for (const node of nodes) {
-    const header = 'answered' in node ? node.answered.header : undefined;
-    if (header === undefined || header.incarnation === '') continue;
-    names.add(header.cluster);
-    endpoints.set(header.incarnation, [...(endpoints.get(header.incarnation) ?? []), node.endpoint]);
-  }
-  if (endpoints.size < 2) return [];
-  const each = [...endpoints].map(([incarnation, at]) => `${incarnation} at ${at.join(', ')}`).join('; ');
-  const next =
-    names.size === endpoints.size
-      ? `they are the clusters ${[...names].join(', ')}, so correct --endpoints`
-      : 'they share a cluster name, and each can grant the same domains: unless they are separate on purpose, stop the nodes of all but one now (see docs/operations/troubleshooting.md#two-incarnations-run)';
-  return [`the endpoints belong to different incarnations (${each}); ${next}`];
 }
 
 /** An endpoint that does not respond is no problem in itself, because its member is checked through another one. */
@@ -147,6 +100,7 @@ function warningsOf(status: ClusterStatus): string[] {
   const { fromLeader, members } = membersOf(nodes, relayed);
   const seen = new Set([...answersOf(status), ...relayed].map(({ node }) => node));
   return [
+    ...pendingVerdicts(status).map(({ reason }) => reason),
     ...nodeWarningsOf(status),
     ...nodes.flatMap((node) => ('error' in node ? [`${node.endpoint} did not respond: ${node.error}`] : [])),
     ...relayed.flatMap((peer) => (peer.type === 'unsupported' ? [olderVersion(peer.node)] : [])),

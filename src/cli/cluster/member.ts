@@ -70,7 +70,7 @@ export const spec: CommandSpec = {
     {
       name: 'can-stop',
       operands: '<node>',
-      about: 'check that a majority of the voters is up without this member. It changes nothing.',
+      about: 'check that a majority of the voters works without this member. It changes nothing.',
       takes: (flag) => flag !== 'force',
     },
   ],

@@ -28,6 +28,7 @@ const WHOLE_STATUS: GetStatusCall = {
   includeInitRun: true,
   includeLimitChecks: true,
   includeStopping: true,
+  includeVerdicts: true,
 };
 
 /** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */

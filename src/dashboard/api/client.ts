@@ -60,7 +60,7 @@ export class Api {
   status(allMembers: boolean, signal: AbortSignal): Promise<Status> {
     return this.#json(
       'fencepost.v1.ClusterService/GetStatus',
-      { allMembers, includeWarnings: true, includeLimitChecks: true, includeStopping: true },
+      { allMembers, includeWarnings: true, includeLimitChecks: true, includeStopping: true, includeVerdicts: true },
       signal,
     );
   }

@@ -8,6 +8,15 @@ import type { Loop } from './task.js';
 
 const POLL_MS = 2_000;
 const RETRY_MS = 1_000;
+/** The leader's verdicts that replace a member's role. The alarms have the cause and the next step. */
+const CONDITIONS: Readonly<Record<string, Label>> = {
+  catching_up: { text: 'catching up', tone: 'warn' },
+  unsteady: { text: 'unsteady', tone: 'bad' },
+  no_large_messages: { text: 'no large messages', tone: 'bad' },
+  stuck: { text: 'stuck', tone: 'bad' },
+  slow_disk: { text: 'slow disk', tone: 'warn' },
+  no_descriptors: { text: 'no descriptors', tone: 'bad' },
+};
 
 /** One member, as the page's node and the leader see it. */
 export interface MemberRow {
@@ -35,13 +44,15 @@ export function memberRows(status: Status): MemberRow[] {
   const statuses = statusesOf(status);
   const leader = statuses.find(({ nodeId, role }) => nodeId === status.leaderId && role === 'ROLE_LEADER');
   return ((leader ?? status).members ?? []).map((member) => {
-    const { nodeId: node, peerAddress: address = '', directoryId = '' } = member;
+    const { nodeId: node, peerAddress: address = '', directoryId = '', condition = '' } = member;
     const own = statuses.find(({ nodeId }) => nodeId === node);
     const silent = (status.peers?.find(({ nodeId }) => nodeId === node)?.error ?? '') !== '';
     const reachable = !silent && (leader === undefined || own === leader || member.reachable === true);
+    const verdict = leader === undefined ? undefined : CONDITIONS[condition];
     let state: Label = { text: member.voter === true ? 'follower' : 'learner', tone: 'plain' };
     if (!reachable) state = { text: 'unreachable', tone: 'bad' };
     else if (own?.stopping === true) state = { text: 'stopping', tone: 'bad' };
+    else if (verdict !== undefined) state = verdict;
     else if (node === status.leaderId) state = { text: 'leader', tone: 'good' };
     else if (own?.role === 'ROLE_CANDIDATE') state = { text: 'candidate', tone: 'warn' };
     else if (own?.role === 'ROLE_STOPPED') state = { text: 'stopped', tone: 'bad' };

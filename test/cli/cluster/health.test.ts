@@ -225,7 +225,7 @@ describe('member can-stop', () => {
     ['n2', [up('n2'), up('n3', { stopping: true })], 1, 'n3 is shutting down'],
     ['n3', [up('n2', { stopping: true }), up('n3')], 1, 'n2 is shutting down'],
     ['n3', [up('n2'), up('n3', { stopping: true })], 0, 'n3 can stop'],
-    ['n3', [DOWN], 1, 'no leader'],
+    ['n3', [DOWN], 1, 'the leader n2 gives no status'],
     ['n9', [up('n2'), up('n3')], 1, 'not a member'],
   ])('judges the stop of %s in case %#', async (node, peers, exit, reason) => {
     const { code, out } = await run(`member can-stop ${node} --timeout-ms 1 --endpoints b:1,a:1`, through(peers));
@@ -244,6 +244,53 @@ describe('member can-stop', () => {
 
   it('fails if no endpoint responds', async () => {
     expect((await run('member can-stop n1')).code).toBe(3);
+  });
+});
+
+describe("the leader's verdicts", () => {
+  const judged = (conditions: Record<string, string>, otherwise?: string) =>
+    members().map((member) => {
+      const condition = conditions[member.node] ?? otherwise;
+      return { ...member, ...(condition && { verdict: { condition, reason: `${member.node} is ${condition}` } }) };
+    });
+  const leaderSees = (conditions: Record<string, string>) => up('n2', { members: judged(conditions, 'working') });
+  /** The first status has an unproven member, and all later ones have none. */
+  function provenLater(): Replies {
+    const rounds = [through([leaderSees({ n3: 'unproven' }), up('n3')])];
+    return (call, endpoint) =>
+      (('allMembers' in call ? rounds.shift() : undefined) ?? through([leaderSees({}), up('n3')]))(call, endpoint);
+  }
+
+  it.each([
+    ['n1', { n3: 'no_large_messages' }, 1, 'n3 is no_large_messages'],
+    ['n2', { n3: 'unsteady' }, 1, 'n3 is unsteady'],
+    ['n1', { n3: 'from_a_newer_release' }, 1, 'n3 is from_a_newer_release'],
+    ['n3', { n3: 'stuck' }, 0, 'n3 can stop'],
+    ['n1', { n3: 'slow_disk' }, 1, 'n3 is slow_disk'],
+    ['n1', { n1: 'slow_disk', n2: 'slow_disk', n3: 'slow_disk' }, 0, 'n1 can stop'],
+  ])('decide whether %s can stop beside %j', async (node, conditions, exit, reason) => {
+    const replies = through([leaderSees(conditions), up('n3')]);
+    const { code, out } = await run(`member can-stop ${node} --timeout-ms 1 --endpoints a:1`, replies);
+    expect([code, out]).toEqual([exit, expect.stringContaining(reason)]);
+  });
+
+  it.each(['health', 'member can-stop n1 --timeout-ms 1'])('are awaited by %s after a restart', async (command) => {
+    const { code, out } = await run(`${command} --endpoints a:1`, provenLater());
+    expect([code, out]).toEqual([0, expect.not.stringContaining('unproven')]);
+  });
+
+  it('name a member without descriptors, which cannot respond itself', async () => {
+    const { code, out } = await run('health --endpoints a:1', through([leaderSees({ n3: 'no_descriptors' }), DOWN]));
+    expect([code, out]).toEqual([1, expect.stringContaining('n3 is no_descriptors')]);
+  });
+
+  it('do not hide a broken path between the followers', async () => {
+    const apart = (node: string) => ({ members: judged({ [node]: 'no_large_messages' }) });
+    const replies = through([leaderSees({}), up('n3', apart('n1'))], status('n1', apart('n3')));
+    const codeOf = async (command: string) => (await run(`${command} --timeout-ms 1 --endpoints a:1`, replies)).code;
+    expect([await codeOf('health'), await codeOf('member can-stop n2'), await codeOf('member can-stop n1')]).toEqual([
+      1, 1, 0,
+    ]);
   });
 });
 
