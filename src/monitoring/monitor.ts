@@ -4,6 +4,7 @@ import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import { committedMembers } from '../raft/replacement.js';
 import { freezeLeftMs } from '../replica/expiry/tracking.js';
+import { leaderVerdicts } from '../replica/health/verdicts.js';
 import type { Meter } from '../replica/metrics.js';
 import type { ClientPort } from '../replica/ports.js';
 import { statusResponse } from '../replica/reads/responses.js';
@@ -133,6 +134,7 @@ export class Monitor {
       ['/livez', () => OK],
       ['/readyz', () => this.#readyz(false)],
       ['/readyz/voter', () => this.#readyz(true)],
+      ['/verdicts', () => this.#verdicts()],
       ['/metrics', () => this.#metrics()],
     ]);
     this.#server = createHttpServer(address, pool, pages, (error) => {
@@ -253,6 +255,11 @@ export class Monitor {
 
   async #metrics(): Promise<Page> {
     return { status: 200, body: await this.registry.metrics(), contentType: this.registry.contentType };
+  }
+
+  #verdicts(): Page {
+    const verdicts = this.#attached === undefined ? [] : leaderVerdicts(this.#attached.context);
+    return { status: 200, body: `${JSON.stringify({ verdicts })}\n`, contentType: 'application/json' };
   }
 
   #readyz(mustVote: boolean): Page {

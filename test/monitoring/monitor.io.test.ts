@@ -2,6 +2,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
+import { EVIDENCE_WAIT_MS } from '../../src/base/verdict.js';
+import { fetchVerdicts } from '../../src/cli/kubernetes/verdicts.js';
 import { createHttpServer } from '../../src/monitoring/http-server.js';
 import { createLog } from '../../src/log/log.js';
 import { Monitor } from '../../src/monitoring/monitor.js';
@@ -16,8 +18,8 @@ import { samplesOf } from '../support/samples.js';
 const freeAddress = async () => `127.0.0.1:${(await freePorts(1)).join()}`;
 
 /** Gives a node of `cluster` an HTTP port. Returns a function that fetches a page from it. */
-async function monitored(cluster: MemoryCluster, name: string) {
-  const httpAddress = await freeAddress();
+async function monitored(cluster: MemoryCluster, name: string, address?: string) {
+  const httpAddress = address ?? (await freeAddress());
   const monitor = new Monitor(httpAddress, poolOf('http'), 'test', createLog('error', {}), () => ({
     waitingFor: [],
     stopping: false,
@@ -38,6 +40,38 @@ async function monitored(cluster: MemoryCluster, name: string) {
   onTestFinished(() => monitor.close());
   return (path: string) => probe({ httpAddress }, path);
 }
+
+describe('/verdicts', () => {
+  const podAt = (name: string, containerPort = 0) => ({
+    metadata: { name, uid: name, labels: {} },
+    spec: { containers: [{ ports: [{ name: 'http', containerPort }] }] },
+    status: { conditions: [], podIP: '127.0.0.1' },
+  });
+
+  it("gives the updater and the metrics the leader's verdicts", async () => {
+    const { cluster, leader, followers } = await scene();
+    const [leading, following] = await freePorts(2);
+    const page = await monitored(cluster, leader, `127.0.0.1:${String(leading)}`);
+    await monitored(cluster, followers[0], `127.0.0.1:${String(following)}`);
+    cluster.kill(followers[1]);
+    await cluster.run(EVIDENCE_WAIT_MS);
+    const pods = [podAt(followers[0], following), podAt(leader, leading)];
+    expect(Object.fromEntries(await fetchVerdicts(pods, (warning) => expect.fail(warning)))).toMatchObject({
+      [leader]: { condition: 'working' },
+      [followers[0]]: { condition: 'working' },
+      [followers[1]]: { condition: 'silent' },
+    });
+    expect(await page('/metrics')).toContain(`fencepost_member_working{member="${followers[0]}"} 1`);
+    expect(await page('/metrics')).toContain(`fencepost_member_working{member="${followers[1]}"} 0`);
+    await expect(fetchVerdicts(pods.slice(0, 1), (warning) => expect.fail(warning))).rejects.toThrow('no member leads');
+  });
+
+  it('lets the updater go on with a warning if it cannot reach the port', async () => {
+    const warnings: string[] = [];
+    const verdicts = await fetchVerdicts([podAt('n1', (await freePorts(1))[0])], (warning) => warnings.push(warning));
+    expect([verdicts.size, warnings]).toEqual([0, [expect.stringContaining('n1')]]);
+  });
+});
 
 describe('/readyz', () => {
   it('returns 503 while a follower that knows its leader is far behind, and 200 once it has caught up', async () => {

@@ -18,6 +18,7 @@ const STATEFUL_SET = z.object({
     availableReplicas: z.number().default(0),
   }),
 });
+const PORT = z.object({ name: z.string().optional(), containerPort: z.number() });
 const POD = z.object({
   metadata: z.object({
     name: z.string(),
@@ -25,7 +26,11 @@ const POD = z.object({
     labels: z.record(z.string(), z.string()),
     deletionTimestamp: z.string().optional(),
   }),
-  status: z.object({ conditions: z.array(z.object({ type: z.string(), status: z.string() })).default([]) }),
+  spec: z.object({ containers: z.array(z.object({ ports: z.array(PORT).default([]) })) }),
+  status: z.object({
+    conditions: z.array(z.object({ type: z.string(), status: z.string() })).default([]),
+    podIP: z.string().optional(),
+  }),
 });
 const CONFIG_MAP = z.object({ data: z.record(z.string(), z.string()).default({}) });
 

@@ -5,6 +5,7 @@ import { EXIT } from '../io.js';
 import { printable } from '../output/printable.js';
 import { type ApiAccess, completeUpdate, evict, getPod, getStatefulSet, recordBootstrap } from './api.js';
 import { isReady, nextUpdate, UP_TO_DATE } from './next-update.js';
+import { fetchVerdicts } from './verdicts.js';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const POLL_MS = 2_000;
@@ -21,8 +22,9 @@ export const spec: CommandSpec = {
   ],
   notes: `The Helm chart runs this command in a pod, where it keeps running until it is stopped. The command evicts the
 outdated pods of a StatefulSet whose update strategy is OnDelete. It evicts one pod at a time, and only while the
-others are available. Once a pod is ready, the command records in the ConfigMap <stateful-set>-bootstrap that the
-cluster exists, so that pods with empty volumes do not bootstrap a second cluster.`,
+others are available and a majority of the members works without it. Once a pod is ready, the command records in the
+ConfigMap <stateful-set>-bootstrap that the cluster exists, so that pods with empty volumes do not bootstrap a second
+cluster.`,
   exitCodes: 'Exit codes: 0 stopped by SIGTERM or SIGINT; 2 usage error, or not in a pod.',
   async run(input, io) {
     const name = input.operand('stateful-set');
@@ -68,7 +70,7 @@ async function updateOnce(access: ApiAccess, name: string, warn: (warning: strin
       );
     });
   }
-  const next = nextUpdate(set, pods);
+  const next = await nextUpdate(set, pods, (present) => fetchVerdicts(present, warn));
   if ('wait' in next) {
     if (next.wait === UP_TO_DATE) await completeUpdate(access, name, set);
     return next.wait;

@@ -2,6 +2,7 @@
 import { getHeapStatistics } from 'node:v8';
 import type { Registry } from 'prom-client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
+import { leaderVerdicts } from '../../replica/health/verdicts.js';
 import { currentConfiguration } from '../../replica/membership/current.js';
 import { revisionHeadroomUs } from '../../replica/revisions/headroom.js';
 import type { Context } from '../../replica/state.js';
@@ -49,6 +50,13 @@ export function addGauges(
     'fencepost_member_reachable',
     '1 while the leader receives messages from this member. Only the leader reports this metric.',
     () => reachability(context),
+  );
+  gaugeBy(
+    'member',
+    'fencepost_member_working',
+    "1 while the leader's verdict on this member is working. Only the leader reports this metric.",
+    // A node that is being replaced is listed twice, and the label may occur only once.
+    () => new Map(leaderVerdicts(context).map(({ node, condition }) => [node, Number(condition === 'working')])),
   );
   gauge(
     'fencepost_voters',
