@@ -9,7 +9,7 @@ export const HARM: ReadonlySet<string> = new Set([
   // The client history is consistent with a single lease table.
   ...['LINEAR', 'ANSWER', 'LEASE', 'PHANTOM', 'REVIVED', 'ONCE'],
   ...['TOKEN', 'SHARED', 'STALE', 'REREAD', 'OVERLAP', 'EARLY', 'TAKEOVER', 'ROLLBACK', 'LOWER'],
-  ...['LIVE', 'STUCK', 'BOUND', 'LEAK', 'SIZE', 'STORM', 'KEEP'],
+  ...['LIVE', 'STUCK', 'BOUND', 'LEAK', 'SIZE', 'STORM', 'KEEP', 'GAP'],
 ]);
 
 /** The violation codes that still count after a rollback of all directories, which erases part of the history. */

@@ -53,9 +53,14 @@ export class Actor implements SimClient {
   }
 
   /** Acquires a lease, which the production client then renews. Returns undefined if the acquire fails. */
-  async hold(domain: Domain, ttlMs: number, waitMs = 0): Promise<Lease | undefined> {
+  async hold(
+    domain: Domain,
+    ttlMs: number,
+    waitMs = 0,
+    metadata: Record<string, string> = {},
+  ): Promise<Lease | undefined> {
     try {
-      const lease = await this.#client.acquire(domain, { ttlMs, waitMs });
+      const lease = await this.#client.acquire(domain, { ttlMs, waitMs, metadata });
       this.#leases.push(lease);
       return lease;
     } catch (error) {

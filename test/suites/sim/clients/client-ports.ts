@@ -2,6 +2,7 @@
 import type { Domain } from '../../../../src/base/ids.js';
 import type { Claim } from '../checkers/holds.js';
 import type { Machine } from '../machine.js';
+import type { Impairments } from '../network/impairments.js';
 import type { Report } from '../observation.js';
 import type { ClientParameters } from '../parameters.js';
 import type { Server, SimRuntime } from '../ports.js';
@@ -20,6 +21,7 @@ export interface ClientPorts {
   readonly streams: Streams;
   readonly machine: Machine;
   readonly links: ClientLinks;
+  readonly impairments: Impairments;
   readonly parameters: ClientParameters;
   readonly codecs: boolean;
   readonly domains: readonly Domain[];

@@ -12,6 +12,7 @@ import { TokenChecker } from '../checkers/tokens.js';
 import { WaitChecker } from '../checkers/waits.js';
 import type { WatchChecker } from '../checkers/watches.js';
 import { Machine } from '../machine.js';
+import type { Impairments } from '../network/impairments.js';
 import type { Observer, Report } from '../observation.js';
 import { type ClientParameters, drawRate } from '../parameters.js';
 import type { Server, SimRuntime } from '../ports.js';
@@ -62,6 +63,7 @@ export class Clients {
   readonly #streams: Streams;
   readonly #parameters: ClientParameters & { readonly codecs: boolean };
   readonly #servers: () => readonly Server[];
+  readonly #impairments: Impairments;
   readonly #resource: Resource;
   readonly #report: Report;
   readonly #holds: HolderChecker;
@@ -87,6 +89,7 @@ export class Clients {
     runtime: SimRuntime,
     parameters: ClientParameters & { readonly codecs: boolean },
     servers: () => readonly Server[],
+    impairments: Impairments,
     resource: Resource,
     report: Report,
     watches: WatchChecker,
@@ -99,6 +102,7 @@ export class Clients {
     const pauseFactor = (parameters.workers + parameters.rawSessions) / 2;
     this.#parameters = { ...parameters, pauseMs: [min, Math.max(max, MIN_PAUSE_BOUND_MS) * pauseFactor] };
     this.#servers = servers;
+    this.#impairments = impairments;
     this.#resource = resource;
     this.#report = report;
     this.#domains = Array.from({ length: parameters.domains }, (_, at) => `d${at + 1}` as Domain);
@@ -363,6 +367,7 @@ export class Clients {
       streams,
       machine,
       links,
+      impairments: this.#impairments,
       parameters: this.#parameters,
       codecs: this.#parameters.codecs,
       domains: this.#domains,

@@ -2,6 +2,7 @@ import { BOOTSTRAP_MUTANTS } from './bootstrap.js';
 import { CLIENT_MUTANTS } from './client.js';
 import { FLEET_MUTANTS } from './fleet.js';
 import { GRANT_MUTANTS } from './grants.js';
+import { HALF_BROKEN_MUTANTS } from './half-broken.js';
 import { HISTORY_MUTANTS } from './history.js';
 import { LEASE_MUTANTS } from './lease.js';
 import { LIFELINE_MUTANTS } from './lifelines.js';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...MEMBERS_MUTANTS,
   ...TRANSPORT_MUTANTS,
+  ...HALF_BROKEN_MUTANTS,
   ...LEASE_MUTANTS,
   ...GRANT_MUTANTS,
   ...REVISION_MUTANTS,

@@ -5,6 +5,7 @@ import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
 import { DIVERGENCE_SCENARIO } from './divergence.js';
 import { EXPIRY_SCENARIOS } from './expiry.js';
 import { FLEET_SCENARIOS } from './fleet.js';
+import { HALF_BROKEN_SCENARIOS } from './half-broken.js';
 import { HISTORY_SCENARIO } from './history.js';
 import { HOLDER_SCENARIOS } from './holders.js';
 import { LEADER_SCENARIOS } from './leaders.js';
@@ -21,6 +22,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...EXPIRY_SCENARIOS,
   ...HOLDER_SCENARIOS,
   ...BALANCER_SCENARIOS,
+  ...HALF_BROKEN_SCENARIOS,
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
