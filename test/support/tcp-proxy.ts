@@ -30,6 +30,7 @@ export class TcpProxy {
   #silent = false;
   #wanted: string | undefined;
   #chokeBytes = Infinity;
+  #stallMs: ((bytes: number) => number) | undefined;
   /** Connections accepted so far. */
   accepted = 0;
   /** Whether a chunk has contained the text of {@link lookFor}. */
@@ -105,6 +106,14 @@ export class TcpProxy {
     this.#chokeBytes = bytes;
   }
 
+  /**
+   * Holds each chunk back for `stallMs` of its size, and with it the rest of its direction, as TCP does after a lost packet.
+   * Infinity lasts until {@link heal}.
+   */
+  stall(stallMs: (bytes: number) => number): void {
+    this.#stallMs = stallMs;
+  }
+
   /** The number of choked directions, over all connections. */
   get choked(): number {
     return [...this.#pumps].filter((pump) => pump.carried >= this.#chokeBytes).length;
@@ -115,10 +124,11 @@ export class TcpProxy {
     for (const direction of directions) this.#directions[direction].delayMs = ms;
   }
 
-  /** Ends all blocking, choking, silence and delay. Connections that were accepted during silence stay silent. */
+  /** Ends all blocking, choking, stalling, silence and delay. Connections that were accepted during silence stay silent. */
   heal(): void {
     this.#silent = false;
     this.#chokeBytes = Infinity;
+    this.#stallMs = undefined;
     this.delay(0);
     for (const state of Object.values(this.#directions)) {
       state.blocked = false;
@@ -192,6 +202,7 @@ export class TcpProxy {
     from.on('data', (bytes: Buffer) => {
       this.hasCarried ||= this.#wanted !== undefined && contains(bytes, this.#wanted);
       if (state.blockAt !== undefined && contains(bytes, state.blockAt)) state.blocked = true;
+      pump.stall(this.#stallMs?.(bytes.byteLength) ?? 0);
     });
     const pump: Pump = new Pump(
       from,
@@ -228,6 +239,8 @@ class Pump {
   readonly #waiting: (() => void)[] = [];
   /** The deliveries that wait for their delay. */
   readonly #delayed: (() => void)[] = [];
+  #isStalled = false;
+  #stallTimer: NodeJS.Timeout | undefined;
 
   constructor(from: Socket, to: Socket, blocked: () => boolean, delayMs: () => number) {
     this.#from = from;
@@ -261,8 +274,21 @@ class Pump {
     return this.#from.destroyed && this.#waiting.length === 0;
   }
 
+  /** Holds back all deliveries for `ms`, or with Infinity until {@link flush}. */
+  stall(ms: number): void {
+    if (ms === 0 || this.#isStalled) return;
+    this.#isStalled = true;
+    if (ms === Infinity) return;
+    this.#stallTimer = setTimeout(() => {
+      this.#isStalled = false;
+      if (!this.#blocked()) this.flush();
+    }, ms);
+  }
+
   /** Performs the deliveries that were held back, and resumes reading. */
   flush(): void {
+    clearTimeout(this.#stallTimer);
+    this.#isStalled = false;
     for (const step of this.#waiting.splice(0)) step();
     if (!this.#from.destroyed) this.#from.resume();
   }
@@ -283,7 +309,7 @@ class Pump {
 
   #deliver(step: () => void): void {
     if (this.drops) return;
-    if (this.#blocked()) this.#hold(step);
+    if (this.#isStalled || this.#blocked()) this.#hold(step);
     else step();
   }
 

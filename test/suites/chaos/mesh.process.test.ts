@@ -4,6 +4,32 @@ import { expect, it } from 'vitest';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
 
+it('a stall holds back the rest of its connection, until its time has passed or the proxy heals', async () => {
+  let received = '';
+  const server = createServer((socket) => socket.on('data', (bytes) => (received += String(bytes)))).listen(
+    0,
+    '127.0.0.1',
+  );
+  await once(server, 'listening');
+  const proxy = await TcpProxy.start((server.address() as AddressInfo).port);
+  const client = connect(proxy.port, '127.0.0.1');
+  try {
+    proxy.stall((bytes) => (bytes > 4 ? Infinity : 10));
+    client.write('one ');
+    await until('the small chunk', () => received === 'one ');
+    client.write('large ');
+    await until('the large chunk to be held', () => proxy.holdsBytes);
+    client.write('two');
+    expect(received).toBe('one ');
+    proxy.heal();
+    await until('all chunks', () => received === 'one large two');
+  } finally {
+    client.destroy();
+    await proxy.close();
+    server.close();
+  }
+});
+
 it('a connection that closes during a partition is closed at the other end when the partition heals', async () => {
   const accepted: Socket[] = [];
   const server = createServer((socket) => accepted.push(socket.on('error', () => undefined))).listen(0, '127.0.0.1');

@@ -1,7 +1,11 @@
 /** Faults of the network between nodes. Blocked bytes arrive late when a fault ends, as after a real partition. */
+import { randomInt } from 'node:crypto';
 import { nextInt } from '../../../src/base/random.js';
 import type { TcpProxy } from '../../support/tcp-proxy.js';
 import { type Fault, type FaultPorts, pick, pickSome } from './fault.js';
+
+/** TCP's first timeout before it sends a lost packet again, in milliseconds. */
+const RETRANSMIT_MS = 200;
 
 export const NETWORK_FAULTS: readonly Fault[] = [
   networkFault('a node alone', aroundOne, (proxies) => {
@@ -34,6 +38,21 @@ export const NETWORK_FAULTS: readonly Fault[] = [
   networkFault('half-open: connections stop in the middle', aroundOne, (proxies, { random }) => {
     for (const proxy of proxies) proxy.choke(nextInt(random, 1, 20_000));
   }),
+  networkFault("half-broken: the leader's link loses large messages", leaderLink, (proxies) => {
+    for (const proxy of proxies) proxy.stall((bytes) => (bytes > 1_400 ? Infinity : 0));
+  }),
+  networkFault("half-broken: the leader's link is slow", leaderLink, (proxies) => {
+    // A byte takes a millisecond on each connection.
+    for (const proxy of proxies) proxy.stall((bytes) => bytes);
+  }),
+  networkFault("half-broken: the leader's link loses packets", leaderLink, (proxies) => {
+    // The number of chunks depends on the timing, so draws from the seed's stream would change the plan.
+    for (const proxy of proxies) proxy.stall(() => (Math.random() < 0.3 ? RETRANSMIT_MS * 2 ** randomInt(3) : 0));
+  }),
+  networkFault('half-broken: single streams of the leader hang', aroundLeader, (proxies) => {
+    for (const proxy of proxies) proxy.stall(() => (Math.random() < 0.02 ? Infinity : 0));
+  }),
+  { name: "half-broken: the leader's link flaps", inject: flap },
   { name: 'reset', inject: reset },
   { name: 'refuse', inject: refuse },
 ];
@@ -52,6 +71,17 @@ function networkFault(
     return proxies.length > 0;
   };
   return { name, inject };
+}
+
+async function flap(ports: FaultPorts): Promise<boolean> {
+  const proxies = await leaderLink(ports);
+  for (let flaps = 0; flaps < 3 && proxies.length > 0; flaps++) {
+    for (const proxy of proxies) proxy.partition();
+    await ports.pause(300, 1_000);
+    for (const proxy of proxies) proxy.heal();
+    await ports.pause(200, 1_000);
+  }
+  return proxies.length > 0;
 }
 
 async function reset(ports: FaultPorts): Promise<boolean> {
@@ -88,6 +118,13 @@ function aroundOne(ports: FaultPorts): TcpProxy[] {
 async function aroundLeader(ports: FaultPorts): Promise<TcpProxy[]> {
   const leader = await ports.testbed.nodes.leader();
   return leader === undefined ? [] : around(ports, leader.name);
+}
+
+/** Returns the proxies between the leader and all other processes, including the clients. */
+async function leaderLink({ testbed }: FaultPorts): Promise<TcpProxy[]> {
+  const leader = await testbed.nodes.leader();
+  const links = testbed.mesh.links.filter(({ from, to }) => from === leader?.name || to === leader?.name);
+  return links.map(({ proxy }) => proxy);
 }
 
 function aroundPair({ random, testbed }: FaultPorts): TcpProxy[] {

@@ -29,6 +29,7 @@ export const NODE_FAULTS: readonly Fault[] = [
     pick(random, testbed.nodes.all),
   ]),
   pauseFault('stop all', 300, LONGEST_TTL_MS, ({ testbed }) => testbed.nodes.all),
+  { name: 'half-broken: the leader is stopped again and again', inject: stutter },
   { name: 'restart one', inject: restart },
   { name: 'transfer leadership', inject: transfer },
   { name: 'half-open: a node dies and nobody hears it', inject: killSilently },
@@ -60,6 +61,18 @@ function pauseFault(name: string, lowMs: number, highMs: number, choose: Victims
     return victims.length > 0;
   };
   return { name, inject };
+}
+
+async function stutter({ testbed: { nodes }, pause }: FaultPorts): Promise<boolean> {
+  const leader = await nodes.leader();
+  if (leader === undefined) return false;
+  for (let pauses = 0; pauses < 4; pauses++) {
+    nodes.pause(leader);
+    await pause(300, 900);
+    nodes.resume(leader);
+    await pause(50, 250);
+  }
+  return true;
 }
 
 /** Restarts a node as an operator would. On SIGTERM the node transfers its leadership and exits with 0. */
