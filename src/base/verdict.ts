@@ -13,7 +13,8 @@ export const EVIDENCE_WAIT_MS = 3 * EVIDENCE_MS;
  * - `unsteady`: it replies only now and then.
  * - `no_large_messages`: it gets small messages, but no large ones in time.
  * - `stuck`: it replies, but stores no entries.
- * - `slow_disk` and `no_descriptors`: it reports that about itself.
+ * - `slow_disk`: it works, but reports slow writes.
+ * - `no_descriptors`: it reports that it can open no further file or connection.
  */
 export type Condition =
   | 'working'
@@ -49,9 +50,10 @@ export function isPending({ condition }: Verdict): boolean {
 /** Whether the cluster can rely on a voter while the `target` of a stop is gone. A leader before 0.8.0 has no verdicts. */
 export function canStandIn(voter: Verdict | undefined, target: Verdict | undefined): boolean {
   if (voter === undefined || voter.condition === 'working') return true;
+  // Grants become slower, but go on. A member whose disk hangs is `stuck` instead.
+  if (voter.condition === 'slow_disk') return true;
   // The cluster already does without a silent node.
   if (target?.condition === 'silent') return true;
   // Such a node still commits, and restarts may be the remedy if all nodes have the problem.
-  const isAilment = voter.condition === 'slow_disk' || voter.condition === 'no_descriptors';
-  return isAilment && voter.condition === target?.condition;
+  return voter.condition === 'no_descriptors' && target?.condition === 'no_descriptors';
 }

@@ -14,7 +14,7 @@ export type PortName = (typeof PORT_NAMES)[number];
 const OWN_DESCRIPTORS = 64;
 /** LevelDB keeps table files open, up to a fifth of the descriptor limit. */
 const LEVELDB_FRACTION = 1 / 4;
-/** Six other members with three streams and a snapshot each, and as many again while they reconnect. */
+/** Six other members with four streams and a snapshot each, and room for most of them to reconnect at once. */
 const MIN_PEER_CONNECTIONS = 48;
 const MIN_CONNECTIONS = 8;
 const MAX_SIDE_CONNECTIONS = 256;

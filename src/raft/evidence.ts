@@ -12,11 +12,14 @@ import type { Peer } from './progress.js';
 import { quorumValue } from './quorum.js';
 import type { LeaderState, Raft } from './state.js';
 
+/** One or two gaps are a hiccup or a restart. This many can show a pattern. */
+export const KEPT_GAPS = 3;
+
 /** Records a reply of any kind. */
 export function noteReply(raft: Raft, peer: Peer): void {
   const { ticks } = raft;
   if (!isInContact(raft, peer)) {
-    peer.earlierContacts = [peer.earlierContacts[1], peer.repliedAt - peer.contactSince];
+    peer.gaps = [...peer.gaps, { from: peer.repliedAt, to: ticks }].slice(-KEPT_GAPS);
     peer.contactSince = ticks;
   }
   peer.repliedAt = ticks;

@@ -26,6 +26,12 @@ export type Flow =
       readonly sentAt: number | undefined;
     };
 
+/** The ticks of a member's last reply before a silence, and of its first one afterwards. */
+export interface Gap {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** A leader's record of another member. It is discarded when the leader steps down, so it never spans two terms. */
 export interface Peer {
   readonly member: Member;
@@ -50,8 +56,8 @@ export interface Peer {
   repliedAt: number;
   /** The tick since which the replies have come without a gap; see `evidence.ts`. */
   contactSince: number;
-  /** How many ticks the two periods of contact before that one lasted. Infinity stands for a period that there was not. */
-  earlierContacts: readonly [number, number];
+  /** The latest gaps between its periods of contact, oldest first. */
+  gaps: readonly Gap[];
   /** The last tick at which the member acknowledged a new entry, or replied while it lacked none. */
   progressedAt: number;
   /** The last tick at which the member needed a snapshot, or had made no progress for a maximum election timeout. */
@@ -78,7 +84,7 @@ export function createPeer(listed: ConfiguredMember, next: number, tick: number)
     deferred: false,
     repliedAt: tick,
     contactSince: tick,
-    earlierContacts: [Infinity, Infinity],
+    gaps: [],
     progressedAt: tick,
     laggedAt: tick,
     round: 0,

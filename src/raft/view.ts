@@ -94,8 +94,8 @@ export interface FollowerView {
   readonly silentTicks: number;
   /** The length of its latest period of contact, which is a series of replies without a gap. */
   readonly contactTicks: number;
-  /** The lengths of the two periods before that one, or Infinity for each that there was not. */
-  readonly earlierContactTicks: readonly number[];
+  /** The latest gaps before that period, oldest first. */
+  readonly gaps: readonly { readonly ticksAgo: number; readonly ticks: number }[];
   /** For how long it has lacked entries without acknowledging one, as of its last reply. */
   readonly stalledTicks: number;
   /** For how long it has kept up with the log. */
@@ -114,7 +114,7 @@ export function followers(raft: Raft): readonly FollowerView[] {
     active: isInContact(raft, peer),
     silentTicks: raft.ticks - peer.repliedAt,
     contactTicks: peer.repliedAt - peer.contactSince,
-    earlierContactTicks: peer.earlierContacts,
+    gaps: peer.gaps.map(({ from, to }) => ({ ticksAgo: raft.ticks - from, ticks: to - from })),
     stalledTicks: peer.repliedAt - Math.max(peer.progressedAt, peer.contactSince),
     keptUpTicks: peer.repliedAt - peer.laggedAt,
     needsSnapshot: peer.flow.type === 'snapshot',

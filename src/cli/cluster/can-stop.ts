@@ -22,7 +22,8 @@ type Judgement = StopVerdict & { readonly awaitsEvidence?: boolean };
  * polled by itself, because the node in question may hang, or may deny the caller's token. Rejects if every endpoint fails.
  */
 export async function canStop(cluster: Cluster, node: NodeId, waitMs: number): Promise<StopVerdict> {
-  const startMs = performance.now();
+  const waitEnd = performance.now() + waitMs;
+  let evidenceEnd: number | undefined;
   let latest: Judgement | undefined;
   let namedLeader: NodeId | undefined;
   const poll = async (endpoint: string): Promise<void> => {
@@ -30,8 +31,12 @@ export async function canStop(cluster: Cluster, node: NodeId, waitMs: number): P
       const { answer } = await cluster.ask(endpoint, STATUS);
       latest = judgeStop(answer, node) ?? latest;
       namedLeader = answer.leader;
-      const limitMs = latest?.awaitsEvidence === true ? Math.max(waitMs, EVIDENCE_WAIT_MS) : waitMs;
-      if (latest?.canStop === true || performance.now() + POLL_MS >= startMs + limitMs) return;
+      let end = waitEnd;
+      if (latest?.awaitsEvidence === true) {
+        evidenceEnd ??= performance.now() + EVIDENCE_WAIT_MS;
+        end = Math.max(waitEnd, evidenceEnd);
+      }
+      if (latest?.canStop === true || performance.now() + POLL_MS >= end) return;
       await sleep(POLL_MS);
     }
   };
@@ -67,7 +72,10 @@ export function judgeStop(own: GetStatusAnswer, node: NodeId): Judgement | undef
   const up = node === leader.node ? largestGroup(working, answers) : working.length;
   const needed = Math.floor(voters.length / 2) + 1;
   const count = `without it, ${up} of ${voters.length} voters are up, and a majority is ${needed}`;
-  if (up >= needed) return { canStop: true, reason: `${node} can stop: ${count}` };
+  const cautions = working.flatMap(({ verdict }) =>
+    verdict?.condition === 'slow_disk' ? [`; ${verdict.reason}`] : [],
+  );
+  if (up >= needed) return { canStop: true, reason: `${node} can stop: ${count}${cautions.join('')}` };
 
   const steps = [
     ...stopping.map((voter) => `${voter.node} is shutting down, so wait until it is up again`),

@@ -79,16 +79,22 @@ the call.`,
  * denies a new token until it has reloaded.
  */
 async function untilHealthy(waitMs: number, query: () => Promise<ClusterStatus>): Promise<ClusterStatus> {
-  const startMs = performance.now();
+  const waitEnd = performance.now() + waitMs;
+  let evidenceEnd: number | undefined;
   for (;;) {
-    const waitedMs = performance.now() - startMs;
+    const askedAt = performance.now();
     try {
       const status = await query();
-      const isHealthy = problemsOf(status).length === 0;
-      const awaitsEvidence = pendingVerdicts(status).length > 0 && waitedMs < EVIDENCE_WAIT_MS;
-      if (isHealthy ? !awaitsEvidence : waitedMs >= waitMs) return status;
+      if (problemsOf(status, true).length > 0) {
+        if (askedAt >= waitEnd) return status;
+        evidenceEnd = undefined;
+      } else {
+        if (pendingVerdicts(status).length === 0) return status;
+        evidenceEnd ??= askedAt + EVIDENCE_WAIT_MS;
+        if (askedAt >= evidenceEnd && (askedAt >= waitEnd || problemsOf(status).length === 0)) return status;
+      }
     } catch (error) {
-      if (!(error instanceof FencepostError) || waitedMs >= waitMs) throw error;
+      if (!(error instanceof FencepostError) || askedAt >= waitEnd) throw error;
     }
     await sleep(POLL_MS);
   }

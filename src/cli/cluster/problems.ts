@@ -4,14 +4,17 @@ import type { NodeId } from '../../base/ids.js';
 import { failsHalfway, isPending, type Verdict } from '../../base/verdict.js';
 import { alarmsOf, answersOf, type ClusterStatus, leaderOf, membersOf, noLeader, withNextStep } from './survey.js';
 
-/** Returns one line for each problem. The cluster is healthy if there is none. */
-export function problemsOf(status: ClusterStatus): string[] {
+/**
+ * Returns one line for each problem. The cluster is healthy if there is none. A caller that `canWait` is not told of a
+ * silence that may be a hiccup.
+ */
+export function problemsOf(status: ClusterStatus, canWait = false): string[] {
   const leader = leaderOf(status.nodes);
   const { fromLeader, members } = membersOf(status.nodes, status.relayed);
   const problems = [
     ...(leader === undefined ? [noLeader(status)] : []),
     ...severalClusters(status),
-    ...members.flatMap((member) => memberProblem(status, member, fromLeader, leader) ?? []),
+    ...members.flatMap((member) => memberProblem(status, member, { fromLeader, leader, canWait }) ?? []),
     ...pathProblems(status, members),
     ...alarmsOf(status),
   ];
@@ -37,8 +40,7 @@ function pathProblems(status: ClusterStatus, members: readonly MemberView[]): st
 function memberProblem(
   status: ClusterStatus,
   { node, reachable, verdict }: MemberView,
-  fromLeader: boolean,
-  leader: NodeId | undefined,
+  { fromLeader, leader, canWait }: { fromLeader: boolean; leader: NodeId | undefined; canWait: boolean },
 ): string | undefined {
   const own = answersOf(status).find((answer) => answer.node === node);
   const relayed = status.relayed.find((peer) => peer.node === node);
@@ -47,8 +49,9 @@ function memberProblem(
   if (relayed?.type === 'failed')
     return `${node} is down: it did not respond to ${relayed.via}: ${withNextStep(relayed.error)}`;
   if (own?.stopping === true) return `${node} is down: it is shutting down; start it again once it has exited`;
-  // A hiccup is no problem, and the leader has an alarm for a member that fails halfway.
-  if (fromLeader && verdict !== undefined && (isPending(verdict) || failsHalfway(verdict))) return undefined;
+  if (canWait && verdict !== undefined && isPending(verdict)) return undefined;
+  // The leader's alarm names the cause.
+  if (fromLeader && verdict !== undefined && failsHalfway(verdict)) return undefined;
   if (fromLeader && !reachable)
     return `${node} is down: the leader does not hear from it; check its log and its peer address`;
   if (own !== undefined && own.leader === undefined && leader !== undefined)

@@ -9,6 +9,7 @@ import {
   failsHalfway,
   type Verdict,
 } from '../../base/verdict.js';
+import { KEPT_GAPS } from '../../raft/evidence.js';
 import { sameMember } from '../../raft/member.js';
 import type { Member, Message } from '../../raft/types.js';
 import { type FollowerView, followers, isLeader, lastIndex } from '../../raft/view.js';
@@ -72,14 +73,14 @@ function conditionOf(context: Context, follower: FollowerView): Condition {
   // A long election timeout allows long gaps between heartbeats.
   if (!follower.active && lasts(follower.silentTicks)) return 'silent';
   const view = peerView(peers, node);
-  if (view?.ailment !== undefined && follower.active) return view.ailment;
+  if (view?.ailment === 'no_descriptors' && follower.active) return view.ailment;
   if (isUnsteady(context, follower)) return 'unsteady';
   if (!follower.active || !lasts(follower.contactTicks)) return 'unproven';
   if (latePathMs(context, node) >= EVIDENCE_MS) return 'no_large_messages';
   if (lasts(follower.stalledTicks)) return 'stuck';
   if (follower.needsSnapshot || lastIndex(raft) - follower.match > CAUGHT_UP_ENTRIES) return 'catching_up';
   const isShaky = view?.path === 'late' || view?.path === 'recovering';
-  return isShaky || !lasts(follower.keptUpTicks) ? 'unproven' : 'working';
+  return isShaky || !lasts(follower.keptUpTicks) ? 'unproven' : (view?.ailment ?? 'working');
 }
 
 /**
@@ -87,12 +88,14 @@ function conditionOf(context: Context, follower: FollowerView): Condition {
  * seconds by chance, so such a member needs more evidence than one that has had a hiccup or a restart.
  */
 function isUnsteady({ options, peers, time }: Context, follower: FollowerView): boolean {
-  const { member, contactTicks, silentTicks, earlierContactTicks } = follower;
-  const sinceGapMs = (contactTicks + silentTicks) * options.tickMs;
-  const betweenGapsMs = earlierContactTicks.reduce((sum, ticks) => sum + ticks) * options.tickMs;
-  const processAgeMs = time.nowMs - (peerView(peers, member.node)?.bootSeenAt ?? -Infinity);
-  const hasRestarted = processAgeMs < sinceGapMs + options.electionMaxMs;
-  return betweenGapsMs < EVIDENCE_WAIT_MS && sinceGapMs < EVIDENCE_WAIT_MS && !hasRestarted;
+  const processAgeMs = time.nowMs - (peerView(peers, follower.member.node)?.bootSeenAt ?? -Infinity);
+  // A gap that began before the member's process did was a restart, or concerned an earlier process.
+  const gaps = follower.gaps.filter(({ ticksAgo }) => ticksAgo * options.tickMs < processAgeMs);
+  const [first] = gaps;
+  if (first === undefined || gaps.length < KEPT_GAPS) return false;
+  const sinceGapsTicks = follower.contactTicks + follower.silentTicks;
+  const betweenGapsTicks = first.ticksAgo - sinceGapsTicks - gaps.reduce((sum, { ticks }) => sum + ticks, 0);
+  return Math.max(betweenGapsTicks, sinceGapsTicks) * options.tickMs < EVIDENCE_WAIT_MS;
 }
 
 /** Returns for how long the path to `node` has not been steady, if its latest echo is late. Otherwise returns 0. */

@@ -11,7 +11,9 @@ export function handlePath(context: Context, event: Extract<Event, { type: 'path
   const peer = viewOf(context, node);
   const isShaky = state === 'late' || state === 'recovering';
   if (isShaky && peer.pathShakySince === undefined)
-    log(context, 'info', 'a large message to a peer has not returned in time', { peer: node });
+    log(context, 'info', 'a peer has not returned a large message in time: it is down, or its path is slow', {
+      peer: node,
+    });
   peer.path = state;
   peer.pathShakySince = isShaky ? (peer.pathShakySince ?? context.time.nowMs) : undefined;
   return step(context.raft, event);

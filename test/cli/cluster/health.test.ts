@@ -1,5 +1,5 @@
 /** `health`, and `status` through one endpoint. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { GetStatusAnswer, PeerStatus } from '../../../src/base/api.js';
 import { LATEST_CLUSTER_VERSION as LATEST } from '../../../src/base/cluster-version.js';
 import { NOT_JOINED } from '../../../src/base/handshake.js';
@@ -266,8 +266,9 @@ describe("the leader's verdicts", () => {
     ['n2', { n3: 'unsteady' }, 1, 'n3 is unsteady'],
     ['n1', { n3: 'from_a_newer_release' }, 1, 'n3 is from_a_newer_release'],
     ['n3', { n3: 'stuck' }, 0, 'n3 can stop'],
-    ['n1', { n3: 'slow_disk' }, 1, 'n3 is slow_disk'],
-    ['n1', { n1: 'slow_disk', n2: 'slow_disk', n3: 'slow_disk' }, 0, 'n1 can stop'],
+    ['n1', { n3: 'slow_disk' }, 0, 'n3 is slow_disk'],
+    ['n1', { n3: 'no_descriptors' }, 1, 'n3 is no_descriptors'],
+    ['n1', { n1: 'no_descriptors', n2: 'no_descriptors', n3: 'no_descriptors' }, 0, 'n1 can stop'],
   ])('decide whether %s can stop beside %j', async (node, conditions, exit, reason) => {
     const replies = through([leaderSees(conditions), up('n3')]);
     const { code, out } = await run(`member can-stop ${node} --timeout-ms 1 --endpoints a:1`, replies);
@@ -277,6 +278,40 @@ describe("the leader's verdicts", () => {
   it.each(['health', 'member can-stop n1 --timeout-ms 1'])('are awaited by %s after a restart', async (command) => {
     const { code, out } = await run(`${command} --endpoints a:1`, provenLater());
     expect([code, out]).toEqual([0, expect.not.stringContaining('unproven')]);
+  });
+
+  /** Each poll gets the next list of peers, six seconds after the last one. */
+  function slowly(...rounds: PeerStatus[][]): Replies {
+    let nowMs = 0;
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    onTestFinished(() => {
+      clock.mockRestore();
+    });
+    return (call, endpoint) => {
+      const [peers = []] = rounds;
+      if ('allMembers' in call) {
+        nowMs += 6_000;
+        if (rounds.length > 1) rounds.shift();
+      }
+      return through(peers)(call, endpoint);
+    };
+  }
+  const seen = (condition: string, more = {}) => [leaderSees({ n3: condition }), up('n3', more)];
+
+  it('get their full time if a member returns late in the wait', async () => {
+    const replies = slowly([leaderSees({ n3: 'silent' }), DOWN], seen('unproven'), seen('working'));
+    expect((await run('member can-stop n1 --endpoints a:1', replies)).code).toBe(0);
+  });
+
+  it('get their full time if the cluster forms late in the wait', async () => {
+    const cutOff = { leader: undefined };
+    const replies = slowly([DOWN], [DOWN], seen('unproven'), seen('silent', cutOff));
+    expect((await run('health --wait 15s --endpoints a:1', replies)).code).toBe(1);
+  });
+
+  it('excuse a member that knows no leader only during the wait', async () => {
+    const { code, out } = await run('health --endpoints a:1', slowly(seen('unproven', { leader: undefined })));
+    expect([code, out]).toEqual([1, expect.stringContaining('n3 is down: it knows no leader')]);
   });
 
   it('name a member without descriptors, which cannot respond itself', async () => {

@@ -47,6 +47,20 @@ it('repeated hiccups make a member unsteady, until it has worked for longer', as
   expect([condition(), alarms()]).toEqual(['working', []]);
 });
 
+it('restarts do not count among the gaps of an unsteady member', async () => {
+  const { cluster, node, condition, hiccup } = await watched();
+  for (let count = 0; count < 2; count++) {
+    cluster.kill(node);
+    await cluster.run(700);
+    cluster.start(node);
+    await cluster.run(1_000);
+  }
+  await hiccup();
+  await hiccup();
+  await cluster.run(EVIDENCE_MS);
+  expect(condition()).toBe('working');
+});
+
 it('a late path raises an alarm only if it lasts', async () => {
   const { cluster, leader, node, condition, alarms, tell } = await watched();
   tell(leader, { type: 'path', node, state: 'late' });

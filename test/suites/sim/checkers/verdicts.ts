@@ -21,7 +21,7 @@ export async function healthProblems(stage: Stage): Promise<string[]> {
       answered: { answer, header: undefined, version: '' },
     }));
     const status = { nodes, relayed: [] };
-    const problems = problemsOf(status);
+    const problems = problemsOf(status, waitedMs < EVIDENCE_WAIT_MS);
     if (problems.length > 0 || pendingVerdicts(status).length === 0 || waitedMs >= EVIDENCE_WAIT_MS) return problems;
     await stage.wait(POLL_MS);
   }
