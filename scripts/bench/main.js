@@ -15,6 +15,7 @@ import { follower } from './workloads/follower.js';
 import { outage } from './workloads/outage.js';
 import { deadHolder } from './workloads/dead-holder.js';
 import { group } from './workloads/group.js';
+import { halfway } from './workloads/halfway.js';
 import { growth } from './workloads/growth.js';
 import { million } from './workloads/million.js';
 import { steady } from './workloads/steady.js';
@@ -32,6 +33,7 @@ const WORKLOADS = {
   contended: steady,
   follower,
   outage,
+  halfway,
   'dead-holder': deadHolder,
   group,
   expiry,

@@ -1,6 +1,7 @@
 /** The command line of the benchmark. */
 import { parseArgs } from 'node:util';
 import { findCores } from './cores.js';
+import { FAULTS } from './halfway/faults.js';
 import { SIZES } from './sizes.js';
 
 const DEFAULT_WORKLOADS = [
@@ -18,8 +19,9 @@ const DEFAULT_WORKLOADS = [
   'growth',
 ];
 export const FLEETS = ['fleet', 'fleet-watch', 'fleet-lifelines'];
-const WORKLOADS = [...DEFAULT_WORKLOADS, 'million-memory', ...FLEETS, 'dead-holder', 'guards'];
+const WORKLOADS = [...DEFAULT_WORKLOADS, 'million-memory', ...FLEETS, 'dead-holder', 'halfway', 'guards'];
 
+const HALFWAY_FAULTS = Object.keys(FAULTS);
 const PEERS = ['etcd', 'zookeeper'];
 /** Each client of this build, with the name of the same client of the build to compare with. */
 const TWINS = new Map([
@@ -37,16 +39,18 @@ const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
 
 Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default, and growth includes watchers. These run only when they are named: million-memory, guards,
-dead-holder (with a crash grace), and the fleets of idle clients: fleet (holders and waiters), fleet-watch
-(watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind nginx).
+dead-holder (with a crash grace), halfway (one node half broken; needs root), and the fleets of idle clients: fleet
+(holders and waiters), fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind
+nginx).
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
                          fencepost is the TypeScript client; go, python and java run in jobs, cycles, contended,
-                         outage, dead-holder and the fleets, go also in quiet, and unary (stock gRPC) only in cycles;
+                         outage, dead-holder, halfway and the fleets, go also in quiet;
+                         unary (stock gRPC) runs only in cycles;
                          kazoo (ZooKeeper from Python) runs in cycles and contended, and only if it is named
   --settings NAME,…      for jobs, cycles, quiet, open-loop and contended: local, which is plain loopback, and network,
                          with mutual TLS and a round trip of 2 ms (default: both); follower needs network;
-                         in the fleets, network has TLS but no delay
+                         in the fleets and in halfway, network has TLS but no delay
   --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
                          --systems may limit that to some of ${[...TWINS.values()].join(', ')};
                          in the fleets, its clients call the nodes of this build
@@ -59,6 +63,9 @@ dead-holder (with a crash grace), and the fleets of idle clients: fleet (holders
                          jobs, cycles and contended split each run into turns of half a second
   --loads CxN,…          the loads of cycles: C clients with N cycles in flight each (default: ${DEFAULT_LOADS})
   --in-flight N,…        the same as --loads 1xN,…
+  --faults NAME,…        in halfway, some of these (default: all): ${HALFWAY_FAULTS.slice(0, 5).join(', ')},
+                         ${HALFWAY_FAULTS.slice(5, 9).join(', ')},
+                         ${HALFWAY_FAULTS.slice(9).join(', ')}
   --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works
   --chart FILE           draw cycles and contended into an SVG file
 
@@ -71,6 +78,7 @@ The workload jobs needs PostgreSQL: Debian's, or the folder of binaries in FENCE
  * @property {string[]} workloads in the order in which they run
  * @property {string[]} systems
  * @property {(typeof SETTINGS)[number][]} settings
+ * @property {string[]} faults those of the workload `halfway`
  * @property {string | undefined} chart
  * @property {string | undefined} against
  * @property {number | undefined} runs undefined leaves the number to each workload
@@ -94,6 +102,7 @@ export function parseOptions(args) {
       against: { type: 'string' },
       systems: { type: 'string' },
       settings: { type: 'string' },
+      faults: { type: 'string' },
       chart: { type: 'string' },
       runs: { type: 'string' },
       clients: { type: 'string' },
@@ -118,6 +127,7 @@ export function parseOptions(args) {
     workloads: named.length === 0 ? DEFAULT_WORKLOADS : choose('workload', named, WORKLOADS),
     systems: chooseSystems(values.systems?.split(',') ?? DEFAULT_SYSTEMS, against),
     settings: choose('setting', values.settings?.split(',') ?? SETTINGS, SETTINGS),
+    faults: choose('fault', values.faults?.split(',') ?? HALFWAY_FAULTS, HALFWAY_FAULTS),
     chart: values.chart,
     against,
     runs: values.runs === undefined ? undefined : positiveInteger('--runs', values.runs),

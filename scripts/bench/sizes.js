@@ -22,6 +22,8 @@ const FULL = {
    * Only slow hosts have the gap between the restarts of two nodes.
    */
   fleet: { clients: 3_000, ttlMs: 15_000, idleMs: 15_000, recoveryMs: 17_000, restartGapMs: 5_000 },
+  /** A fault outlasts the default TTL. `health` and `can-stop` are asked after half of it. */
+  halfway: { faultMs: 25_000, afterStopMs: 20_000 },
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
     { leases: 50_000, ttlMs: 15_000 },
@@ -62,6 +64,7 @@ export const SIZES = {
     settleMs: 50,
     group: { shards: 12, workers: 3, ttlMs: 3_000 },
     fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000, restartGapMs: 100 },
+    halfway: { faultMs: 3_000, afterStopMs: 500 },
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },
     watchers: [0, 2],

@@ -8,6 +8,7 @@ import { runMember, tally } from './fleet.js';
 import { settleGroup } from './group.js';
 import { openJob } from './job.js';
 import { closedLoop, openLoop } from './loops.js';
+import { keep, pulse } from './pulse.js';
 
 const FILL_IN_FLIGHT = 1_024;
 
@@ -76,6 +77,12 @@ const COMMANDS = {
   },
 
   tally: async () => tally,
+
+  /** @param {{ name: string }} lease */
+  keep: ({ name }) => keep(firstClient(), name),
+
+  /** @param {Parameters<typeof pulse>[1]} cycle */
+  pulse: async (cycle) => pulse(firstClient(), cycle),
 
   countLost: async () => held.filter(({ state }) => state === 'lost').length,
 };

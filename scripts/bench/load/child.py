@@ -1,6 +1,7 @@
-"""The load process for the asyncio client. It runs the commands of `child.js` that a closed loop and a fleet need."""
+"""The load process for the asyncio client. It runs the commands of `child.js` for closed loops, fleets and pulses."""
 
 import asyncio
+import contextlib
 import json
 import math
 import sys
@@ -17,6 +18,7 @@ clients: list[fencepost.AsyncClient] = []
 connections: list[psycopg.AsyncConnection[Any]] = []
 members: list[asyncio.Task[None]] = []
 tally: dict[str, float] = {"started": 0, "lost": 0, "failed": 0, "seen": 0}
+pulses: dict[str, float] = {"granted": 0, "lost": 0}
 
 
 def now_ms() -> float:
@@ -91,6 +93,19 @@ async def run_member(client: fencepost.AsyncClient, name: str, watches: bool, tt
         await asyncio.sleep(RETRY_SECONDS)
 
 
+async def keep(client: fencepost.AsyncClient, name: str) -> None:
+    """Works like `keep` in `pulse.js`."""
+    lease = await client.acquire(name)
+    lease.on_lost(lambda _: pulses.update(lost=1))
+
+
+async def pulse(client: fencepost.AsyncClient, name: str, filler: str) -> None:
+    with contextlib.suppress(fencepost.FencepostError):
+        lease = await client.acquire(name, metadata={"filler": filler})
+        pulses["granted"] += 1
+        await lease.release()
+
+
 def connect(target: dict[str, Any]) -> list[fencepost.AsyncClient]:
     tls = None
     if pem := target.get("tls"):
@@ -114,6 +129,11 @@ async def run(command: str, argument: dict[str, Any]) -> dict[str, float] | None
             members.append(asyncio.create_task(member))
         case "tally":
             return tally
+        case "keep":
+            await keep(clients[0], argument["name"])
+        case "pulse":
+            members.append(asyncio.create_task(pulse(clients[0], argument["name"], argument["filler"])))
+            return pulses
         case _:
             raise ValueError(f"unknown command {command}")
     return None

@@ -58,6 +58,15 @@ export class Server {
   }
 
   /**
+   * Restarts the server with this group id, by which a firewall can tell its sockets. Needs root.
+   * @param {number} group
+   */
+  async restartInGroup(group) {
+    this.#command = ['setpriv', `--regid=${group}`, '--keep-groups', ...this.#command];
+    await this.restart();
+  }
+
+  /**
    * Opens a TCP connection to the client address.
    * @returns {Promise<import('node:net').Socket>}
    */

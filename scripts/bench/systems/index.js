@@ -18,7 +18,7 @@ import { zookeeper } from './zookeeper.js';
  * @property {import('../options.js').Options['settings']} settings those that this machine can provide
  */
 
-const WORKLOADS_WITH_PEERS = ['jobs', 'cycles', 'quiet', 'open-loop', 'contended', 'outage', ...FLEETS];
+const WORKLOADS_WITH_PEERS = ['jobs', 'cycles', 'quiet', 'open-loop', 'contended', 'outage', 'halfway', ...FLEETS];
 
 const DRIVERS = {
   go: (/** @type {string} */ build) => goDriver('go', build),
@@ -52,7 +52,7 @@ export async function findSystems({ systems, against, workloads, settings }) {
 
   for (const { name, driver } of found.builds)
     found.fleets.push({ name, driver, start: (setup) => current.start(setup) });
-  for (const [client, driverOf] of runs(['jobs', 'cycles', 'quiet', 'contended', ...FLEETS])
+  for (const [client, driverOf] of runs(['jobs', 'cycles', 'quiet', 'contended', 'halfway', ...FLEETS])
     ? Object.entries(DRIVERS)
     : []) {
     for (const build of builds) {

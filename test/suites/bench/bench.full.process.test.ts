@@ -75,6 +75,13 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
     expect(countRows(output, 'fencepost'), output).toBe(3);
   });
 
+  test('the benchmark measures a leader and a follower that fail halfway', async (context) => {
+    context.skip(process.getuid?.() !== 0, 'needs root');
+    const output = await bench('halfway --systems fencepost --settings local --faults mtu-all,64-kbit', {});
+
+    expect(countRows(output, 'fencepost'), output).toBe(4);
+  });
+
   test('the benchmark measures a takeover, and a fleet with lifelines keeps its leases', async (context) => {
     context.skip(nginxMissing !== undefined, nginxMissing);
     const output = await bench('dead-holder fleet-lifelines --systems fencepost --settings local', {});

@@ -16,7 +16,14 @@ import (
 // session lease, so a lock costs one transaction and one delete. That is less than concurrency.Mutex costs, which also
 // reads a range. The token is the key's create revision.
 func openEtcd(endpoints []string, secure *tls.Config) (recipe, error) {
-	client, err := etcd.New(etcd.Config{Endpoints: endpoints, TLS: secure, Logger: zap.NewNop()})
+	client, err := etcd.New(etcd.Config{
+		Endpoints: endpoints,
+		TLS:       secure,
+		Logger:    zap.NewNop(),
+		// By default, the client never leaves a silent member. These are the values of etcdctl.
+		DialKeepAliveTime:    2 * time.Second,
+		DialKeepAliveTimeout: 6 * time.Second,
+	})
 	if err != nil {
 		return recipe{}, err
 	}
@@ -24,9 +31,14 @@ func openEtcd(endpoints []string, secure *tls.Config) (recipe, error) {
 	if err != nil {
 		return recipe{}, err
 	}
-	lock := func(name string) (release releaseFunc, token int64, err error) {
+	// The locks of acquireWith have their own lease, so that they go on if the session is lost.
+	long, err := client.Grant(ctx, int64(time.Hour.Seconds()))
+	if err != nil {
+		return recipe{}, err
+	}
+	lockWith := func(name, value string, lease etcd.LeaseID) (release releaseFunc, token int64, err error) {
 		isFree := etcd.Compare(etcd.CreateRevision(name), "=", 0)
-		created, err := client.Txn(ctx).If(isFree).Then(etcd.OpPut(name, holder, etcd.WithLease(session.Lease()))).Commit()
+		created, err := client.Txn(ctx).If(isFree).Then(etcd.OpPut(name, value, etcd.WithLease(lease))).Commit()
 		if err := expect(err == nil && created.Succeeded, err); err != nil {
 			return nil, 0, err
 		}
@@ -35,10 +47,23 @@ func openEtcd(endpoints []string, secure *tls.Config) (recipe, error) {
 			return expect(err == nil && deleted.Deleted == 1, err)
 		}, created.Header.Revision, nil
 	}
+	lock := func(name string) (releaseFunc, int64, error) { return lockWith(name, holder, session.Lease()) }
 	return recipe{
 		acquire: func(name string) (releaseFunc, error) {
 			release, _, err := lock(name)
 			return release, err
+		},
+		acquireWith: func(name, filler string) (releaseFunc, error) {
+			release, _, err := lockWith(name, filler, long.ID)
+			return release, err
+		},
+		keep: func(name string, lost func()) error {
+			_, _, err := lock(name)
+			go func() {
+				<-session.Done()
+				lost()
+			}()
+			return err
 		},
 		job: func(db *pgxpool.Pool, name string) (releaseFunc, error) {
 			release, token, err := lock(name)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/tls"
 	"fmt"
@@ -34,7 +35,18 @@ func openFencepost(endpoints []string, secure *tls.Config) (recipe, error) {
 	return recipe{
 		acquire: waiting(0),
 		queue:   waiting(10 * time.Minute),
-		job:     job(fencedUpdate),
+		acquireWith: func(name, filler string) (releaseFunc, error) {
+			lease, err := client.Acquire(ctx, name, fencepost.Options{Metadata: map[string]string{"filler": filler}})
+			return func() error { return lease.Release(ctx) }, err
+		},
+		keep: func(name string, lost func()) error {
+			lease, err := client.Acquire(ctx, name, fencepost.Options{})
+			if err == nil {
+				context.AfterFunc(lease.Context(), lost)
+			}
+			return err
+		},
+		job: job(fencedUpdate),
 		columnJob: job(func(db *pgxpool.Pool, lease *fencepost.Lease) error {
 			return checkedUpdate(db, lease.Info().Domain, lease.Info().Token)
 		}),

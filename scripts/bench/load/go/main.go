@@ -37,6 +37,10 @@ type recipe struct {
 	acquire acquireFunc
 	// queue waits for a lock in order of arrival. The unary client lacks it.
 	queue acquireFunc
+	// The workload halfway needs these two, which the unary client lacks. acquireWith sends the filler along.
+	acquireWith func(name, filler string) (releaseFunc, error)
+	// keep takes a lock for good, and calls lost if the client loses it.
+	keep func(name string, lost func()) error
 	// Only the Go client and etcd have a job.
 	job jobFunc
 	// columnJob is the job of etcd under the Go client's lock.
@@ -66,6 +70,7 @@ type argument struct {
 	Address   string
 	Watchers  int
 	Events    int64
+	Filler    string
 
 	// These describe a member of a fleet.
 	Name         string
@@ -93,6 +98,7 @@ type process struct {
 	clients  []recipe
 	watchers []*watcher
 	fleet    fleet
+	pulse    pulse
 	db       *pgxpool.Pool
 }
 
@@ -122,6 +128,10 @@ func (p *process) run(command string, arg argument) (result any, err error) {
 		return nil, p.fleet.join(arg)
 	case "tally":
 		return p.fleet.tally(), nil
+	case "keep":
+		return nil, p.pulse.keep(p.clients[0], arg.Name)
+	case "pulse":
+		return p.pulse.begin(p.clients[0], arg.Name, arg.Filler), nil
 	case "lockEtcd":
 		return nil, lockEtcd(arg.Endpoints[0])
 	case "watch":

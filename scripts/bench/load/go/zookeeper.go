@@ -19,16 +19,31 @@ func pathOf(name string) string { return "/" + strings.ReplaceAll(name, "/", "-"
 // the zxid of the create. The response carries that zxid. This library does not expose it, but others do, so the recipe
 // adds no read for it.
 func openZooKeeper(endpoints []string, secure *tls.Config) (recipe, error) {
-	conn, _, err := connectZooKeeper(endpoints, secure, ttl, eagerHosts{zk.NewDNSHostProvider()})
+	conn, events, err := connectZooKeeper(endpoints, secure, ttl, eagerHosts{zk.NewDNSHostProvider()})
 	if err != nil {
 		return recipe{}, err
 	}
 	// This call waits for the session.
 	_, _, err = conn.Exists("/")
+	create := func(name, value string) (releaseFunc, error) {
+		path, err := conn.Create(pathOf(name), []byte(value), zk.FlagEphemeral, everyone)
+		return func() error { return conn.Delete(path, -1) }, err
+	}
 	return recipe{
-		acquire: func(name string) (releaseFunc, error) {
-			path, err := conn.Create(pathOf(name), []byte(holder), zk.FlagEphemeral, everyone)
-			return func() error { return conn.Delete(path, -1) }, err
+		acquire:     func(name string) (releaseFunc, error) { return create(name, holder) },
+		acquireWith: create,
+		// The client learns of the loss only when it reaches a server again.
+		keep: func(name string, lost func()) error {
+			_, err := create(name, holder)
+			go func() {
+				for event := range events {
+					if event.State == zk.StateExpired {
+						lost()
+						return
+					}
+				}
+			}()
+			return err
 		},
 		// This is the lock of ZooKeeper's recipes and of Curator: each waiter watches the node before its own.
 		queue: func(name string) (releaseFunc, error) {

@@ -24,7 +24,7 @@ final class Load {
 
   private record Argument(
       List<List<String>> endpoints, Tls tls, int inFlight, Double count, Double ms, boolean contended,
-      String name, boolean watches, long ttlMs, String bearerToken, String database) {}
+      String name, boolean watches, long ttlMs, String bearerToken, String database, String filler) {}
 
   private record Request(int id, String command, Argument argument) {}
 
@@ -61,6 +61,11 @@ final class Load {
       }
       case "tally" -> {
         return Member.tally();
+      }
+      case "keep" -> Pulse.keep(clients.get(0), argument.name());
+      case "pulse" -> {
+        THREADS.execute(() -> Pulse.cycle(clients.get(0), argument.name(), argument.filler()));
+        return Pulse.counts();
       }
       default -> throw new IllegalArgumentException("unknown command " + command);
     }
