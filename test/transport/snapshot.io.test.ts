@@ -306,10 +306,11 @@ describe('a transfer fails', () => {
     };
     send(n1, 2, member('n2', 9));
     expect(await reasons(2)).toContain(`node n2 runs with directory ${n2.self.directory}`);
+    await until('the receiver knows', () => n2.all('chunksEnded').length === 1);
     reader = new Snapshot(3, true);
     send(n1, 3);
     expect(await reasons(3)).toContain('without its last chunk');
-    await until('the receiver knows', () => n2.all('chunksEnded').length === 1);
+    await until('the receiver knows again', () => n2.all('chunksEnded').length === 2);
     expect(reader.closed).toBe(1);
   });
 
