@@ -42,6 +42,8 @@ export class ClusterNode {
   paused = false;
   /** The error of the wall clock. */
   wallOffsetMs = 0;
+  /** The further time that its disk takes to sync, in milliseconds. */
+  slowDiskMs = 0;
   /** The events that arrived while the node was paused. */
   readonly inbox: Event[] = [];
   readonly logs: LogLine[] = [];

@@ -127,7 +127,7 @@ export class MemoryCluster {
     const store = openMemoryStore(node.disk, {
       sync: this.#settings.sync ?? true,
       schedule: (complete) => {
-        this.after(this.#between(this.diskMs), () => {
+        this.after(this.#between(this.diskMs) + node.slowDiskMs, () => {
           if (node.running?.store === store) complete();
         });
       },

@@ -80,7 +80,10 @@ function conditionOf(context: Context, follower: FollowerView): Condition {
   if (lasts(follower.stalledTicks)) return 'stuck';
   if (follower.needsSnapshot || lastIndex(raft) - follower.match > CAUGHT_UP_ENTRIES) return 'catching_up';
   const isShaky = view?.path === 'late' || view?.path === 'recovering';
-  return isShaky || !lasts(follower.keptUpTicks) ? 'unproven' : (view?.ailment ?? 'working');
+  // A very slow disk never keeps up for long. Unlike one that hangs, it has moments at which no write is overdue.
+  const writesSlowly = view?.ailment === 'slow_disk' && follower.stalledTicks < raft.options.electionMaxTicks;
+  const keepsUp = lasts(follower.keptUpTicks) || writesSlowly;
+  return isShaky || !keepsUp ? 'unproven' : (view?.ailment ?? 'working');
 }
 
 /**

@@ -3,6 +3,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import { EVIDENCE_MS, EVIDENCE_WAIT_MS } from '../../../src/base/verdict.js';
 import { statusResponse } from '../../../src/replica/reads/responses.js';
 import type { Event } from '../../../src/replica/types.js';
+import { acquireOf } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 
 /** A cluster that has worked for a while, and the leader's view of one follower. */
@@ -78,6 +79,23 @@ it('a member tells the leader when it has no descriptors left', async () => {
   tell(node, { type: 'descriptors', areExhausted: false });
   await cluster.run(200);
   expect(condition()).toBe('working');
+});
+
+it('a member whose writes all take over a second has a slow disk, and one whose disk hangs is stuck', async () => {
+  const { cluster, leader, node, condition } = await watched();
+  const write = (domain: string) => cluster.call(leader, acquireOf(domain, { ttlMs: 600_000 }));
+  cluster.node(node).slowDiskMs = 1_500;
+  for (let count = 0; count < 4; count++) {
+    write(`slow${count}`);
+    await cluster.run(1_800);
+  }
+  await cluster.until('the verdict slow_disk', () => condition() === 'slow_disk', EVIDENCE_MS);
+  cluster.node(node).slowDiskMs = 60_000;
+  write('hung');
+  await cluster.run(EVIDENCE_MS);
+  expect(condition()).not.toBe('slow_disk');
+  await cluster.run(EVIDENCE_MS);
+  expect(condition()).toBe('stuck');
 });
 
 it('a member that has stopped is silent', async () => {
