@@ -89,7 +89,7 @@ export class PathTest {
     });
   }
 
-  /** Records that a chunk of a snapshot has arrived from the peer. */
+  /** Records that a chunk of a snapshot has passed to or from the peer. */
   noteChunk(): void {
     this.#chunkAtMs = this.#ports.platform.nowMs();
   }

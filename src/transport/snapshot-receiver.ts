@@ -2,7 +2,7 @@ import * as grpc from '@grpc/grpc-js';
 import type { Member } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
 import { decodeChunk } from '../wire/peer/chunk.js';
-import { decodeFrame, doneFrame } from '../wire/peer/frames.js';
+import { chunkArrivedFrame, decodeFrame, doneFrame } from '../wire/peer/frames.js';
 import { asBuffer } from './channel.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 
@@ -43,6 +43,7 @@ export class SnapshotReceiver implements StreamHandler {
     this.#awaiting = { request: chunk.request, sequence: chunk.sequence };
     if (chunk.total !== undefined) this.#complete = chunk.request;
     this.#incoming.pause();
+    this.#incoming.write(asBuffer(chunkArrivedFrame()), () => undefined);
     this.#emit({ type: 'chunk', from: this.from, chunk });
   }
 

@@ -4,7 +4,7 @@ import type { Member } from '../raft/types.js';
 import type { SnapshotReader } from '../replica/ports.js';
 import type { Hello } from '../replica/types.js';
 import { encodeChunk } from '../wire/peer/chunk.js';
-import { decodeDone, decodeFrame, helloFrame, partFrame } from '../wire/peer/frames.js';
+import { decodeFrame, decodeSnapshotResponse, helloFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { asBuffer, CONNECT_TIMEOUT_MS, peerErrorMessage } from './channel.js';
 import { helloProblem } from './handshake.js';
@@ -23,6 +23,8 @@ export interface SnapshotJob {
   readonly throttled: boolean;
   readonly lastCallAt: () => number;
   readonly open: () => SnapshotReader;
+  /** Called whenever the follower acknowledges a chunk. A socket takes chunks that it cannot deliver. */
+  readonly onChunk: () => void;
 }
 
 /** How a transfer ended. */
@@ -178,7 +180,11 @@ export class SnapshotSender {
       if (other.directory !== to.directory)
         throw new Error(`node ${to.node} runs with directory ${other.directory}, not ${to.directory}`);
       this.#phase = 'sending';
-    } else if (bytes.byteLength > 0 && decodeDone(bytes) === this.#job.request) this.#done = true;
+    } else if (bytes.byteLength > 0) {
+      const { doneRequest, hasChunk } = decodeSnapshotResponse(bytes);
+      if (hasChunk === true) this.#job.onChunk();
+      if (doneRequest === this.#job.request) this.#done = true;
+    }
     this.#wake?.();
   }
 

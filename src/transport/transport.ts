@@ -337,7 +337,8 @@ export class PeerTransport implements Transport {
       return;
     }
     const { openSnapshot: open, lastCallAt } = this.#options;
-    const job = { to, address, self, term, request, throttled, lastCallAt, open };
+    const onChunk = (): void => this.#peers.get(to.node)?.path.noteChunk();
+    const job = { to, address, self, term, request, throttled, lastCallAt, open, onChunk };
     const sender = new SnapshotSender(this.#platform, job, ({ type, index, reason }) => {
       this.#transfers.delete(sender);
       if (type === 'aborted') return;

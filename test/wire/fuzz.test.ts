@@ -15,7 +15,14 @@ import {
   encodeForwardedCall,
   encodeForwardedResult,
 } from '../../src/wire/peer/forward.js';
-import { decodeDone, decodeFrame, doneFrame, helloFrame, numberFrame, partFrame } from '../../src/wire/peer/frames.js';
+import {
+  decodeSnapshotResponse,
+  decodeFrame,
+  doneFrame,
+  helloFrame,
+  numberFrame,
+  partFrame,
+} from '../../src/wire/peer/frames.js';
 import type { Frame } from '../../src/base/generated/internal.js';
 import {
   decodeFormRequest,
@@ -134,7 +141,7 @@ const decoders: Readonly<Record<string, Decoder<unknown>>> = {
   'end of a snapshot': decoder<number | undefined>(
     any.count,
     (value) => (value === undefined ? new Uint8Array(0) : doneFrame(value)),
-    decodeDone,
+    (bytes) => decodeSnapshotResponse(bytes).doneRequest,
   ),
   response: decoder(
     fc.record({ answer, header }),

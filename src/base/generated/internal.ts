@@ -218,12 +218,14 @@ export interface InstallSnapshotRequest {
   readonly chunk: Uint8Array;
 }
 
-/** Carries the responder's Hello, or ends a transfer. */
+/** Carries the responder's Hello, acknowledges a chunk, or ends a transfer. */
 export interface InstallSnapshotResponse {
   /** Set only in the first message of the stream. */
   readonly hello: Hello | undefined;
   /** The request number of the transfer that is now fully staged and decided. */
   readonly doneRequest: number | undefined;
+  /** Set in one response for each chunk that has arrived. */
+  readonly hasChunk?: boolean | undefined;
 }
 
 /** A position in the log. */

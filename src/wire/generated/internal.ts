@@ -902,6 +902,7 @@ export const InstallSnapshotResponse: runtime.Codec<types.InstallSnapshotRespons
 function readInstallSnapshotResponse(from: FieldReader, outer: number): types.InstallSnapshotResponse {
   let $hello: types.InstallSnapshotResponse['hello'] | undefined;
   let $doneRequest: number | undefined;
+  let $hasChunk: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -913,6 +914,10 @@ function readInstallSnapshotResponse(from: FieldReader, outer: number): types.In
         rules.wireType(tag, 0, 'doneRequest');
         $doneRequest = from.safeInteger('doneRequest');
         break;
+      case 3:
+        rules.wireType(tag, 0, 'hasChunk');
+        $hasChunk = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -921,6 +926,7 @@ function readInstallSnapshotResponse(from: FieldReader, outer: number): types.In
   }
   from.leave(outer);
   const message: runtime.Mutable<types.InstallSnapshotResponse> = { hello: $hello, doneRequest: $doneRequest };
+  if ($hasChunk !== undefined) message.hasChunk = $hasChunk;
   return message;
 }
 
@@ -931,6 +937,7 @@ function writeInstallSnapshotResponse(to: FieldWriter, message: types.InstallSna
     to.end(begun);
   }
   if (message.doneRequest !== undefined) to.uint64(2, message.doneRequest, 'doneRequest');
+  if (message.hasChunk !== undefined) to.bool(3, message.hasChunk);
 }
 
 export const Position: runtime.Codec<types.Position> = { read: readPosition, write: writePosition };

@@ -1,5 +1,5 @@
 /** Encodes and decodes the frames of peer streams (Frame in `peer.proto`). Every decoder throws `CorruptBytes`. */
-import type { Frame } from '../../base/generated/internal.js';
+import type { Frame, InstallSnapshotResponse } from '../../base/generated/internal.js';
 import { decodeInternal, EMPTY, encode } from '../codec/message.js';
 import * as proto from '../generated/internal.js';
 
@@ -23,12 +23,17 @@ export function doneFrame(request: number): Uint8Array {
   return encode(proto.InstallSnapshotResponse, { hello: undefined, doneRequest: request });
 }
 
+/** An InstallSnapshotResponse that acknowledges a chunk. */
+export function chunkArrivedFrame(): Uint8Array {
+  return encode(proto.InstallSnapshotResponse, { hello: undefined, doneRequest: undefined, hasChunk: true });
+}
+
 /** Splits a frame into its parts, which are views into `bytes`. An error names `what`. */
 export function decodeFrame(bytes: Uint8Array, what: string): Frame {
   return decodeInternal(proto.Frame, bytes, what);
 }
 
-/** Decodes an InstallSnapshotResponse after the handshake. Returns the finished transfer's request number, if any. */
-export function decodeDone(bytes: Uint8Array): number | undefined {
-  return decodeInternal(proto.InstallSnapshotResponse, bytes, 'snapshot response').doneRequest;
+/** Decodes an InstallSnapshotResponse after the handshake. */
+export function decodeSnapshotResponse(bytes: Uint8Array): InstallSnapshotResponse {
+  return decodeInternal(proto.InstallSnapshotResponse, bytes, 'snapshot response');
 }

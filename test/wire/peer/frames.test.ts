@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
 import {
-  decodeDone,
+  decodeSnapshotResponse,
   decodeFrame,
   doneFrame,
   helloFrame,
@@ -52,8 +52,10 @@ describe('a frame', () => {
         const bytes = chunkBytes(chunk);
         const fields = fieldsIn('InstallSnapshotRequest', partFrame(bytes));
         expect(Buffer.from(fields['chunk'] as Uint8Array).equals(bytes)).toBe(true);
-        expect(decodeDone(doneFrame(request))).toBe(request);
-        expect(decodeDone(made('InstallSnapshotResponse', { doneRequest: request }))).toBe(request);
+        expect(decodeSnapshotResponse(doneFrame(request)).doneRequest).toBe(request);
+        expect(decodeSnapshotResponse(made('InstallSnapshotResponse', { doneRequest: request })).doneRequest).toBe(
+          request,
+        );
       }),
       { numRuns: 20 },
     );
@@ -66,7 +68,7 @@ describe('a frame', () => {
   it('of random bytes is decoded or rejected as corrupt', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
-        for (const decode of [decodeFrame, decodeDone]) {
+        for (const decode of [decodeFrame, decodeSnapshotResponse]) {
           try {
             decode(bytes, 'frame');
           } catch (error) {
