@@ -194,7 +194,8 @@ export function recordAttempt(ports: ChannelPorts, node: NodeId, call: Call): At
  */
 function withRequestMetadata(call: Call): Call {
   if (call.type !== 'acquire') return call;
-  return { ...call, metadata: [['request', call.requestId]] };
+  const others = call.metadata.filter(([key]) => key !== 'request');
+  return { ...call, metadata: [...others, ['request', call.requestId]] };
 }
 
 /** Returns the principal that the production server assigns to a client. */

@@ -2,6 +2,7 @@ import type { Mutant } from './mutant.js';
 
 const FITNESS = 'src/raft/fitness.ts';
 const VERDICTS = 'src/replica/health/verdicts.ts';
+const TRANSPORT = 'src/transport/transport.ts';
 const FITNESS_DOC = 'docs/internals/partial-failures.md';
 
 /** Mutants of the rules that judge a node that fails halfway. */
@@ -53,6 +54,66 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     text: '< SHUNNED_TIMEOUTS * options.electionMaxTicks',
     replacement: '< 0 * SHUNNED_TIMEOUTS * options.electionMaxTicks',
     rule: 'A deposed leader does not win the next election at once.',
+    source: FITNESS_DOC,
+    code: 'CHALLENGE',
+  },
+  {
+    name: 'shunned-for-ever',
+    area: 'raft',
+    file: FITNESS,
+    text: 'isUnfit && canWait &&',
+    replacement: 'isUnfit && (canWait || isUnfit) &&',
+    rule: 'A deposed leader may lead again if no other leader emerges.',
+    source: FITNESS_DOC,
+    code: 'GAP',
+  },
+  {
+    name: 'stuck-during-snapshot',
+    area: 'raft',
+    file: 'src/raft/evidence.ts',
+    text: "voter && flow.type === 'snapshot'",
+    replacement: "voter && !voter && flow.type === 'snapshot'",
+    rule: 'A leader that waits for a snapshot is not stuck.',
+    source: FITNESS_DOC,
+    code: 'CHALLENGE',
+  },
+  {
+    name: 'received-chunks-prove-nothing',
+    area: 'raft',
+    file: TRANSPORT,
+    text: "if (event.type === 'chunk') this.#peers.get(node)?.path.noteChunk();",
+    replacement: '',
+    rule: "A snapshot's receiver counts its chunks in place of echoes.",
+    source: FITNESS_DOC,
+    code: 'VERDICT',
+  },
+  {
+    name: 'sent-chunks-prove-nothing',
+    area: 'raft',
+    file: TRANSPORT,
+    text: 'this.#peers.get(to.node)?.path.noteChunk();',
+    replacement: 'undefined;',
+    rule: "A snapshot's sender counts its chunks in place of echoes.",
+    source: FITNESS_DOC,
+    code: 'VERDICT',
+  },
+  {
+    name: 'old-release-owes-echoes',
+    area: 'raft',
+    file: 'src/transport/peer.ts',
+    text: 'if (other.echoes === true) {',
+    replacement: 'if (other.echoes !== true) this.path.start(other.boot);\n    else if (other.echoes) {',
+    rule: 'The path to a node that returns no echoes is not judged.',
+    source: FITNESS_DOC,
+    code: 'VERDICT',
+  },
+  {
+    name: 'transfer-to-unfit-voter',
+    area: 'raft',
+    file: 'src/raft/transfer.ts',
+    text: 'fit.length > 0 ? fit : voters',
+    replacement: 'fit.length < 0 ? fit : voters',
+    rule: 'A leader transfers the leadership to a voter that gets large messages.',
     source: FITNESS_DOC,
     code: 'CHALLENGE',
   },

@@ -18,7 +18,8 @@ export type Impairment =
   | { readonly type: 'size'; readonly maxBytes: number; readonly sparesClients: boolean }
   /** No message of this kind of stream arrives, even on a new connection. */
   | { readonly type: 'stream'; readonly kind: IncomingKind }
-  | { readonly type: 'bandwidth'; readonly bytesPerSecond: number }
+  /** With `kind`, only that kind of stream is slow. */
+  | { readonly type: 'bandwidth'; readonly bytesPerSecond: number; readonly kind?: IncomingKind }
   | { readonly type: 'loss'; readonly perMille: number }
   | { readonly type: 'flapping'; readonly upMs: number; readonly downMs: number };
 
@@ -65,6 +66,7 @@ export class Impairments {
       case 'stream':
         return flow.kind === impairment.kind ? Infinity : 0;
       case 'bandwidth': {
+        if (flow.kind !== (impairment.kind ?? flow.kind)) return 0;
         const sendingMs = (1_000 * bytes * SHARING_CONNECTIONS) / impairment.bytesPerSecond;
         flow.busyUntil = Math.max(flow.busyUntil, scheduler.now) + sendingMs;
         return flow.busyUntil - scheduler.now;

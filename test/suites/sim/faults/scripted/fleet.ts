@@ -12,6 +12,7 @@ import {
   WAITER_GRACE_MS,
 } from '../../../../../src/base/protocol-times.js';
 import type { Lease } from '../../../../../src/client/lease/lease.js';
+import { forbidChallenges } from '../../checkers/challenges.js';
 import { checkKept } from '../../checkers/kept.js';
 import { checkTraffic } from '../../checkers/traffic.js';
 import { Actor } from '../../clients/actor.js';
@@ -181,6 +182,7 @@ async function startFleet(stage: Stage): Promise<Fleet> {
     await stage.wait(between(stage.random, 0.5, 1.5) * JOIN_MS);
     return stage.world.clients.join(name, (ports) => new Actor(ports));
   };
+  forbidChallenges(stage.world, TTL_MS, 'it is only busy');
   const leases = [];
   const successors = new Map<Domain, Lease | undefined>();
   const succeed = async (waiter: Actor, domain: Domain): Promise<void> => {

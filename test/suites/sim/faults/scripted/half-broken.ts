@@ -1,17 +1,14 @@
 /** Nodes that fail halfway. The cluster must keep granting, and its tools must not misjudge it. */
-import type { Domain } from '../../../../../src/base/ids.js';
+import { forbidChallenges } from '../../checkers/challenges.js';
 import { checkKept } from '../../checkers/kept.js';
 import { allowsStop, healthProblems } from '../../checkers/verdicts.js';
-import { Actor } from '../../clients/actor.js';
 import type { SimMember } from '../../member.js';
 import type { Impairment } from '../../network/impairments.js';
 import type { Step } from '../../observation.js';
-import type { Parameters } from '../../parameters.js';
 import { between, pick } from '../../random.js';
-import { fleetOverrides } from './fleet.js';
-import { DOMAIN, type Scenario, type Stage } from './stage.js';
+import { Load, loadOverrides as overrides } from './load.js';
+import type { Scenario, Stage } from './stage.js';
 
-const DEFAULT_TTL_MS = 15_000;
 /** While two voters and the path between them are intact, no time without a grant is longer. */
 const MAX_GAP_MS = 5_000;
 /** The tools are asked after this long, and an allowed stop is watched for as long. */
@@ -21,11 +18,8 @@ const SPLIT_MS = 1_200;
 /** A blocked connection outlasts its fault by at most the keepalive's timeout. */
 const RECOVERY_MS = 26_000;
 
-const CYCLE_MS = 250;
-const DOMAINS = Array.from({ length: 64 }, (_, at) => `cycle${at + 1}` as Domain);
 /** Every seventh acquire needs a full packet. */
 const LARGE_EVERY = 7;
-const LARGE = { filler: 'x'.repeat(2_000) };
 
 const WRONG_MTU: Impairment = { type: 'size', maxBytes: 1_400, sparesClients: false };
 
@@ -63,6 +57,9 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
     run: (stage, leader) => surviveOneNode(stage, leader, fault),
   })),
   { name: 'a challenge ends in a split vote', weight: 4, overrides, run: splitVote },
+  { name: 'only the deposed leader can lead', weight: 4, overrides, run: reelect },
+  { name: 'a transfer beside a wrong MTU', weight: 2, overrides, run: transferToFitVoter },
+  { name: 'all nodes: lossy links', weight: 4, overrides, run: surviveLossEverywhere },
   {
     name: 'all nodes: wrong MTU',
     weight: 4,
@@ -83,12 +80,6 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
       ),
   },
 ];
-
-function overrides(parameters: Parameters): Partial<Parameters> {
-  const network = { ...parameters.network, reorder: false, duplicate: 0, replay: 0, spikeChance: 0 };
-  const fleet = fleetOverrides(parameters, [DOMAIN, ...DOMAINS], 1);
-  return { ...fleet, network, codecs: true, upgrades: 1_000, costs: parameters.costs };
-}
 
 async function surviveOneNode(stage: Stage, leader: SimMember, fault: Fault): Promise<void> {
   const { report } = stage.world;
@@ -124,11 +115,7 @@ async function splitVote(stage: Stage, leader: SimMember): Promise<void> {
   const { network, report, stepTriggers } = stage.world;
   const load = await Load.start(stage, LARGE_EVERY);
   impairing(WRONG_MTU)(stage, leader);
-  const asksForVotes = ({ effects }: Step): boolean =>
-    effects.some((effect) => effect.type === 'send' && effect.message.type === 'vote');
-  await new Promise<void>((resolve) => {
-    stepTriggers.when(Infinity, asksForVotes, resolve);
-  });
+  await nextCandidate(stage);
   const followers = stage.others(leader);
   const links = followers.flatMap((from) => followers.filter((to) => to !== from).map((to) => [from, to] as const));
   const deposedIn = leader.replica?.context.raft.hard.term ?? Infinity;
@@ -144,15 +131,68 @@ async function splitVote(stage: Stage, leader: SimMember): Promise<void> {
   await recover(stage, load);
 }
 
+/** The challenger lacks entries of the deposed leader, and the third disk hangs. A shunned leader is better than none. */
+async function reelect(stage: Stage, leader: SimMember): Promise<void> {
+  const { network, report } = stage.world;
+  const load = await Load.start(stage, 1);
+  impairing({ type: 'stream', kind: 'append' })(stage, leader);
+  const challenger = await nextCandidate(stage);
+  const resume = stage.stall([stage.other(leader, challenger)]);
+  network.wire.impairments.clear();
+  // The connections that the fault has blocked stay blocked for a while.
+  const gapMs = await load.longestGapMs(RECOVERY_MS);
+  if (gapMs >= RECOVERY_MS - MAX_GAP_MS) report({ code: 'GAP', text: 'the only node that can lead is never elected' });
+  resume();
+  await recover(stage, load);
+}
+
+/** Resolves to the next member that asks for votes. */
+function nextCandidate({ world }: Stage): Promise<SimMember> {
+  return new Promise((resolve) => {
+    for (const member of world.members) {
+      const asksForVotes = ({ process, effects }: Step): boolean =>
+        process === member.process &&
+        effects.some((effect) => effect.type === 'send' && effect.message.type === 'vote');
+      world.stepTriggers.when(Infinity, asksForVotes, () => {
+        resolve(member);
+      });
+    }
+  });
+}
+
+/** Only small entries are written, so the log of the unfit follower is as long as the other one's. */
+async function transferToFitVoter(stage: Stage, leader: SimMember): Promise<void> {
+  const load = await Load.start(stage, Infinity);
+  const unfit = stage.other(leader);
+  impairing(WRONG_MTU)(stage, unfit);
+  await stage.wait(MAX_GAP_MS);
+  stage.begin(stage.call(leader, { type: 'transferLeadership', to: undefined }));
+  if ((await stage.leader(leader)) === unfit)
+    stage.world.report({ code: 'CHALLENGE', text: 'the leadership went to a voter that gets no large messages' });
+  await recover(stage, load);
+}
+
+/** Some paths are late by chance, so challenges may happen. They must not keep the cluster from granting. */
+async function surviveLossEverywhere(stage: Stage): Promise<void> {
+  const { members, report } = stage.world;
+  const load = await Load.start(stage, LARGE_EVERY);
+  for (const member of members) impairing({ type: 'loss', perMille: 100 })(stage, member);
+  // Lossy links work for a few seconds by chance, so `health` gets several tries.
+  let problems = 0;
+  for (let round = 0; round < 4; round++) {
+    const gapMs = await load.longestGapMs(FAULT_MS / 2);
+    if (gapMs >= FAULT_MS / 2) report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
+    if (problems === 0) problems = (await healthProblems(stage)).length;
+  }
+  if (problems === 0) report({ code: 'VERDICT', text: 'health finds no problem, although all links are lossy' });
+  await recover(stage, load);
+}
+
 /** No node would do better, so no follower may challenge the leader, and the cluster must say what is wrong. */
 async function keepLeader(stage: Stage, fault: Fault, maxGapMs: number): Promise<void> {
-  const { members, report, stepTriggers } = stage.world;
+  const { members, report } = stage.world;
   const load = await Load.start(stage, Infinity);
-  const challenges = ({ effects, context: { raft } }: Step): boolean =>
-    raft.leader !== undefined && effects.some((effect) => effect.type === 'send' && effect.message.type === 'preVote');
-  stepTriggers.when(FAULT_MS, challenges, () => {
-    report({ code: 'CHALLENGE', text: 'a follower challenged its leader, although all have the same fault' });
-  });
+  forbidChallenges(stage.world, FAULT_MS, 'all have the same fault');
   for (const member of members) fault(stage, member);
   const gapMs = await load.longestGapMs(FAULT_MS);
   if (gapMs > maxGapMs) report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
@@ -175,54 +215,5 @@ async function pauseAgainAndAgain(stage: Stage, member: SimMember): Promise<void
     await stage.wait(800);
     member.resume();
     await stage.wait(200);
-  }
-}
-
-/** A client that reaches all nodes. It holds one lease, and keeps acquiring and releasing others. */
-class Load {
-  readonly held: Awaited<ReturnType<Actor['hold']>>;
-  readonly #stage: Stage;
-  readonly #grantedAt: number[] = [];
-  #isStopped = false;
-
-  private constructor(stage: Stage, held: Load['held']) {
-    this.#stage = stage;
-    this.held = held;
-  }
-
-  /** Resolves once the load is steady, at a random moment between two echoes. */
-  static async start(stage: Stage, largeEvery: number): Promise<Load> {
-    const client = stage.world.clients.join('load', (ports) => new Actor(ports));
-    const load = new Load(stage, await stage.orWaitForever(client.hold(DOMAIN, DEFAULT_TTL_MS)));
-    stage.begin(load.#run(client, largeEvery));
-    await stage.wait(between(stage.random, 4_000, 9_000));
-    return load;
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-  }
-
-  /** Waits for `ms`, and returns the longest part of that time without a grant. */
-  async longestGapMs(ms: number): Promise<number> {
-    const { scheduler } = this.#stage.world;
-    const from = scheduler.now;
-    await this.#stage.wait(ms);
-    const times = [from, ...this.#grantedAt.filter((at) => at > from), scheduler.now];
-    return Math.max(...times.slice(1).map((at, before) => at - (times[before] ?? at)));
-  }
-
-  async #run(client: Actor, largeEvery: number): Promise<void> {
-    const cycle = async (number: number): Promise<void> => {
-      const domain = DOMAINS[number % DOMAINS.length] ?? DOMAIN;
-      const lease = await client.hold(domain, DEFAULT_TTL_MS, 0, number % largeEvery === 0 ? LARGE : {});
-      if (lease === undefined) return;
-      this.#grantedAt.push(this.#stage.world.scheduler.now);
-      await lease.release();
-    };
-    for (let number = 1; !this.#isStopped; number++) {
-      this.#stage.begin(cycle(number));
-      await this.#stage.wait(CYCLE_MS);
-    }
   }
 }

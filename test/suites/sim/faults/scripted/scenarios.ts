@@ -12,6 +12,7 @@ import { LEADER_SCENARIOS } from './leaders.js';
 import { LIFELINE_SCENARIO } from './lifelines/scenario.js';
 import { MEMBER_SCENARIOS } from './members.js';
 import { MOVE_SCENARIO } from './move.js';
+import { NEEDLESS_ELECTION_SCENARIOS } from './needless-elections.js';
 import { OPERATOR_SCENARIOS } from './operator.js';
 import { OVERLOAD_SCENARIO } from './overload.js';
 import { type Scenario, Stage, type StageFaults } from './stage.js';
@@ -23,6 +24,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...HOLDER_SCENARIOS,
   ...BALANCER_SCENARIOS,
   ...HALF_BROKEN_SCENARIOS,
+  ...NEEDLESS_ELECTION_SCENARIOS,
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,

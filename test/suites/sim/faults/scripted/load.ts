@@ -1,0 +1,75 @@
+/** The workload of the scenarios that measure for how long a cluster grants nothing. */
+import type { Domain } from '../../../../../src/base/ids.js';
+import { Actor } from '../../clients/actor.js';
+import type { Parameters } from '../../parameters.js';
+import { between } from '../../random.js';
+import { fleetOverrides } from './fleet.js';
+import { DOMAIN, type Stage } from './stage.js';
+
+const DEFAULT_TTL_MS = 15_000;
+const CYCLE_MS = 250;
+const DOMAINS = Array.from({ length: 64 }, (_, at) => `cycle${at + 1}` as Domain);
+/** This metadata needs a full packet. */
+const LARGE = { filler: 'x'.repeat(2_000) };
+
+/** The load is the only workload, and the network has no fault of its own. */
+export function loadOverrides(parameters: Parameters): Partial<Parameters> {
+  const network = { ...parameters.network, reorder: false, duplicate: 0, replay: 0, spikeChance: 0 };
+  const fleet = fleetOverrides(parameters, [DOMAIN, ...DOMAINS], 1);
+  return { ...fleet, network, codecs: true, upgrades: 1_000, costs: parameters.costs };
+}
+
+/** A client that reaches all nodes. It holds one lease, and keeps acquiring and releasing others. */
+export class Load {
+  readonly held: Awaited<ReturnType<Actor['hold']>>;
+  readonly #stage: Stage;
+  readonly #grantedAt: number[] = [];
+  #isStopped = false;
+
+  private constructor(stage: Stage, held: Load['held']) {
+    this.#stage = stage;
+    this.held = held;
+  }
+
+  /** Resolves once the load is steady, at a random moment between two echoes. */
+  static async start(stage: Stage, largeEvery: number): Promise<Load> {
+    const client = stage.world.clients.join('load', (ports) => new Actor(ports));
+    const load = new Load(stage, await stage.orWaitForever(client.hold(DOMAIN, DEFAULT_TTL_MS)));
+    stage.begin(load.#run(client, largeEvery));
+    await stage.wait(between(stage.random, 4_000, 9_000));
+    return load;
+  }
+
+  /** Acquires `count` leases with large metadata, and keeps them. */
+  static async holdLarge(stage: Stage, count: number): Promise<void> {
+    const client = stage.world.clients.join('large', (ports) => new Actor(ports));
+    for (const domain of DOMAINS.slice(0, count)) await client.hold(domain, DEFAULT_TTL_MS, 0, LARGE);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Waits for `ms`, and returns the longest part of that time without a grant. */
+  async longestGapMs(ms: number): Promise<number> {
+    const { scheduler } = this.#stage.world;
+    const from = scheduler.now;
+    await this.#stage.wait(ms);
+    const times = [from, ...this.#grantedAt.filter((at) => at > from), scheduler.now];
+    return Math.max(...times.slice(1).map((at, before) => at - (times[before] ?? at)));
+  }
+
+  async #run(client: Actor, largeEvery: number): Promise<void> {
+    const cycle = async (number: number): Promise<void> => {
+      const domain = DOMAINS[number % DOMAINS.length] ?? DOMAIN;
+      const lease = await client.hold(domain, DEFAULT_TTL_MS, 0, number % largeEvery === 0 ? LARGE : {});
+      if (lease === undefined) return;
+      this.#grantedAt.push(this.#stage.world.scheduler.now);
+      await lease.release();
+    };
+    for (let number = 1; !this.#isStopped; number++) {
+      this.#stage.begin(cycle(number));
+      await this.#stage.wait(CYCLE_MS);
+    }
+  }
+}
