@@ -38,8 +38,10 @@ export function stopWhenIdle(context: Context): void {
   const { options, time } = context;
   const { stopping } = context.health;
   if (stopping === undefined || stopping.done) return;
-  // The transfer is complete only when the next leader is known. At step-down this node's vote may still be needed.
-  if (context.leadership === undefined && leaderOf(context.raft) !== undefined) stopping.transferring = false;
+  // The transfer is complete only when the next leader has committed an entry. At step-down this node's vote may still be
+  // needed, and without its disk, a slow one would delay each of the new leader's first writes.
+  const hasSuccessor = context.leadership === undefined && leaderOf(context.raft) !== undefined;
+  if (hasSuccessor && context.appliedTerm === context.raft.hard.term) stopping.transferring = false;
   // A leader without a successor is the only member that has its last checkpoints.
   const saved = context.leadership === undefined || stableIndex(context.raft) === lastIndex(context.raft);
   const idle = saved && !stopping.transferring && !hasOpenCalls(context.routing);
