@@ -88,6 +88,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has an alarm.'
           description: 'Run `fencepost status`, which shows the alarm and the next step.'
+      # A node has repaired its data directory within the last 24 hours.
+      - alert: FencepostNodeRepaired
+        expr: fencepost_recent_repairs > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has repaired its data directory, with the cause {{ $labels.cause }}.'
+          description: 'Run `fencepost health` for the details, and check the disk. A third repair within a day stops the node.'
       # A node has restarted more than twice in 30 minutes.
       - alert: FencepostRestarting
         expr: changes(process_start_time_seconds{job=~".*fencepost.*"}[30m]) > 2

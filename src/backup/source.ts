@@ -4,7 +4,7 @@ import { assert } from '../base/assert.js';
 import { failure } from '../base/errors.js';
 import { SNAPSHOT_CHUNK_BYTES } from '../base/limits.js';
 import type { State } from '../lease/state.js';
-import type { SnapshotReader, Store, StoredChunk } from '../replica/ports.js';
+import { type SnapshotReader, type Store, StoreDamaged, type StoredChunk } from '../replica/ports.js';
 import type { Context } from '../replica/state.js';
 import { BackupFailed, type BackupOrder, type BackupSource } from '../server/admission/backup.js';
 import { BackupEncoder, type BackupHeader } from '../storage/format/backup.js';
@@ -29,16 +29,31 @@ export function backupSource(
   return async function* (order) {
     const { store, context } = running();
     assert(store !== undefined && context !== undefined, 'a backup was requested before the replica started');
-    const { reader, first } = yield* openCurrent(store, context, order);
     try {
-      const header = headerOf(context, first, order);
-      const { revision, origin } = header;
-      log.audit('sending a backup', { by: order.by.name, revision, origin });
-      yield* pieces(header, first, reader, estimateRecords(context.lease));
-    } finally {
-      await reader.close();
+      yield* backup(log, store, context, order);
+    } catch (error) {
+      if (!(error instanceof StoreDamaged)) throw error;
+      const text = `the disk of node ${context.options.self.node} is damaged (${error.message}); save from another node`;
+      throw new BackupFailed(failure('DISK_DAMAGED', text));
     }
   };
+}
+
+async function* backup(
+  log: Log,
+  store: Store,
+  context: Context,
+  order: BackupOrder,
+): AsyncGenerator<SaveSnapshotResponse> {
+  const { reader, first } = yield* openCurrent(store, context, order);
+  try {
+    const header = headerOf(context, first, order);
+    const { revision, origin } = header;
+    log.audit('sending a backup', { by: order.by.name, revision, origin });
+    yield* pieces(header, first, reader, estimateRecords(context.lease));
+  } finally {
+    await reader.close();
+  }
 }
 
 /** Opens the latest snapshot, as soon as it includes the revision of the order. */

@@ -118,6 +118,14 @@ export const ERRORS = {
     remedy:
       'Free disk space is below the diskFloorBytes setting on the leader or on at least half of the voters. New leases are rejected, while renewals and releases continue. Free some space, and the error clears by itself.',
   },
+  DISK_DAMAGED: {
+    code: UNAVAILABLE,
+    retryable: true,
+    outcome: 'not-done',
+    retryDelayMs: 1_000,
+    remedy:
+      'The node has found damage on its disk while it read a backup, and has raised an alarm. Save the backup from another node.',
+  },
   TIMED_OUT: {
     code: DEADLINE_EXCEEDED,
     retryable: true,

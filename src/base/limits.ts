@@ -115,6 +115,8 @@ export const MAX_INTERNAL_COMMAND_BYTES = 64 * 1024;
 export const SNAPSHOT_AFTER_BYTES = 256 * 1024;
 /** A snapshot is also due this long after the first change since the previous snapshot. */
 export const SNAPSHOT_AFTER_MS = 1_000;
+/** The shortest pause between two rereadings of a node's stored data. A large store gets a longer one. */
+export const SCRUB_PAUSE_MS = 20_000;
 /** The log that is kept before a snapshot for slow followers. A follower that lags further gets a snapshot. */
 export const LOG_KEEP_BYTES = 8 * 1024 * 1024;
 /** The log that is kept for the oldest snapshot transfer. A transfer that needs more is aborted. */

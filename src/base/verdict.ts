@@ -14,6 +14,7 @@ export const EVIDENCE_WAIT_MS = 3 * EVIDENCE_MS;
  * - `no_large_messages`: it gets small messages, but no large ones in time.
  * - `stuck`: it replies, but stores no entries.
  * - `slow_disk`: it works, but reports slow writes.
+ * - `damaged_disk`: it works, but reports that its stored data is damaged.
  * - `no_descriptors`: it reports that it can open no further file or connection.
  */
 export type Condition =
@@ -27,7 +28,10 @@ export type Condition =
   | Ailment;
 
 /** A problem that only the member itself can see. Its heartbeat replies tell the leader. */
-export type Ailment = 'slow_disk' | 'no_descriptors';
+export type Ailment = (typeof AILMENTS)[number];
+
+/** The values of {@link Ailment}. */
+export const AILMENTS = ['slow_disk', 'damaged_disk', 'no_descriptors'] as const;
 
 /** One node's verdict on a member. */
 export interface Verdict {
@@ -52,6 +56,8 @@ export function canStandIn(voter: Verdict | undefined, target: Verdict | undefin
   if (voter === undefined || voter.condition === 'working') return true;
   // Grants become slower, but go on. A member whose disk hangs is `stuck` instead.
   if (voter.condition === 'slow_disk') return true;
+  // Such a member still votes and stores its entries.
+  if (voter.condition === 'damaged_disk') return true;
   // The cluster already does without a silent node.
   if (target?.condition === 'silent') return true;
   // Such a node still commits, and restarts may be the remedy if all nodes have the problem.

@@ -24,6 +24,7 @@ import {
   oldClusterAlive,
   restoredWithoutForm,
   waitingForPeers,
+  waitsForRepair,
 } from './messages.js';
 import type { BootstrapOptions } from './options.js';
 
@@ -58,8 +59,8 @@ export type BootstrapEvent =
 export type BootstrapEffect =
   | { readonly type: 'ask'; readonly peer: MemberAddress; readonly request: FormRequest }
   | { readonly type: 'respond'; readonly id: number; readonly response: FormResponse }
-  /** Initialise the directory with this record, then report `stored`. */
-  | { readonly type: 'store'; readonly genesis: Genesis }
+  /** Initialise the directory with this record, then report `stored`. With `replaces`, record the node's repair first. */
+  | { readonly type: 'store'; readonly genesis: Genesis; readonly replaces?: true }
   /** The replica may start. */
   | { readonly type: 'formed'; readonly genesis: Genesis }
   /** Bootstrap failed. The process must exit with this message and exit code 1. */
@@ -114,7 +115,7 @@ interface Machine {
 export function createBootstrap(options: BootstrapOptions): Bootstrap {
   const { genesis } = options;
   const machine: Machine = {
-    options: { ...options, form: options.form && !lacksFreeze(options) },
+    options: { ...options, form: options.form && !lacksFreeze(options) && options.replacement?.hasOldFiles !== true },
     peers: peersAt(options, options.members),
     former: formerPeers(options),
     listed: genesis?.members ?? [],
@@ -252,7 +253,7 @@ function tick(machine: Machine): void {
 function onRequest(machine: Machine, id: number, request: FormRequest): void {
   const { genesis } = request;
   if (machine.state.type === 'seeking') {
-    if (genesis !== undefined && mayAccept(machine, genesis, request)) store(machine, genesis);
+    if (genesis !== undefined && mayAccept(machine, genesis, request)) store(machine, genesis, request);
     // This node never asks an unlisted node, so the request is its only chance to learn that the cluster exists.
     else if (isUnlistedHolder(machine, request)) machine.unlistedMember = request;
   }
@@ -265,10 +266,12 @@ function respond(machine: Machine, id: number, { hello, stateDigest }: FormReque
   // A version without restores ignores this node's digest. Only this flag keeps it from creating an empty cluster.
   const agrees = stateDigest === ownDigest(machine) && former.every(({ tried }) => tried);
   const bootstrapping = state.type === 'seeking' && options.form && agrees && isAlone(machine);
+  const response = { ...ownRequest(machine, hello.node, hello.directory), bootstrapping };
+  const repairCause = state.type === 'seeking' ? options.replacement?.cause : undefined;
   machine.out.push({
     type: 'respond',
     id,
-    response: { ...ownRequest(machine, hello.node, hello.directory), bootstrapping },
+    response: repairCause === undefined ? response : { ...response, repairCause },
   });
 }
 
@@ -277,6 +280,8 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
   const { options, state, time } = machine;
   const genesis = state.type === 'member' ? state.genesis : undefined;
   const listed = machine.listed.filter((member) => member.node === node).map((member) => member.directory);
+  const listedDirectory = listed.find((each) => each === directory) ?? listed[0] ?? '';
+  const isTentative = listedDirectory !== '' && options.isCommitted?.({ node, directory: listedDirectory }) === false;
   return {
     hello: {
       cluster: options.cluster,
@@ -288,7 +293,9 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
     },
     ...termsOf(options, time),
     genesis,
-    listedDirectory: listed.find((each) => each === directory) ?? listed[0] ?? '',
+    listedDirectory,
+    ...(listed.length > 1 && { listsAnother: true }),
+    ...(isTentative && { listingIsTentative: true }),
   };
 }
 
@@ -306,11 +313,15 @@ function ownDigest({ options }: Machine): string {
  * names, unless it knows of another incarnation with the same cluster name. Any other directory must be listed in the
  * sender's configuration, which happens when an operator adds or replaces a member. Such a directory joins as a new
  * member that has never voted. It can never act as the lost directory, whose votes and log it does not have.
+ *
+ * A node that repairs itself waits until that configuration is committed. Its old files must stay in place unless a majority
+ * has agreed, and no operator would list it again if the entry were lost.
  */
-function mayAccept(machine: Machine, genesis: Genesis, { listedDirectory }: FormRequest): boolean {
-  const { self, cluster } = machine.options;
+function mayAccept(machine: Machine, genesis: Genesis, { listedDirectory, listingIsTentative }: FormRequest): boolean {
+  const { self, cluster, replacement } = machine.options;
   if (genesis.cluster !== cluster) return false;
-  if (!genesis.members.some((each) => sameMember(each, self))) return listedDirectory === self.directory;
+  if (!genesis.members.some((each) => sameMember(each, self)))
+    return listedDirectory === self.directory && (replacement === undefined || listingIsTentative !== true);
   return genesis.stateDigest === ownDigest(machine) && holderOf(machine, genesis.incarnation) === undefined;
 }
 
@@ -344,9 +355,13 @@ function responsesOf({ peers }: Machine): readonly FormResponse[] {
   return peers.flatMap(({ response }) => (response === undefined ? [] : [response]));
 }
 
-function store(machine: Machine, genesis: Genesis): void {
+/** An empty directory that joins as an initial member or as a new node needs no repair. */
+function store(machine: Machine, genesis: Genesis, offer?: FormRequest): void {
+  const { self, replacement } = machine.options;
+  const isInitial = genesis.members.some((each) => sameMember(each, self));
+  const replaces = replacement !== undefined && !isInitial && (replacement.hasOldFiles || offer?.listsAnother === true);
   machine.state = { type: 'storing', genesis };
-  machine.out.push({ type: 'store', genesis });
+  machine.out.push({ type: 'store', genesis, ...(replaces && { replaces }) });
 }
 
 function failBootstrap(machine: Machine, message: string): void {
@@ -362,7 +377,7 @@ function evaluateResponses(machine: Machine): void {
   const responses = responsesOf(machine);
   const offer = responses.find((each) => each.genesis !== undefined && mayAccept(machine, each.genesis, each));
   if (offer?.genesis !== undefined) {
-    store(machine, offer.genesis);
+    store(machine, offer.genesis, offer);
     return;
   }
   const problem = responses.map((response) => responseProblem(machine, response)).find((each) => each !== undefined);
@@ -412,6 +427,8 @@ function logWaitReason(machine: Machine): void {
 function waitReason(machine: Machine): string {
   const { options, peers } = machine;
   if (!askedPeers(machine).every(({ tried }) => tried)) return '';
+  const { replacement } = options;
+  if (replacement?.hasOldFiles === true) return waitsForRepair(options, replacement);
   const holder = holderOf(machine);
   if (holder !== undefined) {
     // If the running cluster was restored from the same backup, this directory is only late, like a wiped one.

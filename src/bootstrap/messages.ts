@@ -1,6 +1,7 @@
 /** The messages of a node that bootstraps or waits to be added. Each states the problem and the next step. */
 import type { Incarnation, NodeId } from '../base/ids.js';
 import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS } from '../base/limits.js';
+import { describeCause, type RepairNeed } from '../base/repair.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, Genesis, Hello } from '../replica/types.js';
 
@@ -10,6 +11,17 @@ export interface WaitingNode {
   readonly cluster: string;
   /** The `members` setting of the configuration file. */
   readonly members: readonly MemberAddress[];
+  /** Set if the node asks the leader for a repair. */
+  readonly replacement?: RepairNeed | undefined;
+}
+
+/** Explains the wait of a node that repairs itself. */
+export function waitsForRepair(waiting: WaitingNode, { cause, detail }: RepairNeed): string {
+  const finding = detail === '' ? describeCause(cause) : `${describeCause(cause)} (${detail})`;
+  return (
+    `the data directory ${finding}, so this node waits for the leader to repair it. That needs a working majority of the other nodes, autoRepair on all nodes, and this node at its recorded peer address. ` +
+    `Without the last two, run "${replaceCommand(waiting)}" against any running member. Without a majority, see docs/operations/troubleshooting.md#recovery`
+  );
 }
 
 /** Reports wall clocks that are too far apart for bootstrap. `whose` names their nodes, as in "n1 and this node". */
@@ -40,6 +52,7 @@ export function oldClusterAlive({ hello: { node, cluster, incarnation } }: Pick<
 
 /** Explains the wait of an empty node that a running cluster still takes for its member. */
 export function dialledByMember(waiting: WaitingNode, { node, cluster, incarnation }: Hello): string {
+  if (waiting.replacement !== undefined) return waitsForRepair(waiting, waiting.replacement);
   return (
     `the data directory is empty, but ${node} runs cluster "${cluster}" (incarnation ${incarnation}) and dials this node. ` +
     `This node waits to replace the lost member: run "${replaceCommand(waiting)}" against any running member, or put the old disk back`
@@ -79,6 +92,7 @@ export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses
   const isFounder = genesis?.members.some(({ node }) => node === holder.hello.node) === true;
   const few = isFounder ? fewHolders(genesis, incarnation, responses) : undefined;
   if (few !== undefined) return `${what}. ${few}`;
+  if (waiting.replacement !== undefined) return waitsForRepair(waiting, waiting.replacement);
   return (
     `${what}. A wiped member has lost its votes and cannot rejoin as the same member. The other members continue without it. ` +
     `This node waits to replace it: run "${replaceCommand(waiting)}" against any running member, or put the old disk back`

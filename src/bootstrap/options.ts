@@ -1,4 +1,5 @@
 import type { BootId, Incarnation } from '../base/ids.js';
+import type { RepairNeed } from '../base/repair.js';
 import type { Revision } from '../base/revision.js';
 import type { StateLimits } from '../lease/types.js';
 import type { Member, MemberAddress } from '../raft/types.js';
@@ -29,6 +30,10 @@ export interface BootstrapOptions {
   readonly genesis: Genesis | undefined;
   /** The backup that was restored into the directory, if it holds no record yet. */
   readonly restored?: RestoredStart | undefined;
+  /** Set if the node asks to replace the member with its node id. With old files, it takes part in no bootstrap. */
+  readonly replacement?: (RepairNeed & { readonly hasOldFiles: boolean }) | undefined;
+  /** Whether this member knows of a committed configuration that lists `member`. Default: it always does. */
+  readonly isCommitted?: (member: Member) => boolean;
 }
 
 /** Describes the restored state from which a member starts. */

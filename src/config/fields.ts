@@ -218,6 +218,13 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
       'keep nodes with empty disks from starting a second cluster: a bootstrap then needs a grant freeze or a restored backup; turn this on once the cluster exists',
     protective: true,
   },
+  autoRepair: {
+    kind: 'boolean',
+    schema: boolean,
+    fallback: false,
+    about:
+      'let this node repair itself if its data directory is damaged, empty, rolled back or diverged; a node is replaced only if all nodes have this setting',
+  },
   maxClusterVersion: {
     kind: 'integer',
     schema: integer(FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION),

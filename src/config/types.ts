@@ -51,6 +51,8 @@ export interface NodeConfig {
   readonly holdMs: number;
   /** Whether a bootstrap needs `holdMs` or a restored backup, because the cluster has existed before. Default false. */
   readonly requireHold: boolean;
+  /** Whether the node repairs a damaged or empty data directory without an operator. Default false. */
+  readonly autoRepair: boolean;
   /** The cluster version does not rise above this while this node is a member. Default: the latest version. */
   readonly maxClusterVersion: number;
   /** PEM file with the server certificate. Enables TLS on the client port. Default '', none. */

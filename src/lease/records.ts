@@ -5,8 +5,9 @@
  * All objects in a record are immutable. A snapshot therefore shares them with the state and still describes exactly
  * one revision, however long its write waits. If later changes leaked into it, replaying the log would diverge.
  */
+import { assert } from '../base/assert.js';
 import type { Revision } from '../base/revision.js';
-import { push } from '../base/collections/fifo.js';
+import { at, push } from '../base/collections/fifo.js';
 import type { FinishedRequests } from './finished.js';
 import { type State, summaryOf } from './state.js';
 import type { FinishedRequest, RecordKey, StateChanges, StateRecord } from './types.js';
@@ -66,12 +67,7 @@ export function changedBytes(state: State): number {
  * Returns the whole state as records, for copying a state that has no table. Finished requests are grouped by count.
  */
 export function* allRecords(state: State): Iterable<StateRecord> {
-  for (const [domain, semaphore] of state.slots) yield { type: 'semaphore', domain, semaphore: semaphore.semaphore };
-  for (const [domain, lease] of state.leases) yield { type: 'domain', domain, lease };
-  for (const [domain, coolDown] of state.coolDowns) yield { type: 'coolDown', domain, coolDown };
-  for (const queue of state.queues.values()) {
-    for (const waiter of queue) yield { type: 'waiter', queuedAt: waiter.queuedAt, waiter };
-  }
+  yield* openRecords(state);
   let requests: FinishedRequest[] = [];
   for (const request of state.requests.finished.slice(0)) {
     const last = requests.at(-1);
@@ -84,6 +80,33 @@ export function* allRecords(state: State): Iterable<StateRecord> {
   }
   const last = requests.at(-1);
   if (last !== undefined) yield { type: 'finished', lastRevision: last.finishedAt, requests };
+}
+
+/**
+ * Returns the records of the state table, right after {@link takeChanges}. Finished requests are grouped as they were saved,
+ * because later changes remove those records by their keys.
+ */
+export function* savedRecords(state: State): Iterable<StateRecord> {
+  yield* openRecords(state);
+  const finished = state.requests.finished.slice(0);
+  let from = 0;
+  for (let position = 0; from < finished.length; position++) {
+    const lastRevision = at(state.changes.batches, position);
+    assert(lastRevision !== undefined, 'the state has finished requests that no snapshot has taken');
+    let to = from;
+    while ((finished[to]?.finishedAt ?? Infinity) <= lastRevision) to++;
+    yield { type: 'finished', lastRevision, requests: finished.slice(from, to) };
+    from = to;
+  }
+}
+
+function* openRecords(state: State): Iterable<StateRecord> {
+  for (const [domain, semaphore] of state.slots) yield { type: 'semaphore', domain, semaphore: semaphore.semaphore };
+  for (const [domain, lease] of state.leases) yield { type: 'domain', domain, lease };
+  for (const [domain, coolDown] of state.coolDowns) yield { type: 'coolDown', domain, coolDown };
+  for (const queue of state.queues.values()) {
+    for (const waiter of queue) yield { type: 'waiter', queuedAt: waiter.queuedAt, waiter };
+  }
 }
 
 function finishedAbove(finished: FinishedRequests, revision: Revision): FinishedRequest[] {

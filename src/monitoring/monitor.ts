@@ -11,6 +11,7 @@ import { statusResponse } from '../replica/reads/responses.js';
 import { type Context, headerOf } from '../replica/state.js';
 import type { Event } from '../replica/types.js';
 import type { CallMeter } from '../server/admission/meter.js';
+import type { Retirement } from '../storage/retired.js';
 import type { MemberReporter, PeerMonitor } from '../transport/monitor.js';
 import { NO_HTTP, type NodeConfig } from '../config/types.js';
 import { ChangeCounts } from './dashboard/activity.js';
@@ -29,6 +30,7 @@ import { createHttpServer, type HttpServer, type Page } from './http-server.js';
 import { MonitoredDomains } from './monitored-domains.js';
 import { PeerStatuses } from './peer-status.js';
 import { notReadyReasons, notVotingReasons } from './readiness.js';
+import { addRepairMetrics, repairWarnings } from './repairs.js';
 import { StateComparison } from './state-comparison.js';
 import { HASH_FORMAT, StateHasher } from './state-hasher.js';
 import { Warnings } from './warnings.js';
@@ -164,7 +166,7 @@ export class Monitor {
   attach(
     context: Readonly<Context>,
     peers: PeerMonitor,
-    retire: (reason: string) => void,
+    retire: (retirement: Retirement) => void,
     settings: HistorySettings & Pick<NodeConfig, 'monitoredDomains'>,
   ): void {
     const hasher = new StateHasher(context);
@@ -198,6 +200,8 @@ export class Monitor {
       () => this.reporter.status().status.alarms.length,
     );
     addComparisonMetrics(this.registry, comparison);
+    addRepairMetrics(this.registry, context);
+    this.warnings.add(() => repairWarnings(context));
     comparison.start();
   }
 

@@ -13,6 +13,7 @@ import { isLeader, isMember, lastIndex } from '../raft/view.js';
 import { currentConfiguration, listedMembers, otherNodes } from '../replica/membership/current.js';
 import type { Context } from '../replica/state.js';
 import { REPLACE_MEMBER } from '../storage/refused.js';
+import type { Retirement } from '../storage/retired.js';
 import type { ComparedHashes, PeerMonitor } from '../transport/monitor.js';
 import type { Log } from '../log/log.js';
 import { describeHashes, divergedMembers } from './divergence.js';
@@ -42,7 +43,7 @@ export interface ComparisonPorts {
   readonly peers: PeerMonitor;
   readonly log: Log;
   /** Stops this member for good. */
-  readonly retire: (reason: string) => void;
+  readonly retire: (retirement: Retirement) => void;
 }
 
 /** Runs the comparisons of one node, and keeps its alarm. */
@@ -86,9 +87,9 @@ export class StateComparison {
     const own = diverged.find((member) => sameMember(member, context.options.self));
     if (last?.index !== index || last.hash !== own?.hash)
       throw new Error(`it cannot confirm that a quorum has another hash at index ${index}`);
-    retire(
-      `the state of this member differs from the majority's at revision ${last.revision} (${describeHashes(hashes)}): check the machine's memory, and report the bug. ${REPLACE_MEMBER}`,
-    );
+    const detail = `the state of this member differs from the majority's at revision ${last.revision} (${describeHashes(hashes)})`;
+    const reason = `${detail}: check the machine's memory, and report the bug. ${REPLACE_MEMBER}`;
+    retire({ reason, need: { cause: 'diverged', detail } });
   }
 
   /** Compares every other member with this node once, and acts on the result. Adds those that it omits to `skipped`. */
@@ -211,7 +212,7 @@ export class StateComparison {
 function alarmText(hashes: readonly MemberHash[], diverged: readonly NodeId[], revision: number): string {
   const next =
     diverged.length > 0
-      ? `a diverged member exits by itself. To replace it: stop ${diverged.toSorted().join(', ')}, keep a copy of the data directory, start with an empty one, run fencepost member replace, and report the bug`
+      ? `a diverged member exits by itself, or repairs itself with autoRepair. To replace it by hand: stop ${diverged.toSorted().join(', ')}, keep a copy of the data directory, start with an empty one, run fencepost member replace, and report the bug`
       : 'no hash has a majority; keep copies of all data directories, and report the bug';
   return `the states of the members differ at revision ${revision} (${describeHashes(hashes)}): ${next}`;
 }

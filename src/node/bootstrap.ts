@@ -7,7 +7,7 @@ export interface BootstrapPorts {
   readonly time: () => Time;
   readonly ask: (peer: MemberAddress, request: FormRequest, timeoutMs: number) => Promise<FormResponse>;
   /** Writes the Genesis record to the data directory. Rejects if the write fails or the directory is unusable. */
-  readonly store: (genesis: Genesis) => Promise<void>;
+  readonly store: (genesis: Genesis, replaces: boolean) => Promise<void>;
   readonly formed: (genesis: Genesis) => void;
   readonly refused: (message: string) => void;
   /** Called if the Genesis record could not be stored. */
@@ -101,7 +101,7 @@ export class BootstrapDriver {
         this.#pending.delete(effect.id);
         return;
       case 'store':
-        this.#ports.store(effect.genesis).then(
+        this.#ports.store(effect.genesis, effect.replaces === true).then(
           () => {
             this.#step({ type: 'stored' });
           },

@@ -1,22 +1,26 @@
 /** Watches the data directory of a running node. */
 import { errorMessage } from '../base/error-message.js';
+import type { Store } from '../replica/ports.js';
 import type { Event } from '../replica/types.js';
 import type { Log } from '../log/log.js';
 import type { NodePorts } from './ports.js';
 
+type LostFileCheck = ReturnType<NodePorts['lostFileCheck']>;
+
 const POLL_MS = 1_000;
 const NEXT =
-  'If the original was only moved, move it back. Otherwise start this node with an empty directory, and run "fencepost member replace" (see docs/operations/troubleshooting.md#recovery). To start over, stop all nodes before you delete their directories';
+  'If the original was only moved, move it back. Otherwise start this node with an empty directory, and unless it has autoRepair, run "fencepost member replace" (see docs/operations/troubleshooting.md#recovery). To start over, stop all nodes before you delete their directories';
 
 /** Reports the free space every second, and ends the node if it has lost a file. Returns a function that stops. */
 export function watchDisk(
   dataDir: string,
+  store: Pick<Store, 'filesVersion'>,
   ports: Pick<NodePorts, 'diskFree' | 'lostFileCheck'>,
   log: Log,
   dispatch: (event: Event) => void,
   end: (ending: { readonly type: 'disk'; readonly error: Error }) => void,
 ): () => void {
-  const findLostFile = ports.lostFileCheck(dataDir);
+  const findLostFile = betweenRewrites(store, () => ports.lostFileCheck(dataDir));
   let stopped = false;
   let areExhausted = false;
   let timer: NodeJS.Timeout | undefined;
@@ -46,6 +50,18 @@ export function watchDisk(
   return () => {
     stopped = true;
     clearTimeout(timer);
+  };
+}
+
+/** A rewrite replaces the database's files on purpose. The check rests meanwhile, and then starts afresh. */
+function betweenRewrites(store: Pick<Store, 'filesVersion'>, create: () => LostFileCheck): LostFileCheck {
+  let current: { readonly version: number; readonly check: LostFileCheck } | undefined;
+  return async () => {
+    const version = store.filesVersion;
+    if (version === undefined) return undefined;
+    if (current?.version !== version) current = { version, check: create() };
+    const lost = await current.check();
+    return store.filesVersion === version ? lost : undefined;
   };
 }
 

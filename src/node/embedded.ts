@@ -129,6 +129,7 @@ export async function startEmbeddedNode({ cluster, createStore, failed }: Embedd
 function errorOf(ending: Ending): Error | undefined {
   switch (ending.type) {
     case 'stopped':
+    case 'repair':
       return undefined;
     case 'refused':
       return new Error(ending.message);
@@ -156,6 +157,7 @@ function configOf(cluster: string): NodeConfig {
     floor: ZERO_REVISION,
     holdMs: 0,
     requireHold: false,
+    autoRepair: false,
     formDelayMs: 0,
     maxClusterVersion: LATEST_CLUSTER_VERSION,
     clientCertFile: '',

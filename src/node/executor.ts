@@ -4,6 +4,7 @@
  * `time` are injected, so the simulator runs the same code.
  */
 import { AssertionFailed } from '../base/assert.js';
+import type { RepairNeed } from '../base/repair.js';
 import type { ClientPort, PeerPort, Store, WatchPort } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
 import type { Effect, Event, ListedMember, Time } from '../replica/types.js';
@@ -21,12 +22,14 @@ export interface ExecutorPorts {
   readonly observer: ExecutorObserver;
 }
 
-/** Notifications for the runtime. They do not influence the executor. */
+/** Notifications for the runtime. */
 export interface ExecutorObserver {
   log(effect: Extract<Effect, { readonly type: 'log' }>): void;
   serving(effect: Extract<Effect, { readonly type: 'serving' }>): void;
   /** Reports the members of the current Raft configuration. */
   configured(members: readonly ListedMember[]): void;
+  /** The disk is failing, and the member must leave. The observer halts the executor. */
+  retire(need: RepairNeed): void;
   /** Called after a `stop` event, once the replica has no work in flight. */
   stopped(): void;
   /** A disk write (exit code 74) or an assertion (exit code 70) failed. No further effects are performed. */
@@ -91,6 +94,15 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
       case 'stage':
         store.stage(effect.chunk);
         return;
+      case 'scrub':
+        store.scrub();
+        return;
+      case 'rewrite':
+        store.rewrite(effect.contents);
+        return;
+      case 'retire':
+        observer.retire(effect.need);
+        return;
       case 'send':
       case 'forward':
       case 'forwardCancel':
@@ -136,6 +148,7 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
       peers.chunkStaged(request, sequence);
       dispatch({ type: 'staged', request, sequence });
     },
+    report: dispatch,
     failed: (error) => {
       fail(error instanceof AssertionFailed ? 'assertion' : 'disk', error);
     },

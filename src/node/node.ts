@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { parseAddress } from '../base/address.js';
 import { AssertionFailed } from '../base/assert.js';
@@ -6,10 +7,10 @@ import { errorMessage } from '../base/error-message.js';
 import { failure } from '../base/errors.js';
 import type { BootId, DirectoryId, Incarnation } from '../base/ids.js';
 import { MAX_TTL_MS } from '../base/limits.js';
-import { type BootstrapOptions, createBootstrap } from '../bootstrap/machine.js';
+import { createBootstrap } from '../bootstrap/machine.js';
 import { findRequest } from '../lease/lookup.js';
 import { lastPosition } from '../raft/log.js';
-import { outranks } from '../raft/replacement.js';
+import { isCommittedMember, outranks } from '../raft/replacement.js';
 import { RolledBack } from '../raft/rollback.js';
 import { limitsAlarm } from '../replica/limits.js';
 import { currentConfiguration } from '../replica/membership/current.js';
@@ -21,8 +22,10 @@ import { CallTable } from '../server/admission/call-table.js';
 import { WatchTable } from '../server/admission/watch-table.js';
 import type { ApiOptions } from '../server/http/server.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
+import { SET_ASIDE_FOLDER } from '../storage/directory.js';
 import { DirectoryRefused } from '../storage/refused.js';
-import { retireDirectory, retirementOf } from '../storage/retired.js';
+import { beginReplacement, type Replacement } from '../storage/replace.js';
+import { retireDirectory, type Retirement, retirementOf, retirementOfFailing } from '../storage/retired.js';
 import { isClientCall } from '../transport/snapshot-throttle.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
@@ -38,6 +41,7 @@ import { NO_HTTP, type NodeConfig } from '../config/types.js';
 import { UsageError } from '../config/usage-error.js';
 import { Connections } from './connections.js';
 import { startDashboard } from '../monitoring/dashboard/pages.js';
+import { type DataDirectory, openDataDirectory } from './data-directory.js';
 import { watchDisk } from './disk-watch.js';
 import { createExecutor, type Executor } from './executor.js';
 import { InstalledRun } from './installed-run.js';
@@ -46,7 +50,7 @@ import type { Log } from '../log/log.js';
 import { addCertificateGauges } from '../monitoring/metrics/certificates.js';
 import { addConnectionMetrics } from './connection-metrics.js';
 import { Monitor } from '../monitoring/monitor.js';
-import { type NodePorts, systemPorts } from './ports.js';
+import { directorySteps, type NodePorts, systemPorts } from './ports.js';
 import { watchReplacement } from './replacement-watch.js';
 import { yieldingToAccepts } from './schedule-turn.js';
 import { startTicker } from './ticker.js';
@@ -57,6 +61,8 @@ export type Ending =
   | { readonly type: 'stopped' }
   /** The data directory is unusable, or the other members rejected this node. */
   | { readonly type: 'refused'; readonly message: string }
+  /** The node has retired its directory and released everything. A new node on that directory repairs it. */
+  | { readonly type: 'repair' }
   /** A disk write failed. The in-memory state can no longer be trusted, so no further response may be sent. */
   | { readonly type: 'disk'; readonly error: Error }
   /** An assertion failed. */
@@ -84,7 +90,6 @@ export class Node {
   readonly #files: readonly PolledFiles[];
   readonly #risk: BootstrapRisk;
   readonly #issuers: Issuers | undefined;
-  #directory: DirectoryId | undefined;
   #bootstrap: BootstrapDriver | undefined;
   #waitingFor: string[] = [];
   /** The member names at the last call of `#compareMembers`. */
@@ -96,6 +101,7 @@ export class Node {
   /** The pending open. Shutdown waits for it; otherwise it could take the ports or directory after their release. */
   #opening: Promise<void> = Promise.resolve();
   #stopping = false;
+  #closing = false;
   /** Set when the executor has failed and performs no more effects. */
   #failed = false;
   #clientPort: number | undefined;
@@ -219,16 +225,16 @@ export class Node {
   }
 
   async #open(): Promise<void> {
-    const { dataDir: path, cluster, nodeId: node } = this.#config;
-    const expected = { cluster, node };
-    const found = await this.#ports.inspectDirectory(path, expected);
-    await this.#listen();
-    if (found.type === 'member') this.#store = await this.#ports.openStore(path, expected);
-    this.#directory =
-      found.type === 'member' ? found.identity.directory : await this.#ports.prepareDirectory(path, expected);
-    this.#issuers?.start(path);
+    const { dataDir: path, autoRepair } = this.#config;
+    const opened = await openDataDirectory(
+      directorySteps(this.#config, this.#ports, () => this.#listen()),
+      autoRepair,
+    );
+    this.#store = opened.store;
+    // The issuers write their cache into the directory, which must stay as it is until a leader agrees to its repair.
+    if (opened.replacement?.hasOldFiles !== true) this.#issuers?.start(path);
     this.#timers.push(this.#monitor.warnings.keepLogging(this.#log));
-    this.#bootstrap = this.#createBootstrapDriver(this.#directory, found.restored);
+    this.#bootstrap = this.#createBootstrapDriver(opened);
     this.#bootstrap.start();
   }
 
@@ -283,7 +289,7 @@ export class Node {
     throw new UsageError('The node cannot listen', problems);
   }
 
-  #createBootstrapDriver(directory: DirectoryId, restored: BootstrapOptions['restored']): BootstrapDriver {
+  #createBootstrapDriver({ directory, restored, replacement }: DataDirectory): BootstrapDriver {
     const { cluster, nodeId: node, dataDir, form, floor, holdMs, requireHold, formDelayMs } = this.#config;
     const machine = createBootstrap({
       self: { node, directory },
@@ -299,12 +305,15 @@ export class Node {
       incarnation: hexId() as Incarnation,
       genesis: this.#store?.loaded.genesis,
       restored,
+      replacement,
+      isCommitted: (member) => this.#replica !== undefined && isCommittedMember(this.#replica.context.raft, member),
     });
     return new BootstrapDriver(machine, {
       time: this.#ports.time,
       ask: (peer, request, timeoutMs) => this.#transport.ask(peer, request, timeoutMs),
-      store: (record) => {
+      store: (record, replaces) => {
         const accept = async (): Promise<void> => {
+          if (replaces && replacement !== undefined) await this.#beginReplacement(replacement);
           await this.#ports.storeGenesis(dataDir, record, { node, directory });
           this.#store = await this.#ports.openStore(dataDir, { cluster, node });
         };
@@ -325,6 +334,15 @@ export class Node {
         this.#log.info(message);
       },
     });
+  }
+
+  async #beginReplacement(replacement: Replacement): Promise<void> {
+    const { cluster, nodeId: node, dataDir } = this.#config;
+    const { cause, detail, hasOldFiles } = replacement;
+    await beginReplacement(dataDir, { cluster, node }, replacement, this.#ports.time().unixMs);
+    const kept = hasOldFiles ? { oldFiles: join(dataDir, SET_ASIDE_FOLDER) } : {};
+    this.#log.audit('data directory repaired', { cause, method: 'replace', detail, ...kept });
+    if (hasOldFiles) this.#issuers?.start(dataDir);
   }
 
   #run(genesis: Genesis, directory: DirectoryId): void {
@@ -375,6 +393,9 @@ export class Node {
           this.#risk.members = members.map(({ node: name }) => name);
           this.#compareMembers(members);
         },
+        retire: (need) => {
+          this.#retire(retirementOfFailing(need), false);
+        },
         stopped: () => {
           // Waiters and calls that found no leader remain. An error tells them more than a broken connection would.
           const result = failed(failure('SHUTTING_DOWN', `node ${node} is stopping; retry the call on another node`));
@@ -400,18 +421,21 @@ export class Node {
       memoryQuotaBytes: replica.context.options.memoryQuotaBytes,
       editsQuotas: true,
       echoes: true,
+      repairs: this.#config.autoRepair,
     };
     this.#transport.activate(hello);
     this.#calls.attach(this.#monitor.withPeerReads(dispatch, this.#calls));
     this.#ports.onReplicaStarted(replica, dispatch);
     this.#watches.attach(dispatch);
-    this.#timers.push(ticker.stop, watchDisk(this.#config.dataDir, this.#ports, this.#log, dispatch, this.#end));
+    this.#timers.push(ticker.stop, watchDisk(this.#config.dataDir, store, this.#ports, this.#log, dispatch, this.#end));
     this.#timers.push(watchReplacement(replica.context, this.#transport.monitor, this.#retire.bind(this)));
     const { base } = genesis.numbering;
     this.#log.audit('started as a cluster member', { cluster, incarnation: genesis.incarnation, base, directory });
   }
 
-  #retire(message: string): void {
+  #retire(retirement: Retirement, mayRepair = this.#config.autoRepair): void {
+    const { reason: message, need } = retirement;
+    const repairs = mayRepair && need !== undefined && !this.#stopping;
     this.#executor?.halt();
     this.#failed = true;
     this.#stopping = true;
@@ -419,7 +443,11 @@ export class Node {
     const end = (): void => {
       this.#end({ type: 'refused', message });
     };
-    retireDirectory(this.#config.dataDir, message).then(end, (error: unknown) => {
+    const restart = (): void => {
+      this.#log.error('this member leaves the cluster, and the node starts again to repair itself', { ...need });
+      this.#close({ type: 'repair' });
+    };
+    retireDirectory(this.#config.dataDir, retirement).then(repairs ? restart : end, (error: unknown) => {
       this.#log.error('the data directory could not be marked as retired', { error: errorMessage(error) });
       end();
     });
@@ -443,7 +471,9 @@ export class Node {
       });
   }
 
-  #close(): void {
+  #close(ending: Ending = { type: 'stopped' }): void {
+    if (this.#closing) return;
+    this.#closing = true;
     const closing = async (): Promise<void> => {
       await Promise.allSettled([this.#opening]);
       this.#bootstrap?.stop();
@@ -455,7 +485,7 @@ export class Node {
       if (this.#replica !== undefined) await this.#monitor.history.local.close();
       await this.#store?.close();
       await this.#monitor.close();
-      this.#end({ type: 'stopped' });
+      this.#end(ending);
     };
     closing().catch((error: unknown) => {
       this.#end(storageFailure(error));

@@ -1,4 +1,5 @@
 import { performance } from 'node:perf_hooks';
+import type { NodeConfig } from '../config/types.js';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Time } from '../replica/types.js';
 import { inspectDirectory, prepareDirectory } from '../storage/directory.js';
@@ -6,7 +7,9 @@ import { diskFree } from '../storage/free-space.js';
 import { storeGenesis } from '../storage/initialize.js';
 import { lostFileCheck } from '../storage/lost-files.js';
 import { openStore } from '../storage/open.js';
+import { replacementAfter, replacementOfEmpty } from '../storage/replace.js';
 import { createTransport } from '../transport/transport.js';
+import type { DirectorySteps } from './data-directory.js';
 
 /** The disk, network and clocks of a node. The embedded test server substitutes its own. */
 export interface NodePorts {
@@ -35,3 +38,20 @@ export const systemPorts: NodePorts = {
   lostFileCheck,
   onReplicaStarted: () => undefined,
 };
+
+/** Returns the steps with which a node opens the directory of `config`. */
+export function directorySteps(config: NodeConfig, ports: NodePorts, listen: () => Promise<void>): DirectorySteps {
+  const { dataDir: path, cluster, nodeId: node } = config;
+  const expected = { cluster, node };
+  return {
+    inspectDirectory: async () => {
+      const found = await ports.inspectDirectory(path, expected);
+      return found.type === 'member' ? { type: 'member', directory: found.identity.directory } : found;
+    },
+    listen,
+    openStore: () => ports.openStore(path, expected),
+    prepareDirectory: () => ports.prepareDirectory(path, expected),
+    replacementAfter: (error) => replacementAfter(path, error, ports.time().unixMs),
+    replacementOfEmpty: (directory) => replacementOfEmpty(path, directory),
+  };
+}

@@ -3,14 +3,14 @@ import { replacementOf } from '../raft/replacement.js';
 import { leaderOf } from '../raft/view.js';
 import { otherNodes } from '../replica/membership/current.js';
 import type { Context } from '../replica/state.js';
-import { replacedBy } from '../storage/retired.js';
+import { replacedBy, type Retirement } from '../storage/retired.js';
 import { MEMBER_STATUS_MS, type PeerMonitor } from '../transport/monitor.js';
 
 /** Asks the other members while this node knows no leader. Calls `retire` at most once. Returns a function that stops. */
 export function watchReplacement(
   context: Readonly<Context>,
   peers: PeerMonitor,
-  retire: (reason: string) => void,
+  retire: (retirement: Retirement) => void,
 ): () => void {
   let stopped = false;
   const stop = (): void => {
@@ -25,7 +25,7 @@ export function watchReplacement(
           const replacement = committed && replacementOf(context.raft, committed);
           if (stopped || replacement === undefined) return;
           stop();
-          retire(replacedBy(replacement, peer.node));
+          retire({ reason: replacedBy(replacement, peer.node) });
         },
         // The transport already logs a peer that is down or belongs to another incarnation.
         () => undefined,

@@ -21,6 +21,11 @@ export function committedMembers({ configurations, commit }: Raft): CommittedMem
   return { index: commit, members: configurationFor(configurations, commit).members.map(({ member }) => member) };
 }
 
+/** Whether the configuration at this node's commit index lists `member`. */
+export function isCommittedMember(raft: Raft, member: Member): boolean {
+  return committedMembers(raft).members.some((each) => sameMember(each, member));
+}
+
 /**
  * Returns the member that has replaced this one, if a report from the same incarnation proves that. A node whose id is
  * no longer listed at all was only removed, and may be added again with its directory.

@@ -143,6 +143,8 @@ export interface Heartbeat extends Envelope {
   readonly round: number;
   /** Set while the leader cannot commit; see `evidence.ts`. Releases before 0.8.0 neither send nor read it. */
   readonly stuck?: boolean | undefined;
+  /** Set if the receiver has a bad disk, and the cluster can do without it. The core neither sets nor reads it. */
+  readonly spared?: boolean | undefined;
 }
 /** Acknowledges a heartbeat and its round. It does not wait for log writes. */
 export interface HeartbeatReply extends Envelope {

@@ -1,10 +1,10 @@
 /** Read-only views of the core. */
 import { configurationFor, currentConfiguration, isListed } from './configuration.js';
 import { isInContact } from './evidence.js';
-import { lastIndexOf, termAt } from './log.js';
+import { entriesIn, lastIndexOf, termAt } from './log.js';
 import * as persist from './persist.js';
 import type { Raft } from './state.js';
-import type { Configuration, Member } from './types.js';
+import type { Configuration, Entry, Member } from './types.js';
 
 /** Returns the index of the last entry, whether or not it is durable. */
 export function lastIndex(raft: Raft): number {
@@ -23,6 +23,19 @@ export function stableIndex(raft: Raft): number {
  */
 export function submittedIndex(raft: Raft): number {
   return raft.persistence.submittedTo;
+}
+
+/**
+ * Returns the log that the disk has after the write in flight. It is undefined while that log has entries that are gone from
+ * memory, because a truncation or an install is still to be written.
+ */
+export function submittedLog(
+  raft: Raft,
+): { readonly compactionIndex: number; readonly entries: readonly Entry[] } | undefined {
+  const { log, persistence } = raft;
+  if (persistence.truncateFrom !== undefined || persist.isInstalling(raft)) return undefined;
+  const compactionIndex = log.compactionPoint.index;
+  return { compactionIndex, entries: entriesIn(log, compactionIndex, persistence.submittedTo) };
 }
 
 /** Returns the index up to which entries are known to be committed. */

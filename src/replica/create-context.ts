@@ -13,6 +13,7 @@ import type { Meter } from './metrics.js';
 import * as peers from './peers/state.js';
 import type { EntryCodec } from './ports.js';
 import * as reads from './reads/state.js';
+import * as repair from './repair/state.js';
 import { snapshotRevision } from './revisions/mapping.js';
 import * as routing from './routing/state.js';
 import * as snapshot from './snapshot/state.js';
@@ -56,6 +57,7 @@ export function createContext(
     memory: memory.createState(options),
     peers: peers.createState(),
     reads: reads.createState(options.stepBudget),
+    repair: repair.createState(loaded.repairs ?? []),
     routing: routing.createState(),
     snapshot: snapshot.createState(meta.index, compactionPoint.index, entries),
     watch: watch.createState(revision, options.watch),

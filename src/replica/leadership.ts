@@ -16,6 +16,7 @@ import * as leader from './leader/state.js';
 import * as lifelines from './lifelines/state.js';
 import { advanceMemberWork } from './membership/change.js';
 import * as membership from './membership/state.js';
+import * as repair from './repair/state.js';
 import { continueAdvance, startAdvance } from './revisions/advance.js';
 import * as revisions from './revisions/state.js';
 import * as snapshot from './snapshot/state.js';
@@ -48,6 +49,7 @@ export function syncLeadership(context: Context): void {
       holds: holds.createLeaderState(),
       lifelines: lifelines.createLeaderState(),
       membership: membership.createLeaderState(raft),
+      repair: repair.createLeaderState(),
       revisions: revisions.createLeaderState(),
       snapshot: snapshot.createLeaderState(),
       waiters: waiters.createLeaderState(),

@@ -8,6 +8,7 @@ import * as membership from './membership/tick.js';
 import * as memory from './memory/tick.js';
 import * as peers from './peers/tick.js';
 import * as reads from './reads/tick.js';
+import * as repair from './repair/tick.js';
 import * as revisions from './revisions/tick.js';
 import * as routing from './routing/tick.js';
 import * as snapshot from './snapshot/tick.js';
@@ -44,6 +45,7 @@ export const PARTS: readonly Part[] = Object.values({
   peers,
   routing,
   membership,
+  repair,
   watch,
   memory,
   reads,

@@ -6,7 +6,17 @@
 import type { Header } from '../base/api.js';
 import type { Command } from '../lease/commands.js';
 import type { Configuration, LogWrite } from '../raft/types.js';
-import type { CallId, CallResult, Effect, EncodedRecord, Loaded, SnapshotChunk, SnapshotWrite } from './types.js';
+import type {
+  CallId,
+  CallResult,
+  Effect,
+  EncodedRecord,
+  Loaded,
+  SnapshotChunk,
+  SnapshotWrite,
+  StoreContents,
+  StoreReport,
+} from './types.js';
 
 /** Encodes and decodes entry payloads. All methods are pure. `decode` throws on bytes that no release has encoded. */
 export interface EntryCodec {
@@ -62,6 +72,8 @@ export interface StoreListener {
   written(seq: number): void;
   snapshotWritten(index: number): void;
   staged(request: number, sequence: number): void;
+  /** Background work has ended, or a snapshot's reader has found damage. */
+  report(report: StoreReport): void;
   /** A write or sync failed. The process must exit with code 74 and must not retry. */
   failed(error: Error): void;
 }
@@ -87,9 +99,14 @@ export interface StoredChunk extends Pick<SnapshotChunk, 'meta' | 'summary' | 't
   readonly records: readonly EncodedRecord[];
 }
 
+/** A snapshot cannot be read, because the disk is damaged. The store has reported the damage. */
+export class StoreDamaged extends Error {
+  override readonly name = 'StoreDamaged';
+}
+
 /** Reads one snapshot from its first record to its last. */
 export interface SnapshotReader {
-  /** Returns the next chunk of about `maxBytes`, or undefined after the last. */
+  /** Returns the next chunk of about `maxBytes`, or undefined after the last. May reject with {@link StoreDamaged}. */
   next(maxBytes: number): Promise<StoredChunk | undefined>;
   close(): Promise<void>;
 }
@@ -102,6 +119,12 @@ export interface Store extends LogStore, StateStore {
   releaseLoaded(): void;
   /** Starts reporting. Called once, before the first write. */
   listen(listener: StoreListener): void;
+  /** Rereads the stored data in the background. Reports `scrubbed` or `damaged`, unless a rewrite begins meanwhile. */
+  scrub(): void;
+  /** Writes the stored data again in the background, and reports `rewritten`. Other writes go on. */
+  rewrite(contents: StoreContents): void;
+  /** Changes when a rewrite has replaced the store's files, and is undefined while one runs. */
+  readonly filesVersion: number | undefined;
   /** Waits for the writes in flight, syncs `MARK` and closes the store. */
   close(): Promise<void>;
 }

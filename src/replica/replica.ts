@@ -29,6 +29,10 @@ import { handlePath, noteAilment } from './peers/evidence.js';
 import { handleHello, heardFrom, probed, streamEnded } from './peers/failure-detector.js';
 import type { EntryCodec } from './ports.js';
 import { resumeReads } from './reads/tick.js';
+import { damageFound, rewriteEnded, rewriteIfDue } from './repair/own-disk.js';
+import { continueRepair } from './repair/peers.js';
+import { scrubEnded, scrubSoon } from './repair/scrub.js';
+import { stopIfSpared, withSpared } from './repair/step-aside.js';
 import { noteClock, withClock } from './revisions/clocks.js';
 import {
   acceptCall,
@@ -121,6 +125,7 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
         noteAilment(context, event.message);
       }
       handle(context, step(context.raft, { type: 'message', message: event.message }));
+      if (event.message.type === 'heartbeat') stopIfSpared(context, event.message);
       return;
     case 'call':
       acceptCall(context, event);
@@ -171,6 +176,7 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       return;
     case 'identified':
       handleIdentified(context, event);
+      continueRepair(context, event);
       return;
     case 'hello':
       handle(context, handleHello(context, event));
@@ -197,6 +203,16 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       return;
     case 'snapshotSent':
       handle(context, snapshotSent(context, event.to, event.index, event.ok));
+      if (!event.ok) scrubSoon(context);
+      return;
+    case 'scrubbed':
+      scrubEnded(context, event);
+      return;
+    case 'damaged':
+      damageFound(context, event.detail);
+      return;
+    case 'rewritten':
+      rewriteEnded(context, event);
       return;
     case 'diskFree':
       recordDiskFree(context, event.bytes);
@@ -234,6 +250,7 @@ function finishStep(context: Context): void {
     if (effects.length === 0) break;
   }
   deliverChanges(context);
+  rewriteIfDue(context);
   saveSnapshotIfDue(context);
   if (isSaving(context)) writeStarted(context, 'saveSnapshot');
   if (reportMembers(context)) updateMemoryLimits(context);
@@ -250,9 +267,11 @@ function handle(context: Context, effects: readonly RaftEffect[]): void {
 
 function handleOne(context: Context, effect: RaftEffect): void {
   switch (effect.type) {
-    case 'send':
-      context.out.push({ type: 'send', message: withAilment(context, withClock(context, effect.message)) });
+    case 'send': {
+      const message = withSpared(context, withAilment(context, withClock(context, effect.message)));
+      context.out.push({ type: 'send', message });
       return;
+    }
     case 'persist':
       writeStarted(context, `log ${effect.write.seq}`);
       context.out.push({ type: 'persist', write: effect.write });

@@ -20,6 +20,7 @@ import type { Meter } from './metrics.js';
 import type { PeersState } from './peers/state.js';
 import type { EntryCodec } from './ports.js';
 import type { ReadsState } from './reads/state.js';
+import type { RepairLeaderState, RepairState } from './repair/state.js';
 import type { RevisionsLeaderState } from './revisions/state.js';
 import type { RoutingState } from './routing/state.js';
 import type { SnapshotLeaderState, SnapshotState } from './snapshot/state.js';
@@ -39,6 +40,7 @@ export interface PartStates {
   readonly memory: MemoryState;
   readonly peers: PeersState;
   readonly reads: ReadsState;
+  readonly repair: RepairState;
   readonly routing: RoutingState;
   readonly snapshot: SnapshotState;
   readonly watch: WatchState;
@@ -50,6 +52,7 @@ export interface PartLeaderStates {
   readonly holds: HoldsLeaderState;
   readonly lifelines: LifelinesLeaderState;
   readonly membership: MembershipLeaderState;
+  readonly repair: RepairLeaderState;
   readonly revisions: RevisionsLeaderState;
   readonly snapshot: SnapshotLeaderState;
   readonly waiters: WaitersLeaderState;

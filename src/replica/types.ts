@@ -6,6 +6,7 @@ import type { Answer, Call, ForwardableCall, Header } from '../base/api.js';
 import type { Failure } from '../base/errors.js';
 import type * as stored from '../base/generated/internal.js';
 import type { DirectoryId, Incarnation, NodeId } from '../base/ids.js';
+import type { Repair, RepairNeed } from '../base/repair.js';
 import type { Numbering, Revision } from '../base/revision.js';
 import type { WatchCall, WatchUpdate } from '../base/watch.js';
 import type { StateChanges, StateLimits, StateRecord, StateSummary } from '../lease/types.js';
@@ -52,6 +53,8 @@ export interface FormRequest extends Omit<stored.FormRequest, 'genesis'> {
 export interface FormResponse extends FormRequest {
   /** True if the node was started with `--form`, has no Genesis and knows of no existing incarnation. */
   readonly bootstrapping: boolean;
+  /** Set while the node waits to replace itself. It is a `RepairCause`, or one that only a newer release knows. */
+  readonly repairCause?: string | undefined;
 }
 
 /** A member of the current configuration, with its peer address. */
@@ -68,6 +71,8 @@ export type Identity =
       readonly directory: DirectoryId;
       /** The highest cluster version that the process supports. */
       readonly format: number;
+      /** Set if the process waits to replace itself. */
+      readonly repairCause?: string;
     }
   /** The process could not be identified. `reason` is for the operator. */
   | { readonly type: 'failed'; readonly reason: string };
@@ -110,8 +115,17 @@ export interface SnapshotChunk {
   readonly total: { readonly count: number; readonly digest: string } | undefined;
 }
 
+/** A result of the store's background work. An `error` ended the work early, and says nothing about the stored data. */
+export type StoreReport =
+  /** The store has reread `bytes`, and found no damage. */
+  | { readonly type: 'scrubbed'; readonly bytes: number; readonly error: string | undefined }
+  /** The next start would refuse the stored data. `detail` names the file and the problem. */
+  | { readonly type: 'damaged'; readonly detail: string }
+  | { readonly type: 'rewritten'; readonly error: string | undefined };
+
 /** An input to the replica. */
 export type Event =
+  | StoreReport
   | { readonly type: 'tick' }
   /** A Raft message. The transport has checked the cluster name, the incarnation and the sender's node id. */
   | { readonly type: 'message'; readonly message: Message }
@@ -247,6 +261,12 @@ export type Effect =
   | { readonly type: 'abortSnapshot'; readonly to: Member }
   /** Write and sync this chunk under the staging prefix, and report `staged`. Sequence 0 clears the prefix first. */
   | { readonly type: 'stage'; readonly chunk: SnapshotChunk }
+  /** Reread the stored data; see `Store.scrub`. */
+  | { readonly type: 'scrub' }
+  /** Write the stored data again; see `Store.rewrite`. */
+  | { readonly type: 'rewrite'; readonly contents: StoreContents }
+  /** The disk is failing, and the other members can do without this one. The process must retire its directory and exit. */
+  | { readonly type: 'retire'; readonly need: RepairNeed }
   /** Close the stream on which an unwanted chunk arrived, such as one with a wrong sequence number or an old term. */
   | { readonly type: 'rejectChunks'; readonly from: Member; readonly reason: string }
   /** Tell the sender, over its snapshot connection, that all chunks are staged and loaded. */
@@ -275,6 +295,17 @@ export interface SnapshotWrite {
   readonly keepFrom: number;
 }
 
+/** What a store should hold after the writes that it has got so far. The last of them is a snapshot. */
+export interface StoreContents {
+  readonly summary: StateSummary;
+  readonly records: readonly StateRecord[];
+  /** The index before the first of `entries`. */
+  readonly compactionIndex: number;
+  readonly entries: readonly Entry[];
+  /** The recent repairs, including the one that writes these contents. */
+  readonly repairs: readonly Repair[];
+}
+
 /** The contents of a member's disk at startup. */
 export interface Loaded {
   readonly genesis: Genesis;
@@ -284,6 +315,8 @@ export interface Loaded {
   readonly snapshot: SnapshotMeta;
   readonly summary: StateSummary;
   readonly records: readonly StateRecord[];
+  /** The directory's repairs, oldest first, if it has had any. */
+  readonly repairs?: readonly Repair[];
 }
 
 /** The settings of a replica, fixed at its creation. */
@@ -299,6 +332,10 @@ export interface ReplicaOptions {
   readonly maxClusterVersion: number;
   /** The `floor` setting, which acknowledges the alarm of `revisions/headroom.ts`. */
   readonly floor?: Revision;
+  /** The setting `autoRepair`. */
+  readonly autoRepair?: boolean;
+  /** The shortest pause between two scrubs, in milliseconds. Without it, the node does not scrub. */
+  readonly scrubPauseMs?: number;
   /** See the Raft option of this name. */
   readonly immediateCommit?: boolean;
   /** The heap that leases and waiters may take on this node, in bytes. See `memory/quota.ts`. */

@@ -3,6 +3,7 @@ import { errorMessage } from '../base/error-message.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import type { Files } from './files.js';
 import type { KeyRange } from './format/keys.js';
+import type { Pace } from './read-from-disk.js';
 import { adviceFor, DirectoryRefused, CHECK_DISK, REPLACE_MEMBER } from './refused.js';
 
 /** One operation of a batch. */
@@ -39,20 +40,47 @@ export interface Database {
   close(): Promise<void>;
 }
 
+/** Paces the rereading of an open database. */
+export interface Pacer {
+  readonly pace: Pace;
+  /** Resolves when the writes that are in flight now have ended. */
+  awaitWrites(): Promise<void>;
+}
+
 /** Creates and opens databases. */
 export interface Databases {
   /** Creates a database. Fails if one already exists at `location`. */
   create(location: string): Promise<Database>;
   /**
    * Verifies the files of an existing database and opens it. Throws {@link DirectoryRefused} if the files are damaged
-   * or another process has the database open.
+   * or another process has the database open. `markedWrite` is the write number in MARK. Unreadable bytes after that write
+   * are discarded.
    */
-  open(location: string, files: Files): Promise<Database>;
+  open(location: string, files: Files, markedWrite: number): Promise<Database>;
+  /** Opens a database that this process has just written and closed, without verifying it. */
+  reopen(location: string): Promise<Database>;
+  /** Verifies the files of a database that this process has open. {@link isDamage} tells its errors apart. */
+  reread(location: string, files: Files, pacer: Pacer): Promise<void>;
 }
 
 /** Whether `error` comes from LevelDB. */
 export function isLevelError(error: unknown): error is Error & { readonly code: string } {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' && error.code.startsWith('LEVEL_');
+}
+
+/** Whether the disk has failed to return a file's contents, as it does for a bad sector. */
+export function isUnreadable(error: unknown): boolean {
+  const { code, syscall } = (error instanceof Error ? error : {}) as Partial<NodeJS.ErrnoException>;
+  // File systems with their own checksums report a mismatch with one of the last two codes.
+  return syscall === 'read' && (code === 'EIO' || code === 'EBADMSG' || code === 'EUCLEAN');
+}
+
+/** Whether an error shows that an open store is damaged. This process has written it, so no format there is newer. */
+export function isDamage(error: unknown): boolean {
+  if (error instanceof DirectoryRefused) return error.need !== undefined;
+  return (
+    error instanceof CorruptBytes || isUnreadable(error) || (isLevelError(error) && error.code === 'LEVEL_CORRUPTION')
+  );
 }
 
 /** Wraps a LevelDB error with advice. A full or unreadable disk is not damage, so the member need not be replaced. */

@@ -6,6 +6,7 @@ import { nodeFiles, replaceFile, type Files } from './files.js';
 import { decodeIdentity, encodeIdentity, type Identity } from './format/identity.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { adviceFor, DirectoryRefused, REPLACE_MEMBER, WRONG_DIRECTORY } from './refused.js';
+import { REPAIRS_FILE } from './repairs-file.js';
 import {
   HISTORY_FOLDER,
   readRestore,
@@ -23,6 +24,13 @@ export const IDENTITY_FILE = 'IDENTITY';
 export const MARK_FILE = 'MARK';
 /** Name of the LevelDB database. */
 export const DATABASE = 'database';
+/** Names of the two databases of a rewrite, while they are not in use. See `rewrite.ts`. */
+export const NEW_DATABASE = `${DATABASE}.new`;
+export const OLD_DATABASE = `${DATABASE}.old`;
+/** Name of the folder that keeps the files of the member that the latest repair has replaced. */
+export const SET_ASIDE_FOLDER = 'set-aside';
+/** Name that the REPAIRS file has while those files are being moved. */
+export const SETTING_ASIDE_FILE = `${REPAIRS_FILE}.next`;
 
 /** The cluster name and node id from the configuration. */
 export interface ExpectedOwner {
@@ -47,8 +55,29 @@ export type DirectoryState =
       readonly restored?: undefined;
     };
 
-/** Names that an empty directory may contain: the file system's own, and an IDENTITY that a crash left half written. */
-const IGNORED_NAMES = new Set(['lost+found', `${IDENTITY_FILE}.tmp`]);
+/** Names that an empty directory may contain: the file system's own, those of a repair, and half-written files. */
+const IGNORED_NAMES = new Set([
+  'lost+found',
+  SET_ASIDE_FOLDER,
+  REPAIRS_FILE,
+  ...[IDENTITY_FILE, REPAIRS_FILE, SETTING_ASIDE_FILE].map((name) => `${name}.tmp`),
+]);
+
+/** Whether a name in a data directory goes with the member, when a repair sets that member aside. */
+export function isMemberFile(name: string): boolean {
+  return !IGNORED_NAMES.has(name) && name !== SETTING_ASIDE_FILE;
+}
+
+/** Returns the path of a member's database. */
+export async function databaseIn(path: string, files: Files): Promise<string> {
+  return join(path, databaseAmong((await files.list(path)) ?? []));
+}
+
+/** A rewrite renames the old database only when the new one is complete. A crash may come before its second rename. */
+function databaseAmong(names: readonly string[]): string {
+  const isBetweenRenames = !names.includes(DATABASE) && names.includes(OLD_DATABASE) && names.includes(NEW_DATABASE);
+  return isBetweenRenames ? NEW_DATABASE : DATABASE;
+}
 
 /**
  * Returns the directory's state. Throws {@link DirectoryRefused} if it belongs to another node or cluster, if it is not
@@ -61,6 +90,8 @@ export async function inspectDirectory(
 ): Promise<DirectoryState> {
   const names = ((await files.list(path)) ?? []).filter((name) => !IGNORED_NAMES.has(name));
   if (names.length === 0) return { type: 'empty' };
+  if (names.includes(SETTING_ASIDE_FILE))
+    throw new DirectoryRefused(path, 'holds a repair that did not finish', REPLACE_MEMBER);
   if (names.includes(UNFINISHED_RESTORE_FILE))
     throw new DirectoryRefused(path, 'holds a restore that did not finish', RESTORE_AGAIN);
   if (names.includes(RESTORE_FILE) && names.every((name) => name === RESTORE_FILE || name === HISTORY_FOLDER))
@@ -133,7 +164,9 @@ async function readIdentity(path: string, names: readonly string[], files: Files
   const file = join(path, IDENTITY_FILE);
   const bytes = await files.read(file);
   if (bytes === undefined) {
-    if (names.includes(DATABASE) || names.includes(MARK_FILE)) {
+    // A running node creates its history's folder again after the directory was emptied.
+    const hasOnlyCaches = names.every((name) => name === HISTORY_FOLDER || name.startsWith('KEYS-'));
+    if (names.includes(DATABASE) || names.includes(MARK_FILE) || hasOnlyCaches) {
       throw new DirectoryRefused(file, "is missing, but the directory holds a member's data", REPLACE_MEMBER);
     }
     throw new DirectoryRefused(
@@ -169,10 +202,11 @@ function checkOwner(path: string, identity: Identity, expected: ExpectedOwner): 
 }
 
 async function checkMemberFiles(path: string, names: readonly string[], files: Files): Promise<void> {
-  for (const name of [DATABASE, MARK_FILE]) {
+  const databaseName = databaseAmong(names);
+  for (const name of [databaseName, MARK_FILE]) {
     if (!names.includes(name)) throw new DirectoryRefused(join(path, name), 'is missing', REPLACE_MEMBER);
   }
-  const database = join(path, DATABASE);
+  const database = join(path, databaseName);
   if (!(await files.list(database))?.includes('CURRENT')) {
     throw new DirectoryRefused(join(database, 'CURRENT'), 'is missing', REPLACE_MEMBER);
   }

@@ -5,11 +5,13 @@ import type { StateSummary } from '../lease/types.js';
 import type { HardState, SnapshotMeta } from '../raft/types.js';
 import type { Genesis } from '../replica/types.js';
 import type { Database, Operation } from './database.js';
+import type { MemberIdentity } from './directory.js';
 import { HARD_KEY } from './format/keys.js';
 import type { Mark } from './format/mark.js';
 import { encodeHardState, type ChainPosition } from './format/records.js';
 import type { LogIndex } from './log-index.js';
 import type { MarkFile } from './mark.js';
+import type { StoragePorts } from './ports.js';
 import type { TableSum } from './table-sum.js';
 
 /** The current state table. */
@@ -33,12 +35,19 @@ export interface Staging {
   readonly total: { readonly count: number; readonly digest: string } | undefined;
 }
 
+/** The place and the owner of an open directory. */
+export interface OpenDirectory {
+  readonly path: string;
+  readonly identity: MemberIdentity;
+  readonly ports: Omit<StoragePorts, 'newDirectoryId'>;
+}
+
 /** The state of an open directory. Only the running job of the write queue changes it. */
 export interface DiskState {
-  readonly database: Database;
-  readonly mark: MarkFile;
+  database: Database;
+  readonly mark: Pick<MarkFile, 'write' | 'lower' | 'close'>;
   readonly genesis: Genesis;
-  readonly log: LogIndex;
+  log: LogIndex;
   /** The hard state that the last batch wrote. */
   hard: HardState;
   /** The write number of the last batch. */

@@ -2,6 +2,7 @@
 import { writeSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { type Pace, readFromDisk } from './read-from-disk.js';
 
 /** An open file that is written in place. */
 export interface OpenFile {
@@ -20,6 +21,8 @@ export interface Files {
   list(path: string): Promise<readonly string[] | undefined>;
   /** Returns a file's contents, or undefined if it does not exist. */
   read(path: string): Promise<Uint8Array | undefined>;
+  /** Like `read`, but in paced pieces, and from the disk instead of the page cache. */
+  reread(path: string, pace: Pace): Promise<Uint8Array | undefined>;
   /** Writes a whole file and syncs it. */
   writeSynced(path: string, bytes: Uint8Array): Promise<void>;
   rename(from: string, to: string): Promise<void>;
@@ -43,6 +46,7 @@ export const nodeFiles: Files = {
   },
   list: (path) => readdir(path).catch(undefinedIfMissing),
   read: (path) => readFile(path).catch(undefinedIfMissing),
+  reread: (path, pace) => readFromDisk(path, pace).catch(undefinedIfMissing),
   async writeSynced(path, bytes) {
     const file = await open(path, 'w');
     try {

@@ -1,11 +1,12 @@
-/** Loads the log at start, and verifies that its blocks form an unbroken chain from the compaction point. */
+/** Loads the log, and verifies that its blocks form an unbroken chain from the compaction point. */
 import type { Entry } from '../raft/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import { plainBytes, type Database } from './database.js';
+import { plainBytes, type Database, type DatabaseView } from './database.js';
 import { blockRange, firstOfBlockKey } from './format/keys.js';
 import { decodeBlock, type DecodedBlock } from './format/log-block.js';
 import type { ChainPosition } from './format/records.js';
 import { LogIndex } from './log-index.js';
+import type { Pace } from './read-from-disk.js';
 
 /** The log found on disk. */
 export interface LoadedLog {
@@ -15,12 +16,20 @@ export interface LoadedLog {
 
 /**
  * Loads the entries after `compactionPoint`. A power loss can restore deleted blocks at or below that point, so they
- * are ignored. Throws `CorruptBytes`.
+ * are ignored. A running node reads in the `background`. Throws `CorruptBytes`.
  */
-export async function loadLog(database: Database, compactionPoint: ChainPosition): Promise<LoadedLog> {
+export async function loadLog(
+  database: Database,
+  compactionPoint: ChainPosition,
+  background?: { readonly view: DatabaseView; readonly pace: Pace },
+): Promise<LoadedLog> {
   const index = new LogIndex(compactionPoint);
   const entries: Entry[] = [];
-  for await (const [key, value] of database.iterator(blockRange())) {
+  for await (const [key, value] of database.iterator({
+    ...blockRange(),
+    ...(background && { snapshot: background.view }),
+  })) {
+    if (background !== undefined) await background.pace(value.length);
     const first = firstOfBlockKey(plainBytes(key));
     if (first === undefined) throw new CorruptBytes('the log', 'has a malformed block key');
     if (first <= compactionPoint.index) continue;

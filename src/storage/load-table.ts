@@ -3,7 +3,7 @@ import { sameDigest } from '../base/digest.js';
 import type { StateRecord } from '../lease/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { decodeStateRecord } from '../wire/record/state.js';
-import { plainBytes, type Database } from './database.js';
+import { plainBytes, type Database, type DatabaseView } from './database.js';
 import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
 import { decodeTableMeta, decodePointer, type TableMeta } from './format/records.js';
 import { TableSum } from './table-sum.js';
@@ -49,8 +49,13 @@ export async function loadTable(database: Database): Promise<LoadedTable> {
 }
 
 /** Returns the value of `key`. Throws `CorruptBytes` if it is missing. */
-export async function required(database: Database, key: Uint8Array, what: string): Promise<Uint8Array> {
-  const value = await database.get(key);
+export async function required(
+  database: Database,
+  key: Uint8Array,
+  what: string,
+  view?: DatabaseView,
+): Promise<Uint8Array> {
+  const value = await database.get(key, view && { snapshot: view });
   if (value === undefined) throw new CorruptBytes(what, 'is missing');
   return plainBytes(value);
 }

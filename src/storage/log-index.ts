@@ -1,6 +1,6 @@
 /**
  * An in-memory index of the log on disk: its blocks, and the term and chain value of each entry. It holds no payloads,
- * because the log is read from disk only at start.
+ * because a running node takes its entries from memory.
  */
 import { assert } from '../base/assert.js';
 import type { ChainPosition } from './format/records.js';

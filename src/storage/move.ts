@@ -11,7 +11,7 @@ import type { Configuration, Entry, MemberAddress } from '../raft/types.js';
 import type { Loaded } from '../replica/types.js';
 import { encodeConfiguration } from '../wire/record/cluster.js';
 import { encodeStateRecord } from '../wire/record/state.js';
-import { DATABASE, IDENTITY_FILE, inspectDirectory, MARK_FILE, type MemberIdentity, ownerOf } from './directory.js';
+import { databaseIn, IDENTITY_FILE, inspectDirectory, MARK_FILE, type MemberIdentity, ownerOf } from './directory.js';
 import { type Files, replaceFile } from './files.js';
 import { encodeIdentity } from './format/identity.js';
 import { type Contents, writeContents } from './initialize.js';
@@ -49,7 +49,7 @@ export async function moveMember(
   await files.makeDirectory(to);
   await createMark(files, to, await writeContents(to, movedContents(loaded, identity.incarnation, sorted), ports));
   // A supervisor may have started the node meanwhile. The new directory would then lack its latest votes and entries.
-  const locked = await databases.open(join(from, DATABASE), files);
+  const locked = await databases.reopen(await databaseIn(from, files));
   try {
     if (!isDeepStrictEqual(mark, await files.read(join(from, MARK_FILE))))
       throw new DirectoryRefused(
@@ -57,7 +57,7 @@ export async function moveMember(
         'changed during the move',
         `Keep its node stopped, empty ${to}, and move it again`,
       );
-    await retireDirectory(from, `it was moved to ${to}; ${PROCEDURE}`, files);
+    await retireDirectory(from, { reason: `it was moved to ${to}; ${PROCEDURE}` }, files);
   } finally {
     await locked.close();
   }

@@ -1,6 +1,6 @@
 /**
  * Opens a member's data directory. All checks run before any data is used or removed, and a directory that fails a
- * check is not repaired. A power loss can leave MARK up to a second stale, so the checks cannot detect damage to the
+ * check stays as it is. A power loss can leave MARK up to a second stale, so the checks cannot detect damage to the
  * writes of that second. See docs/internals/storage.md.
  */
 import { join } from 'node:path';
@@ -8,8 +8,15 @@ import type { Store } from '../replica/ports.js';
 import type { Genesis, Loaded } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { plainBytes, withDirectoryErrors, type Database } from './database.js';
-import { DATABASE, inspectDirectory, MARK_FILE, type ExpectedOwner, type MemberIdentity } from './directory.js';
-import type { DiskState } from './disk-state.js';
+import {
+  DATABASE,
+  databaseIn,
+  inspectDirectory,
+  MARK_FILE,
+  type ExpectedOwner,
+  type MemberIdentity,
+} from './directory.js';
+import type { DiskState, OpenDirectory } from './disk-state.js';
 import type { Files } from './files.js';
 import { allTables, blockRange, GENESIS_KEY, HARD_KEY, otherPrefixes, prefixOf } from './format/keys.js';
 import type { NumberedMark } from './format/mark.js';
@@ -26,7 +33,9 @@ import { MarkFile, readMark } from './mark.js';
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { WriteQueue } from './queue.js';
 import { DirectoryRefused, REPLACE_MEMBER } from './refused.js';
+import { readRepairs } from './repairs-file.js';
 import { retiredError } from './retired.js';
+import { removeSpareDatabases } from './rewrite.js';
 import { LevelStore } from './store.js';
 
 interface DirectoryContents {
@@ -51,17 +60,21 @@ export async function openStore(
     throw new DirectoryRefused(path, 'holds no member', 'Bootstrap the cluster or add this node to it first');
   }
   if (state.retired) throw await retiredError(path, files);
+  const location = join(path, DATABASE);
+  const stored = await databaseIn(path, files);
+  if (stored !== location) await files.rename(stored, location);
   // A killed process may have left the rename of IDENTITY unsynced. A later power loss would then turn the directory
   // back into a `new` one, and the member would lose its votes and log.
   await files.syncDirectory(path);
-  const location = join(path, DATABASE);
   const mark = await requiredMark(path, files);
-  const database = await databases.open(location, files);
+  const database = await databases.open(location, files, mark.write);
   try {
     const found = await withDirectoryErrors(location, () => load(database, mark, state.identity));
     const nextPrefix = await withDirectoryErrors(location, () => unusedPrefix(database));
     await withDirectoryErrors(location, () => removeObsoleteData(database, found));
-    return await assemble(path, ports, database, { mark, nextPrefix, ...found });
+    const directory = { path, identity: state.identity, ports };
+    await removeSpareDatabases(directory);
+    return await assemble(directory, database, { mark, nextPrefix, ...found });
   } catch (error) {
     await database.close();
     throw error;
@@ -81,10 +94,10 @@ export async function readMember(
   if (state.type !== 'member') {
     throw new DirectoryRefused(path, 'holds no member', 'Give the data directory of a node that has joined a cluster');
   }
-  const location = join(path, DATABASE);
-  // The lock comes first, so that a running node is reported as such and cannot change MARK.
-  const database = await databases.open(location, files);
+  const location = await databaseIn(path, files);
+  const database = await databases.open(location, files, (await requiredMark(path, files)).write);
   try {
+    // MARK is read again, because a node may have run until the lock was taken.
     const mark = await requiredMark(path, files);
     return loadedFrom(await withDirectoryErrors(location, () => load(database, mark, state.identity)));
   } finally {
@@ -195,11 +208,12 @@ async function removeObsoleteData(database: Database, { table }: DirectoryConten
 }
 
 async function assemble(
-  path: string,
-  ports: Pick<StoragePorts, 'files' | 'after'>,
+  directory: OpenDirectory,
   database: Database,
   found: DirectoryContents & { readonly mark: NumberedMark; readonly nextPrefix: number },
 ): Promise<Store> {
+  const { path, ports } = directory;
+  const repairs = await readRepairs(ports.files, path);
   const { mark, nextPrefix, genesis, hard, table, log } = found;
   const { prefix, snapshot } = table.meta;
   const disk: DiskState = {
@@ -216,7 +230,7 @@ async function assemble(
     nextPrefix,
   };
   const queue = new WriteQueue(disk);
-  return new LevelStore(disk, queue, loadedFrom(found));
+  return new LevelStore(directory, disk, queue, { ...loadedFrom(found), ...(repairs.length > 0 && { repairs }) });
 }
 
 function loadedFrom({ genesis, hard, table, log }: DirectoryContents): Loaded {

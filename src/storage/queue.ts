@@ -1,16 +1,31 @@
 /** The write queue of a data directory. Log writes, snapshots and chunks run one at a time, in submission order. */
 import type { LogWrite } from '../raft/types.js';
 import type { StoreListener } from '../replica/ports.js';
-import type { SnapshotChunk } from '../replica/types.js';
+import type { SnapshotChunk, StoreReport } from '../replica/types.js';
 import type { DiskState } from './disk-state.js';
 import { merge, performLogWrite, toMergedWrite, type MergedWrite } from './write-log.js';
 import { performSnapshotSave, performStage, sweepSome, type EncodedSnapshot } from './write-table.js';
 
-type Job =
+/** A write that the replica has asked for. */
+export type DataJob =
   | { readonly type: 'log'; readonly write: MergedWrite }
   | { readonly type: 'saveSnapshot'; readonly encoded: EncodedSnapshot }
-  | { readonly type: 'stage'; readonly chunk: SnapshotChunk }
-  | { readonly type: 'sweep'; readonly prefix: number };
+  | { readonly type: 'stage'; readonly chunk: SnapshotChunk };
+
+type Job =
+  | DataJob
+  | { readonly type: 'sweep'; readonly prefix: number }
+  | { readonly type: 'between'; readonly run: () => Promise<void>; readonly reject: (error: Error) => void };
+
+/** Performs a write. Returns the prefix of the table that the write has made obsolete, if there is one. */
+export async function performDataJob(disk: DiskState, job: DataJob): Promise<number | undefined> {
+  if (job.type === 'stage') return performStage(disk, job.chunk);
+  const before = disk.table.prefix;
+  await (job.type === 'log' ? performLogWrite(disk, job.write) : performSnapshotSave(disk, job.encoded));
+  return disk.table.prefix === before ? undefined : before;
+}
+
+const HAS_FAILED = 'a write to the disk has failed';
 
 /** Runs jobs until one fails. It reports that failure once, and then neither runs nor reports anything else. */
 export class WriteQueue {
@@ -19,9 +34,14 @@ export class WriteQueue {
   #listener: StoreListener | undefined;
   #running: Promise<void> | undefined;
   #failed = false;
+  #copies: DataJob[] | undefined;
 
   constructor(disk: DiskState) {
     this.#disk = disk;
+  }
+
+  get hasFailed(): boolean {
+    return this.#failed;
   }
 
   /** Sets the listener for completed and failed writes. */
@@ -47,6 +67,31 @@ export class WriteQueue {
     this.#push({ type: 'stage', chunk });
   }
 
+  /** Queues the deletion of an unused table. */
+  sweep(prefix: number): void {
+    this.#push({ type: 'sweep', prefix });
+  }
+
+  /** Runs `task` after the jobs that are queued now, and before all later ones. Its error does not fail the queue. */
+  between<T>(task: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#failed) reject(new Error(HAS_FAILED));
+      this.#push({ type: 'between', run: () => Promise.resolve().then(task).then(resolve, reject), reject });
+    });
+  }
+
+  /** Appends each write that is performed from now on to `copies`. */
+  copyJobsTo(copies: DataJob[] | undefined): void {
+    this.#copies = copies;
+  }
+
+  /** Passes on the result of background work, unless the queue has failed. */
+  report(report: StoreReport): void {
+    this.#report((listener) => {
+      listener.report(report);
+    });
+  }
+
   /**
    * Reports a failure and discards the queued jobs. An `AssertionFailed` is a bug, and any other error is a disk
    * failure. A failed sync of MARK also arrives here.
@@ -54,7 +99,7 @@ export class WriteQueue {
   fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;
-    this.#jobs.length = 0;
+    for (const job of this.#jobs.splice(0)) if (job.type === 'between') job.reject(new Error(HAS_FAILED));
     this.#listener?.failed(error instanceof Error ? error : new Error(String(error)));
   }
 
@@ -83,35 +128,33 @@ export class WriteQueue {
   }
 
   async #perform(job: Job): Promise<void> {
-    const disk = this.#disk;
+    if (job.type === 'between') {
+      await job.run();
+      return;
+    }
+    if (job.type === 'sweep') {
+      if (await sweepSome(this.#disk, job.prefix)) this.#jobs.push(job);
+      return;
+    }
+    const unused = await performDataJob(this.#disk, job);
+    this.#copies?.push(job);
+    if (unused !== undefined) this.sweep(unused);
     switch (job.type) {
-      case 'log': {
-        const before = disk.table.prefix;
-        await performLogWrite(disk, job.write);
-        if (disk.table.prefix !== before) this.#jobs.push({ type: 'sweep', prefix: before });
+      case 'log':
         for (const seq of job.write.seqs)
           this.#report((listener) => {
             listener.written(seq);
           });
         return;
-      }
       case 'saveSnapshot':
-        await performSnapshotSave(disk, job.encoded);
         this.#report((listener) => {
           listener.snapshotWritten(job.encoded.snapshot.index);
         });
         return;
-      case 'stage': {
-        const abandoned = await performStage(disk, job.chunk);
-        if (abandoned !== undefined) this.#jobs.push({ type: 'sweep', prefix: abandoned });
+      case 'stage':
         this.#report((listener) => {
           listener.staged(job.chunk.request, job.chunk.sequence);
         });
-        return;
-      }
-      case 'sweep':
-        if (await sweepSome(disk, job.prefix)) this.#jobs.push(job);
-        return;
     }
   }
 

@@ -1,8 +1,9 @@
+import type { RepairNeed } from '../base/repair.js';
 import { type CorruptBytes, NewerFormat } from '../wire/codec/corrupt.js';
 
 /**
- * Thrown for a data directory that must not be used. The node repairs and deletes nothing; it exits and leaves the
- * decision to an operator. The message names the file, the problem and the next step.
+ * Thrown for a data directory that must not be used. Unless the node repairs itself, it exits and leaves the decision to an
+ * operator. The message names the file, the problem and the next step.
  */
 export class DirectoryRefused extends Error {
   override readonly name = 'DirectoryRefused';
@@ -11,18 +12,30 @@ export class DirectoryRefused extends Error {
   readonly problem: string;
   /** The next step for the operator. */
   readonly next: string;
+  /** Set if a new directory is the remedy. By default, that is the case if the next step is {@link REPLACE_MEMBER}. */
+  readonly need: RepairNeed | undefined;
 
-  constructor(file: string, problem: string, next: string, options?: ErrorOptions) {
+  constructor(
+    file: string,
+    problem: string,
+    next: string,
+    options?: ErrorOptions & { readonly need?: RepairNeed | undefined },
+  ) {
     super(`${file}: ${problem}. ${next}`, options);
     this.file = file;
     this.problem = problem;
     this.next = next;
+    this.need = next === REPLACE_MEMBER ? { cause: 'damaged', detail: `${file}: ${problem}` } : options?.need;
   }
 }
 
 /** Advice for a damaged directory, whose votes and log can no longer be trusted. */
 export const REPLACE_MEMBER =
   'Do not start this member from this directory again; keep the directory for diagnosis. The cluster stays available while the other members are a majority. Start this node with an empty directory, then run "fencepost member replace" with its node id against any running member (see docs/operations/by-hand.md#a-disk-is-lost)';
+
+/** Advice for a node that has repaired itself too often. */
+export const REPLACE_DISK =
+  'Give the node a new disk or an empty data directory, and start it. It then repairs itself (see docs/operations/repair.md)';
 
 /** Advice for data that a newer version wrote. */
 export const START_NEWER_VERSION =

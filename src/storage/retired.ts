@@ -5,11 +5,12 @@
  */
 import { join } from 'node:path';
 import type { NodeId } from '../base/ids.js';
+import { failingDisk, isRepairCause, type RepairNeed } from '../base/repair.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import type { RolledBack } from '../raft/rollback.js';
 import type { Member } from '../raft/types.js';
 import { type Files, nodeFiles, replaceFile } from './files.js';
-import { DirectoryRefused, REPLACE_MEMBER } from './refused.js';
+import { DirectoryRefused, REPLACE_DISK, REPLACE_MEMBER } from './refused.js';
 
 /** Name of the file that holds the reason. */
 export const RETIRED_FILE = 'RETIRED';
@@ -17,9 +18,23 @@ export const RETIRED_FILE = 'RETIRED';
 const LOST_BY_LEADER =
   'Stop all members, and run "fencepost recover" on this directory, which still has those entries (see docs/operations/rollback.md)';
 
-/** Returns the problem and the operator's next step. */
-export function retirementOf({ message, loser }: RolledBack): string {
-  return `${message}. ${loser === 'self' ? REPLACE_MEMBER : LOST_BY_LEADER}`;
+/** Why a member leaves the cluster. */
+export interface Retirement {
+  /** The problem and the operator's next step. */
+  readonly reason: string;
+  /** Set if the node may come back with a new directory. */
+  readonly need?: RepairNeed;
+}
+
+/** Returns the retirement of a member that needs one repair too many. */
+export function retirementOfFailing(need: RepairNeed): Retirement {
+  return { reason: `${failingDisk(need.detail)}. ${REPLACE_DISK}`, need };
+}
+
+/** A member whose leader has lost entries may have their only copy, so no repair may replace it. */
+export function retirementOf({ message, loser }: RolledBack): Retirement {
+  if (loser === 'leader') return { reason: `${message}. ${LOST_BY_LEADER}` };
+  return { reason: `${message}. ${REPLACE_MEMBER}`, need: { cause: 'rolled_back', detail: message } };
 }
 
 /** Returns the reason and the next step for a member that `reporter` knows to be replaced. */
@@ -28,13 +43,16 @@ export function replacedBy({ node, directory }: Member, reporter: NodeId): strin
 }
 
 /** Durably records why no node may start on this directory again. `fencepost recover` can still read it. */
-export function retireDirectory(path: string, reason: string, files = nodeFiles): Promise<void> {
-  return replaceFile(files, path, RETIRED_FILE, encodeUtf8(`${reason}\n`));
+export function retireDirectory(path: string, { reason, need }: Retirement, files = nodeFiles): Promise<void> {
+  const lines = need === undefined ? [reason] : [reason, `repair ${need.cause}: ${need.detail}`];
+  return replaceFile(files, path, RETIRED_FILE, encodeUtf8(`${lines.join('\n')}\n`));
 }
 
 /** Returns the error with which a start on a retired directory fails. */
 export async function retiredError(path: string, files: Files): Promise<DirectoryRefused> {
   const file = join(path, RETIRED_FILE);
-  const reason = new TextDecoder().decode(await files.read(file)).trim();
-  return new DirectoryRefused(file, 'this member has left the cluster', `Reason: ${reason}`);
+  const text = new TextDecoder().decode(await files.read(file)).trim();
+  const [, reason = text, cause, detail = ''] = /^(.*)\nrepair (\w+): (.*)$/s.exec(text) ?? [];
+  const need = isRepairCause(cause) ? { cause, detail } : undefined;
+  return new DirectoryRefused(file, 'this member has left the cluster', `Reason: ${reason}`, { need });
 }

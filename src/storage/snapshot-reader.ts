@@ -1,11 +1,12 @@
 /** Reads the latest durable snapshot from a point-in-time view, so later snapshots and installs do not affect it. */
-import { addDigest, digestHex, sameDigest, ZERO_DIGEST } from '../base/digest.js';
+import { addDigest, type Digest, digestHex, sameDigest, ZERO_DIGEST } from '../base/digest.js';
 import type { SnapshotReader, StoredChunk } from '../replica/ports.js';
 import type { EncodedRecord } from '../replica/types.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { plainBytes, type Database, type DatabaseIterator, type DatabaseView } from './database.js';
 import { metaKey, POINTER_KEY, RECORD_KEY_OFFSET, recordRange } from './format/keys.js';
 import { decodeTableMeta, decodePointer, type TableMeta } from './format/records.js';
+import { required } from './load-table.js';
 import { recordDigest } from './table-sum.js';
 
 /** The number of records fetched from LevelDB at a time. */
@@ -25,6 +26,16 @@ export class TableReader implements SnapshotReader {
   constructor(database: Database) {
     this.#database = database;
     this.#view = database.snapshot();
+  }
+
+  /** The number of records that were read so far. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** The sum of their digests. */
+  get sum(): Digest {
+    return this.#sum;
   }
 
   /** Returns the next chunk. Throws `CorruptBytes` if the record count or digest sum differs from the meta record. */
@@ -66,14 +77,10 @@ export class TableReader implements SnapshotReader {
   /** Reads the table pointer and the meta record from the same view as the records. */
   async #open(): Promise<{ readonly meta: TableMeta; readonly records: DatabaseIterator }> {
     const snapshot = this.#view;
-    const prefix = decodePointer(await this.#get(POINTER_KEY, 'the pointer to the state table'));
-    const meta = decodeTableMeta(await this.#get(metaKey(prefix), 'the snapshot meta record'));
+    const prefix = decodePointer(
+      await required(this.#database, POINTER_KEY, 'the pointer to the state table', snapshot),
+    );
+    const meta = decodeTableMeta(await required(this.#database, metaKey(prefix), 'the snapshot meta record', snapshot));
     return { meta, records: this.#database.iterator({ ...recordRange(prefix), snapshot }) };
-  }
-
-  async #get(key: Uint8Array, what: string): Promise<Uint8Array> {
-    const value = await this.#database.get(key, { snapshot: this.#view });
-    if (value === undefined) throw new CorruptBytes(what, 'is missing');
-    return value;
   }
 }

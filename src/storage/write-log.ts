@@ -57,7 +57,8 @@ export async function performLogWrite(disk: DiskState, write: MergedWrite): Prom
   await commit(disk, operations, write.hard);
 }
 
-function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
+/** Adds `entries` to the index of the log, and returns the operation that stores them as one block. */
+export function appendBlock(disk: DiskState, entries: readonly Entry[]): Operation {
   const { index, chain } = disk.log.last;
   const first = index + 1;
   const terms = entries.map((entry) => entry.term);

@@ -91,6 +91,7 @@ export function openMemoryStore(disk: MemoryDisk, options: MemoryStoreOptions = 
 /** A {@link Store} on a {@link MemoryDisk}, with methods that inject faults. */
 export class MemoryStore implements Store {
   loaded: Loaded;
+  readonly filesVersion = 0;
   readonly #disk: MemoryDisk;
   readonly #syncs: (kind: MemoryBatch['type']) => boolean;
   readonly #schedule: (complete: () => void) => void;
@@ -152,6 +153,17 @@ export class MemoryStore implements Store {
         return Promise.resolve();
       },
     };
+  }
+
+  /** Memory has no damage to find. */
+  scrub(): void {
+    queueMicrotask(() => {
+      if (this.#disk.owner === this) this.#listener?.report({ type: 'scrubbed', bytes: 0, error: undefined });
+    });
+  }
+
+  rewrite(): void {
+    throw new Error('a store that reports no damage cannot be rewritten');
   }
 
   async close(): Promise<void> {

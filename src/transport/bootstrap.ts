@@ -46,8 +46,10 @@ export function identityRequest(self: Hello, unixMs: number): FormRequest {
 }
 
 /** Extracts the peer's identity from its response. */
-export function identityOf({ hello: { cluster, incarnation, node, directory, format } }: FormResponse): Identity {
-  return { type: 'answered', cluster, incarnation, node, directory, format };
+export function identityOf({ hello, repairCause }: FormResponse): Identity {
+  const { cluster, incarnation, node, directory, format } = hello;
+  const identity = { type: 'answered', cluster, incarnation, node, directory, format } as const;
+  return repairCause === undefined ? identity : { ...identity, repairCause };
 }
 
 /** Sends a `Form` request to `peer`. `timeoutMs` includes the time to connect. */

@@ -229,8 +229,8 @@ export class PeerTransport implements Transport {
   }
 
   #admitted(incoming: Incoming, hello: Hello): StreamHandler {
-    const { node, directory, boot, format, memoryQuotaBytes, editsQuotas } = hello;
-    this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes, editsQuotas });
+    const { node, directory, boot, format, memoryQuotaBytes, editsQuotas, repairs } = hello;
+    this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes, editsQuotas, repairs });
     this.#peers.get(hello.node)?.wake();
     switch (incoming.kind) {
       case 'control':

@@ -20,6 +20,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     floor: ZERO_REVISION,
     holdMs: 0,
     requireHold: false,
+    autoRepair: false,
     formDelayMs: 0,
     maxClusterVersion: 6,
     clientCertFile: '',

@@ -26,7 +26,7 @@ async function monitored(cluster: MemoryCluster, name: string, address?: string)
   }));
   const unreachable = () => Promise.reject(new Error('unreachable'));
   const peers = { status: unreachable, hash: unreachable, history: unreachable, reportDivergence: unreachable };
-  monitor.attach(cluster.replica(name).context, peers, (reason) => expect.fail(reason), {
+  monitor.attach(cluster.replica(name).context, peers, ({ reason }) => expect.fail(reason), {
     dataDir: '',
     historyBytes: 0,
     monitoredDomains: [],

@@ -8,7 +8,7 @@ import type { Revision } from '../../src/base/revision.js';
 import type { FinishedRequest, StateLimits, StateRecord, StateSummary } from '../../src/lease/types.js';
 import type { Configuration, Entry, HardState, LogWrite, Member, SnapshotMeta } from '../../src/raft/types.js';
 import type { SnapshotReader, StoreListener } from '../../src/replica/ports.js';
-import type { SnapshotWrite, Genesis, SnapshotChunk } from '../../src/replica/types.js';
+import type { SnapshotWrite, Genesis, SnapshotChunk, StoreReport } from '../../src/replica/types.js';
 import type { ExpectedOwner } from '../../src/storage/directory.js';
 import { encodeConfiguration } from '../../src/wire/record/cluster.js';
 import { decodeRecords } from '../support/chunks.js';
@@ -157,6 +157,8 @@ export async function readChunks(reader: SnapshotReader, maxBytes: number, reque
 export class Reports implements StoreListener {
   readonly lines: string[] = [];
   error: Error | undefined;
+  /** The latest result of background work. */
+  latest: StoreReport | undefined;
   #waiting: { readonly line: string; readonly resolve: () => void; readonly reject: (error: Error) => void }[] = [];
 
   written(seq: number): void {
@@ -169,6 +171,11 @@ export class Reports implements StoreListener {
 
   staged(request: number, sequence: number): void {
     this.#add(`staged ${request}/${sequence}`);
+  }
+
+  report(report: StoreReport): void {
+    this.latest = report;
+    this.#add(report.type);
   }
 
   failed(error: Error): void {

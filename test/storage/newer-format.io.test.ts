@@ -26,7 +26,7 @@ function resealed(sealed: Buffer, at: number): Buffer {
 
 function inDatabase(key: Uint8Array, change: (value: Buffer) => Buffer): (path: string) => Promise<void> {
   return async (path) => {
-    const database = await levelDatabases.open(join(path, 'database'), nodeFiles);
+    const database = await levelDatabases.open(join(path, 'database'), nodeFiles, 0);
     const value = change(Buffer.from((await database.get(key)) ?? []));
     await database.batch([{ type: 'put', key, value }], { sync: false });
     await database.close();

@@ -88,6 +88,9 @@ export class ClusterNode {
         },
         serving: () => undefined,
         configured: () => undefined,
+        retire: ({ detail }) => {
+          runtime.failed('disk', new Error(detail));
+        },
         stopped: () => runtime.stopped?.(),
         failed: runtime.failed,
       },

@@ -149,6 +149,8 @@ export interface Hello {
   readonly last?: Position | undefined;
   /** Whether the sender has the method Echo. */
   readonly echoes?: boolean | undefined;
+  /** Whether the sender has the setting autoRepair. */
+  readonly repairs?: boolean | undefined;
 }
 
 /**
@@ -346,6 +348,8 @@ export interface Heartbeat {
   readonly round: number;
   /** Set while the leader has entries that it cannot commit. */
   readonly stuck?: boolean | undefined;
+  /** Set if the receiver has reported a damaged disk, and a majority works without it. */
+  readonly spared?: boolean | undefined;
 }
 
 /** Acknowledges a ReadIndex round. */
@@ -357,7 +361,7 @@ export interface HeartbeatReply {
   readonly diskLow: boolean;
   /** The follower's wall clock, in milliseconds since 1970, or 0 if not reported. */
   readonly unixMs?: number | undefined;
-  /** "slow_disk" or "no_descriptors" if the follower has that problem. */
+  /** "slow_disk", "damaged_disk" or "no_descriptors" if the follower has that problem. */
   readonly ailment?: string | undefined;
 }
 
@@ -519,6 +523,10 @@ export interface FormRequest {
   readonly floor?: Revision | undefined;
   /** The sender's grant freeze in milliseconds. Genesis gets the longest of all initial members. */
   readonly freezeMs?: number | undefined;
+  /** Set while the sender does not know the entry that lists `listed_directory` to be committed. */
+  readonly listingIsTentative?: boolean | undefined;
+  /** Set if the sender's configuration lists a second directory for the receiving node, which is thus being replaced. */
+  readonly listsAnother?: boolean | undefined;
 }
 
 /** The responder's identity and bootstrap state. */
@@ -544,6 +552,12 @@ export interface FormResponse {
   readonly floor?: Revision | undefined;
   /** The sender's grant freeze in milliseconds. Genesis gets the longest of all initial members. */
   readonly freezeMs?: number | undefined;
+  /** Set while the sender does not know the entry that lists `listed_directory` to be committed. */
+  readonly listingIsTentative?: boolean | undefined;
+  /** Set if the sender's configuration lists a second directory for the receiving node, which is thus being replaced. */
+  readonly listsAnother?: boolean | undefined;
+  /** "empty", "damaged", "rolled_back" or "diverged" while the sender asks to replace the member with its node id. */
+  readonly repairCause?: string | undefined;
 }
 
 /** A cluster member. Quorums count the pair of ids, so a node with a new disk is a different member. */

@@ -73,7 +73,7 @@ export function judgeStop(own: GetStatusAnswer, node: NodeId): Judgement | undef
   const needed = Math.floor(voters.length / 2) + 1;
   const count = `without it, ${up} of ${voters.length} voters are up, and a majority is ${needed}`;
   const cautions = working.flatMap(({ verdict }) =>
-    verdict?.condition === 'slow_disk' ? [`; ${verdict.reason}`] : [],
+    verdict?.condition === 'slow_disk' || verdict?.condition === 'damaged_disk' ? [`; ${verdict.reason}`] : [],
   );
   if (up >= needed) return { canStop: true, reason: `${node} can stop: ${count}${cautions.join('')}` };
 

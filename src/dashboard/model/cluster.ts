@@ -15,6 +15,7 @@ const CONDITIONS: Readonly<Record<string, Label>> = {
   no_large_messages: { text: 'no large messages', tone: 'bad' },
   stuck: { text: 'stuck', tone: 'bad' },
   slow_disk: { text: 'slow disk', tone: 'warn' },
+  damaged_disk: { text: 'damaged disk', tone: 'bad' },
   no_descriptors: { text: 'no descriptors', tone: 'bad' },
 };
 

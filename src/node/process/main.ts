@@ -42,9 +42,10 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
   seedHashes(randomInt(2 ** 32));
   const log = createLog(config.logLevel, { node: config.nodeId });
   let finish: (ending: Ending) => void = () => undefined;
-  const ended = new Promise<Ending>((resolve) => {
-    finish = resolve;
-  });
+  const nextEnding = (): Promise<Ending> =>
+    new Promise((resolve) => {
+      finish = resolve;
+    });
   const end = (ending: Ending): void => {
     // A log entry is decoded only when it is applied, so its format is not checked when the directory is opened.
     if (ending.type === 'defect' && ending.error instanceof NewerFormat) {
@@ -62,21 +63,26 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
   // A node that waits for the clock has nothing to shut down, and reads its files again anyway.
   let reload = (): Promise<void> => Promise.resolve();
   onReloadSignals(log, () => reload());
-  let stop = (): void => {
+  const exitNow = (): void => {
     log.flushNow();
     process.exit(EXIT.stopped);
   };
+  let stop = exitNow;
+  const stopping = new AbortController();
   const offSignals = onStopSignals(() => {
+    stopping.abort();
     stop();
   });
-  const node = await awaitClock(log, () => new Node(config, ownVersion(), log, end, undefined, file)).catch(
-    (error: unknown) => {
-      offSignals();
-      throw error;
-    },
-  );
-  reload = node.reload.bind(node);
-  stop = node.stop.bind(node);
+  const createNode = async (): Promise<Node> => {
+    const created = await awaitClock(log, () => new Node(config, ownVersion(), log, end, undefined, file));
+    reload = created.reload.bind(created);
+    stop = created.stop.bind(created);
+    return created;
+  };
+  let node = await createNode().catch((error: unknown) => {
+    offSignals();
+    throw error;
+  });
   log.info('starting', {
     ...config,
     apiHosts: config.apiHosts.join(','),
@@ -92,8 +98,16 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
   process.on('uncaughtException', onUncaught);
   process.on('unhandledRejection', onUncaught);
   try {
+    let ended = nextEnding();
     await node.start();
     notifyStarted(log);
+    // A repair needs no supervisor.
+    while ((await ended).type === 'repair' && !stopping.signal.aborted) {
+      stop = exitNow;
+      node = await createNode();
+      ended = nextEnding();
+      await node.start();
+    }
     const ending = await ended;
     if (ending.type === 'refused') log.error(ending.message);
     else log.info('stopped');

@@ -31,6 +31,11 @@ export function recordDiskFree(context: Context, bytes: number): void {
   }
 }
 
+/** Whether this node's disk would still have `diskFloorBytes` free after `bytes` more. */
+export function diskCanTake({ health, options }: Context, bytes: number): boolean {
+  return health.diskFree !== undefined && health.diskFree - bytes >= options.diskFloorBytes;
+}
+
 function ownDiskLow(context: Context): boolean {
   return context.health.diskFree !== undefined && context.health.diskFree < context.options.diskFloorBytes;
 }

@@ -14,6 +14,7 @@ import { sameMember } from '../../raft/member.js';
 import type { Member, Message } from '../../raft/types.js';
 import { type FollowerView, followers, isLeader, lastIndex } from '../../raft/view.js';
 import { peerView } from '../peers/state.js';
+import { hasBadDisk } from '../repair/state.js';
 import type { Context } from '../state.js';
 import { hasAlarm } from './alarms.js';
 import { DESCRIPTORS_ALARM } from './descriptors.js';
@@ -28,6 +29,7 @@ export function withAilment(context: Context, message: Message): Message {
 
 function ownAilment(context: Context): Ailment | undefined {
   if (hasAlarm(context, DESCRIPTORS_ALARM)) return 'no_descriptors';
+  if (hasBadDisk(context.repair)) return 'damaged_disk';
   return context.health.watchdog.stalled || slowDiskAlarm(context) !== undefined ? 'slow_disk' : undefined;
 }
 
@@ -125,6 +127,8 @@ function reasonOf(condition: Condition, node: NodeId): string {
       return `${node} receives heartbeats, but stores no entries: check its log, its disk and its connections`;
     case 'slow_disk':
       return `${node} has a slow disk: use a faster one`;
+    case 'damaged_disk':
+      return `${node} has found damage on its disk: see its alarm`;
     case 'no_descriptors':
       return `${node} has no file descriptors left: raise its limit of open files`;
   }

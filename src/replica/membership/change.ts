@@ -5,7 +5,7 @@
 import type { ChangeMembersCall } from '../../base/api.js';
 import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
-import type { MemberAddress } from '../../raft/types.js';
+import type { MemberAddress, Roster } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
 import { rolledBackMembers } from '../health/alarms.js';
 import { impairedMembers } from '../health/verdicts.js';
@@ -14,10 +14,10 @@ import type { LeaderRequest } from '../leader/state.js';
 import { nextEntryVersion } from '../revisions/cluster-version.js';
 import { revisionOf } from '../revisions/mapping.js';
 import { type Context, type Leadership, log } from '../state.js';
-import type { Event } from '../types.js';
+import type { Event, Identity } from '../types.js';
 import { listedMembers, memberViews } from './current.js';
-import { type MemberFacts, type MemberStep, nextStep } from './plan.js';
-import type { MemberWork } from './state.js';
+import { type MemberFacts, type MemberStep, nextStep, type WantedChange } from './plan.js';
+import type { ChangeAudit, MemberWork } from './state.js';
 
 /** Accepts a membership call. A ReadIndex round must have confirmed that this node is the leader. */
 export function changeMembers(leadership: Leadership, request: LeaderRequest, call: ChangeMembersCall): void {
@@ -43,7 +43,7 @@ export function advanceMemberWork(context: Context, leadership: Leadership): voi
 
 function advance(context: Context, leadership: Leadership, work: MemberWork): void {
   const { request, call } = work;
-  const next = nextOf(context, work);
+  const next = plannedStep(context, call, work.found);
   let { progress } = next;
   switch (next.type) {
     case 'refuse':
@@ -61,20 +61,28 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
       }
       break;
     case 'reconfigure': {
-      const [effect] = step(context.raft, { type: 'reconfigure', to: next.to });
-      if (effect?.type === 'proposed') {
-        request.proposed = true;
-        leadership.membership.change = {
-          by: request.principal.name,
-          change: `${call.change.type} ${call.change.node}`,
-        };
-      } else progress = 'a leadership transfer is in progress';
+      const audit = { by: request.principal.name, change: `${call.change.type} ${call.change.node}` };
+      if (proposeChange(context, leadership, next.to, audit)) request.proposed = true;
+      else progress = 'a leadership transfer is in progress';
     }
   }
   if (context.time.nowMs >= request.longPollUntil) reply(context, request, false, progress);
 }
 
-function nextOf(context: Context, { call, found }: MemberWork): MemberStep {
+/** Whether an operator's membership call is open. */
+export function isChanging({ membership }: Leadership): boolean {
+  return membership.work.length > 0;
+}
+
+/** Proposes one step of a change. Returns false if the Raft core rejects it. */
+export function proposeChange(context: Context, { membership }: Leadership, to: Roster, audit: ChangeAudit): boolean {
+  const [effect] = step(context.raft, { type: 'reconfigure', to });
+  if (effect?.type === 'proposed') membership.change = audit;
+  return effect?.type === 'proposed';
+}
+
+/** Returns the next step of a change at this leader. `found` is the identity of the process that the change concerns. */
+export function plannedStep(context: Context, call: WantedChange, found: Identity | undefined): MemberStep {
   const { raft, options, genesis } = context;
   const { configuration, index, settled } = membershipOf(raft);
   if (!settled) return { type: 'wait', progress: 'a change is in progress: a majority of the voters must commit it' };

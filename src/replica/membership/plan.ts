@@ -32,6 +32,9 @@ export interface MemberFacts {
   readonly rolledBack: readonly Member[];
 }
 
+/** A change that an operator or a repair wants. */
+export type WantedChange = Pick<ChangeMembersCall, 'change' | 'force'>;
+
 /** The next step of a change. `progress` is one line for the operator. */
 export type MemberStep = { readonly progress: string } & (
   | { readonly type: 'done' }
@@ -44,7 +47,7 @@ export type MemberStep = { readonly progress: string } & (
 );
 
 /** Returns the next step of a call. `found` is the result of an earlier `identify` step, if there was one. */
-export function nextStep(facts: MemberFacts, call: ChangeMembersCall, found: Identity | undefined): MemberStep {
+export function nextStep(facts: MemberFacts, call: WantedChange, found: Identity | undefined): MemberStep {
   const { change, force } = call;
   const { node } = change;
   const members = [...facts.roster.voters, ...facts.roster.learners];

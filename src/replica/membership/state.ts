@@ -33,12 +33,19 @@ export function createState(): MembershipState {
   return { transfers: [], reportedMembers: undefined };
 }
 
+/** Who wants a change, and which. A repair also has a cause. */
+export interface ChangeAudit {
+  readonly by: string;
+  readonly change: string;
+  readonly cause?: string;
+}
+
 /** The state of one leader term. */
 export interface MembershipLeaderState {
   /** The open membership calls; see `change.ts`. */
   work: MemberWork[];
   /** The audit fields of the membership change in progress. */
-  change: { readonly by: string; readonly change: string } | undefined;
+  change: ChangeAudit | undefined;
 }
 
 export function createLeaderState(raft: Raft): MembershipLeaderState {

@@ -1,4 +1,6 @@
 /** Records what the transport and the heartbeat replies show about the health of another member. */
+import type { NodeId } from '../../base/ids.js';
+import { AILMENTS } from '../../base/verdict.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect, HeartbeatReply } from '../../raft/types.js';
 import { type Context, log } from '../state.js';
@@ -22,5 +24,10 @@ export function handlePath(context: Context, event: Extract<Event, { type: 'path
 /** Records the problem that a member reports about itself. One that only a newer release knows is ignored. */
 export function noteAilment({ peers }: Context, { from, ailment }: HeartbeatReply): void {
   const peer = peers.views.get(from.node);
-  if (peer !== undefined) peer.ailment = ailment === 'slow_disk' || ailment === 'no_descriptors' ? ailment : undefined;
+  if (peer !== undefined) peer.ailment = AILMENTS.find((known) => known === ailment);
+}
+
+/** Records that `node` has asked for a repair. Its last handshake may predate the setting. */
+export function noteRepairs(context: Context, node: NodeId): void {
+  viewOf(context, node).repairs = true;
 }

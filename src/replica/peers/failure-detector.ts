@@ -54,6 +54,7 @@ export function handleHello(context: Context, hello: Extract<Event, { type: 'hel
   peer.memoryQuotaBytes = hello.memoryQuotaBytes;
   peer.maxClusterVersion = hello.format;
   peer.editsQuotas = hello.editsQuotas;
+  peer.repairs = hello.repairs === true;
   if (peer.directory !== directory) {
     peer.directory = directory;
     const alarm = directoryAlarm(context, node, directory);

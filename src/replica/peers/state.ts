@@ -12,6 +12,8 @@ export interface PeerView {
   memoryQuotaBytes: number | undefined;
   maxClusterVersion: number | undefined;
   editsQuotas: boolean | undefined;
+  /** Whether it has the setting `autoRepair`. */
+  repairs?: boolean;
   /** Set when its incoming stream ends, and cleared by its next message. */
   silentSince: number | undefined;
   /** The arrival of its last Raft message. */

@@ -25,11 +25,30 @@ export function entryApplied(context: Context, entry: Entry): void {
 
 /** Saves a snapshot if one is due. Must be called after this step's log writes are submitted. */
 export function saveSnapshotIfDue(context: Context): void {
-  const { snapshot, applied, options } = context;
-  if (snapshot.inFlight !== undefined || snapshot.dirtySince === undefined || applied > submittedIndex(context.raft))
-    return;
+  const { snapshot, options } = context;
+  if (snapshot.dirtySince === undefined || !canSave(context)) return;
   const aged = context.time.nowMs - snapshot.dirtySince >= options.snapshotAfterMs;
-  if (!aged && changedBytes(context.lease) < options.snapshotAfterBytes) return;
+  if (aged || changedBytes(context.lease) >= options.snapshotAfterBytes) save(context);
+}
+
+/** Saves a snapshot even if nothing has changed. Returns false if it cannot, or if the leader is sending one. */
+export function saveSnapshotNow(context: Context): boolean {
+  if (!canSave(context) || context.snapshot.incoming !== undefined) return false;
+  save(context);
+  return true;
+}
+
+/** Returns the size of the applied entries that the log keeps, in bytes. */
+export function keptLogBytes({ snapshot }: Context): number {
+  return snapshot.keptBytes;
+}
+
+function canSave({ snapshot, applied, raft }: Context): boolean {
+  return snapshot.inFlight === undefined && applied <= submittedIndex(raft);
+}
+
+function save(context: Context): void {
+  const { snapshot, applied } = context;
   const { configuration, index } = configurationAt(context.raft, applied);
   const meta: SnapshotMeta = { index: applied, term: context.appliedTerm, configuration, configurationIndex: index };
   advanceKeepFrom(context);

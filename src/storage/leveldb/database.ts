@@ -1,4 +1,5 @@
 /** Opens LevelDB databases, and checks LevelDB's diagnostic log for reports of damage. */
+import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
@@ -6,7 +7,8 @@ import { isLevelError, wrapLevelError, withDirectoryErrors, type Database, type 
 import type { Files } from '../files.js';
 import { DirectoryRefused, REPLACE_MEMBER } from '../refused.js';
 import loadLevel from './load-level.cjs';
-import { checkDatabaseFiles } from './verify.js';
+import { rereadDatabaseFiles } from './reread.js';
+import { checkDatabaseFiles, type TornFile } from './verify.js';
 
 type NodeLevel = ClassicLevel<Uint8Array, Uint8Array>;
 
@@ -27,9 +29,11 @@ export const levelDatabases: Databases = {
     await database.open();
     return asDatabase(database);
   },
-  async open(location, files) {
+  async open(location, files, markedWrite) {
     await checkLevelLog(location, files);
-    await withDirectoryErrors(location, () => checkFiles(location, files));
+    const torn = await withDirectoryErrors(location, () => checkFiles(location, files, markedWrite));
+    // LevelDB would report a torn tail as damage. If a power loss undoes the cut, the next start repeats it.
+    for (const { name, length } of torn) await truncate(join(location, name), length);
     const database = await openLevel(location);
     try {
       await checkLevelLog(location, files);
@@ -38,6 +42,11 @@ export const levelDatabases: Databases = {
       await database.close();
       throw error;
     }
+  },
+  reopen: openLevel,
+  async reread(location, files, pacer) {
+    await checkLevelLog(location, files);
+    await rereadDatabaseFiles(location, files, pacer);
   },
 };
 
@@ -91,13 +100,14 @@ function asDatabase(level: NodeLevel): Database {
   };
 }
 
-/** Retries once, because another process that has the database open may replace files during the check. */
-async function checkFiles(location: string, files: Files): Promise<void> {
-  try {
-    await checkDatabaseFiles(location, files);
-  } catch {
-    await checkDatabaseFiles(location, files);
-  }
+/**
+ * Returns the torn files that LevelDB would not open quietly. The check runs again after a finding, because another process
+ * that has the database open may replace files meanwhile.
+ */
+async function checkFiles(location: string, files: Files, markedWrite: number): Promise<TornFile[]> {
+  const check = (): Promise<TornFile[]> => checkDatabaseFiles(location, files, markedWrite);
+  const first = await check().catch(() => undefined);
+  return first?.length === 0 ? first : check();
 }
 
 /**

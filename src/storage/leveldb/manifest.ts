@@ -36,6 +36,13 @@ export class Manifest {
   }
 }
 
+/** Returns the write-ahead logs among `names` that are not in a table yet, oldest first. */
+export function liveLogs({ firstLog }: Manifest, names: readonly string[]): string[] {
+  const numberOf = (name: string): number => Number.parseInt(name, 10);
+  const logs = names.filter((name) => name.endsWith('.log') && numberOf(name) >= firstLog);
+  return logs.sort((left, right) => numberOf(left) - numberOf(right));
+}
+
 /** Returns the name of a table or a write-ahead log. */
 export function fileName(number: number, extension: 'ldb' | 'log'): string {
   return `${String(number).padStart(6, '0')}.${extension}`;

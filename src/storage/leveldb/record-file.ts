@@ -20,17 +20,37 @@ export function maskedCrc(bytes: Uint8Array, seed?: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
 
-/**
- * Returns the records of a file. Like LevelDB, it ignores a torn record at the end; the MARK check later detects
- * whether that record was acknowledged. Throws {@link CorruptBytes} for any other bytes that LevelDB would skip.
- */
-export function readRecords(bytes: Uint8Array, what: string): readonly Uint8Array[] {
-  return [...recordsFrom(bytes, 0, what)].map(({ record }) => record);
+/** The part of a file that precedes its first unreadable record. */
+interface IntactPrefix {
+  readonly records: readonly Uint8Array[];
+  /** The offset at which the last of `records` ends. */
+  readonly length: number;
+  /** Says why the bytes after `length` cannot be read. It is undefined if there are none, or `limit` was reached. */
+  readonly problem: CorruptBytes | undefined;
+  /** Whether the file merely ends within a record, as it does during an append. LevelDB ignores such a record. */
+  readonly isShort?: boolean;
+}
+
+/** Reads up to `limit` records from the offset `start`, which must be 0 or the end of a record. */
+export function intactPrefix(bytes: Uint8Array, what: string, start = 0, limit = Infinity): IntactPrefix {
+  const records: Uint8Array[] = [];
+  let length = start;
+  try {
+    for (const { record, end } of recordsFrom(bytes, start, what)) {
+      length = end;
+      if (records.push(record) === limit) return { records, length, problem: undefined };
+    }
+  } catch (error) {
+    if (!(error instanceof CorruptBytes)) throw error;
+    return { records, length, problem: error };
+  }
+  if (isZeros(bytes.subarray(length))) return { records, length, problem: undefined };
+  return { records, length, problem: new CorruptBytes(what, `the record at ${length} is incomplete`), isShort: true };
 }
 
 /**
- * Like {@link readRecords}, but yields each record with the offset of its end. `bytes` must begin with a block, and
- * `start` must be 0 or the end of a record.
+ * Yields each record with the offset of its end. `bytes` must begin with a block, and `start` must be 0 or the end of a
+ * record. The records end at an incomplete one, or at zeros. Throws {@link CorruptBytes} for any other unreadable bytes.
  */
 export function* recordsFrom(
   bytes: Uint8Array,
@@ -49,8 +69,10 @@ export function* recordsFrom(
         if (end - block < BLOCK_BYTES) return;
         throw new CorruptBytes(what, `the record at ${at} is longer than its block`);
       }
-      // The rest of the block is preallocated space.
-      if (type === ZERO && length === 0) break;
+      if (type === ZERO && length === 0) {
+        if (isZeros(bytes.subarray(at))) return;
+        throw new CorruptBytes(what, `has a hole at ${at}`);
+      }
       if (view.getUint32(at, true) !== maskedCrc(bytes.subarray(at + 6, next))) {
         throw new CorruptBytes(what, `the record at ${at} has a wrong checksum`);
       }
@@ -66,6 +88,10 @@ export function* recordsFrom(
       at = next;
     }
   }
+}
+
+function isZeros(bytes: Uint8Array): boolean {
+  return bytes.every((byte) => byte === 0);
 }
 
 /** Reads LevelDB's variable-length integers and length-prefixed strings. */

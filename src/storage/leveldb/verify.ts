@@ -1,74 +1,89 @@
 /**
  * Verifies the files of a database before LevelDB opens it. LevelDB reads tables without verifying their checksums, and
  * aborts the process on some damaged blocks. It also skips damaged parts of its write-ahead log and then deletes that
- * log, which destroys the evidence. See LevelDB's doc/impl.md and doc/table_format.md for the formats.
+ * log, which destroys the evidence. See LevelDB's doc/impl.md for the formats.
+ *
+ * A power loss can leave any bytes after the last sync of a record file. Such a torn tail looks like damage, and only
+ * MARK tells the two apart: a tail is torn if the writes before it include the one that MARK records.
  */
 import { join } from 'node:path';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
 import type { Files } from '../files.js';
-import { viewOf } from '../format/sealed.js';
-import { fileName, Manifest } from './manifest.js';
-import { maskedCrc, readRecords, VarintReader } from './record-file.js';
+import { HARD_KEY } from '../format/keys.js';
+import { decodeHardState } from '../format/records.js';
+import { fileName, liveLogs, Manifest } from './manifest.js';
+import { intactPrefix, VarintReader } from './record-file.js';
+import { checkTable, firstRecord } from './table-file.js';
 
-const FOOTER_BYTES = 48;
-/** LevelDB's magic number, in file byte order. */
-const MAGIC = '57fb808b247547db';
-/** The type byte and checksum after each block. */
-const TRAILER_BYTES = 5;
-const UNCOMPRESSED = 0;
+/** The sequence number and the count that begin a batch. */
+const BATCH_HEADER_BYTES = 12;
+const PUT = 1;
 
-/** Throws {@link CorruptBytes} if a live file is missing or has a wrong checksum. */
-export async function checkDatabaseFiles(location: string, files: Files): Promise<void> {
+/** A record file that must be cut off at `length` before LevelDB opens it. */
+export interface TornFile {
+  readonly name: string;
+  readonly length: number;
+}
+
+/**
+ * Returns the files that have a torn tail. `markedWrite` is the write number in MARK. Throws {@link CorruptBytes} if a
+ * live file is missing or damaged.
+ */
+export async function checkDatabaseFiles(location: string, files: Files, markedWrite: number): Promise<TornFile[]> {
+  const torn: TornFile[] = [];
+  const problems: CorruptBytes[] = [];
+  const intactPart = async (name: string): Promise<{ bytes: Uint8Array; records: readonly Uint8Array[] }> => {
+    const bytes = await required(location, name, files);
+    const { records, length, problem, isShort } = intactPrefix(bytes, name);
+    if (problem !== undefined) problems.push(problem);
+    // A short record stays, because another process may be appending it.
+    if (problem !== undefined && isShort !== true) torn.push({ name, length });
+    return { bytes: bytes.subarray(0, length), records };
+  };
   const version = new Manifest(await required(location, 'CURRENT', files));
-  version.read(await required(location, version.name, files));
+  version.read((await intactPart(version.name)).bytes);
+  const newestInTables: Uint8Array[] = [];
   for (const [number, size] of version.tables) {
     const name = fileName(number, 'ldb');
     const bytes = await required(location, name, files);
-    if (bytes.length !== size) throw new CorruptBytes(name, `has ${bytes.length} bytes instead of ${size}`);
-    checkTable(bytes, name);
+    Array.from(checkTable(bytes, size, name));
+    const [key, value] = firstRecord(bytes, name);
+    if (isHardKey(key) && value.length > 0) newestInTables.push(Uint8Array.from(value));
   }
-  const names = (await files.list(location)) ?? [];
-  const logs = names.filter((name) => name.endsWith('.log') && Number.parseInt(name, 10) >= version.firstLog);
+  const logs = liveLogs(version, (await files.list(location)) ?? []);
   if (logs.length === 0)
     throw new CorruptBytes('the write-ahead log', `is missing (no .log file numbered ${version.firstLog} or higher)`);
-  for (const name of logs) readRecords(await required(location, name, files), name);
+  const batches: (readonly Uint8Array[])[] = [];
+  for (const name of logs) batches.push((await intactPart(name)).records);
+  const [problem] = problems;
+  if (problem !== undefined && lastUnbrokenWrite(newestInTables, batches.flat()) < markedWrite) throw problem;
+  return torn;
 }
 
-/** Verifies the checksums of the metaindex block, the index block and every block that they reference. */
-function checkTable(bytes: Uint8Array, what: string): void {
-  const footer = bytes.subarray(-FOOTER_BYTES);
-  if (Buffer.from(footer.subarray(-8)).toString('hex') !== MAGIC) throw new CorruptBytes(what, 'is not a table file');
-  const reader = new VarintReader(footer, what);
-  for (let indexes = 0; indexes < 2; indexes++) {
-    for (const [offset, size] of handlesIn(checkedBlock(bytes, reader.number(), reader.number(), what), what)) {
-      checkedBlock(bytes, offset, size, what);
-    }
+/**
+ * Returns the last write that no lost one precedes. Each write stores its number in the hard-state record, and LevelDB may
+ * have begun a new log after the one that is damaged.
+ */
+function lastUnbrokenWrite(newestInTables: readonly Uint8Array[], batches: readonly Uint8Array[]): number {
+  let last = Math.max(0, ...newestInTables.map((value) => decodeHardState(value).write));
+  for (const batch of batches) {
+    for (const value of hardStatesIn(batch)) if (decodeHardState(value).write === last + 1) last++;
   }
+  return last;
 }
 
-function checkedBlock(bytes: Uint8Array, offset: number, size: number, what: string): Uint8Array {
-  const end = offset + size;
-  if (end + TRAILER_BYTES > bytes.length) throw new CorruptBytes(what, `the block at ${offset} ends beyond the file`);
-  if (viewOf(bytes).getUint32(end + 1, true) !== maskedCrc(bytes.subarray(offset, end + 1))) {
-    throw new CorruptBytes(what, `the block at ${offset} has a wrong checksum`);
-  }
-  if (bytes[end] !== UNCOMPRESSED) throw new CorruptBytes(what, `the block at ${offset} is compressed`);
-  return bytes.subarray(offset, end);
-}
-
-/** Yields the offset and size of each block that an index block references. */
-function* handlesIn(block: Uint8Array, what: string): Iterable<readonly [offset: number, size: number]> {
-  const restarts = block.length < 4 ? Infinity : viewOf(block).getUint32(block.length - 4, true);
-  const end = block.length - 4 * (1 + restarts);
-  if (end < 0) throw new CorruptBytes(what, 'an index block is too short');
-  const reader = new VarintReader(block.subarray(0, end), what);
+function* hardStatesIn(batch: Uint8Array): Iterable<Uint8Array> {
+  const reader = new VarintReader(batch.subarray(BATCH_HEADER_BYTES), 'a batch');
   while (!reader.done) {
-    reader.number(); // bytes shared with the previous key
-    const [keyBytes, valueBytes] = [reader.number(), reader.number()];
-    reader.take(keyBytes);
-    const value = new VarintReader(reader.take(valueBytes), what);
-    yield [value.number(), value.number()];
+    const isPut = reader.number() === PUT;
+    const key = reader.string();
+    const value = isPut ? reader.string() : undefined;
+    if (value !== undefined && isHardKey(key)) yield value;
   }
+}
+
+function isHardKey(key: Uint8Array): boolean {
+  return Buffer.compare(key, HARD_KEY) === 0;
 }
 
 async function required(location: string, name: string, files: Files): Promise<Uint8Array> {

@@ -500,6 +500,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
   let $editsQuotas: boolean | undefined;
   let $last: types.Hello['last'] | undefined;
   let $echoes: boolean | undefined;
+  let $repairs: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -543,6 +544,10 @@ function readHello(from: FieldReader, outer: number): types.Hello {
         rules.wireType(tag, 0, 'echoes');
         $echoes = from.bool();
         break;
+      case 11:
+        rules.wireType(tag, 0, 'repairs');
+        $repairs = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -562,6 +567,7 @@ function readHello(from: FieldReader, outer: number): types.Hello {
   if ($editsQuotas !== undefined) message.editsQuotas = $editsQuotas;
   if ($last !== undefined) message.last = $last;
   if ($echoes !== undefined) message.echoes = $echoes;
+  if ($repairs !== undefined) message.repairs = $repairs;
   return message;
 }
 
@@ -580,6 +586,7 @@ function writeHello(to: FieldWriter, message: types.Hello): void {
     to.end(begun);
   }
   if (message.echoes !== undefined) to.bool(10, message.echoes);
+  if (message.repairs !== undefined) to.bool(11, message.repairs);
 }
 
 export const Frame: runtime.Codec<types.Frame> = { read: readFrame, write: writeFrame };
@@ -1452,6 +1459,7 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
   let $commit = 0;
   let $round = 0;
   let $stuck: boolean | undefined;
+  let $spared: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1467,6 +1475,10 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
         rules.wireType(tag, 0, 'stuck');
         $stuck = from.bool();
         break;
+      case 4:
+        rules.wireType(tag, 0, 'spared');
+        $spared = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1476,6 +1488,7 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
   from.leave(outer);
   const message: runtime.Mutable<types.Heartbeat> = { type: 'heartbeat', commit: $commit, round: $round };
   if ($stuck !== undefined) message.stuck = $stuck;
+  if ($spared !== undefined) message.spared = $spared;
   return message;
 }
 
@@ -1483,6 +1496,7 @@ function writeHeartbeat(to: FieldWriter, message: types.Heartbeat): void {
   to.uint64(1, message.commit, 'commit');
   to.uint64(2, message.round, 'round');
   if (message.stuck !== undefined) to.bool(3, message.stuck);
+  if (message.spared !== undefined) to.bool(4, message.spared);
 }
 
 export const HeartbeatReply: runtime.Codec<types.HeartbeatReply> = {
@@ -2159,6 +2173,8 @@ function readFormRequest(from: FieldReader, outer: number): types.FormRequest {
   let $listedDirectory = '';
   let $floor = 0;
   let $freezeMs = 0;
+  let $listingIsTentative: boolean | undefined;
+  let $listsAnother: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2194,6 +2210,14 @@ function readFormRequest(from: FieldReader, outer: number): types.FormRequest {
         rules.wireType(tag, 0, 'freezeMs');
         $freezeMs = from.safeInteger('freezeMs');
         break;
+      case 9:
+        rules.wireType(tag, 0, 'listingIsTentative');
+        $listingIsTentative = from.bool();
+        break;
+      case 10:
+        rules.wireType(tag, 0, 'listsAnother');
+        $listsAnother = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -2211,6 +2235,8 @@ function readFormRequest(from: FieldReader, outer: number): types.FormRequest {
   };
   if ($floor !== 0) message.floor = rules.revision($floor, 'floor');
   if ($freezeMs !== 0) message.freezeMs = $freezeMs;
+  if ($listingIsTentative !== undefined) message.listingIsTentative = $listingIsTentative;
+  if ($listsAnother !== undefined) message.listsAnother = $listsAnother;
   return message;
 }
 
@@ -2231,6 +2257,8 @@ function writeFormRequest(to: FieldWriter, message: types.FormRequest): void {
   to.cleanString(6, message.listedDirectory, 'listedDirectory');
   to.uint64(7, message.floor ?? 0, 'floor');
   to.uint64(8, message.freezeMs ?? 0, 'freezeMs');
+  if (message.listingIsTentative !== undefined) to.bool(9, message.listingIsTentative);
+  if (message.listsAnother !== undefined) to.bool(10, message.listsAnother);
 }
 
 export const FormResponse: runtime.Codec<types.FormResponse> = { read: readFormResponse, write: writeFormResponse };
@@ -2245,6 +2273,9 @@ function readFormResponse(from: FieldReader, outer: number): types.FormResponse 
   let $listedDirectory = '';
   let $floor = 0;
   let $freezeMs = 0;
+  let $listingIsTentative: boolean | undefined;
+  let $listsAnother: boolean | undefined;
+  let $repairCause: string | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2284,6 +2315,18 @@ function readFormResponse(from: FieldReader, outer: number): types.FormResponse 
         rules.wireType(tag, 0, 'freezeMs');
         $freezeMs = from.safeInteger('freezeMs');
         break;
+      case 10:
+        rules.wireType(tag, 0, 'listingIsTentative');
+        $listingIsTentative = from.bool();
+        break;
+      case 11:
+        rules.wireType(tag, 0, 'listsAnother');
+        $listsAnother = from.bool();
+        break;
+      case 12:
+        rules.wireType(tag, 2, 'repairCause');
+        $repairCause = from.string();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -2302,6 +2345,9 @@ function readFormResponse(from: FieldReader, outer: number): types.FormResponse 
   };
   if ($floor !== 0) message.floor = rules.revision($floor, 'floor');
   if ($freezeMs !== 0) message.freezeMs = $freezeMs;
+  if ($listingIsTentative !== undefined) message.listingIsTentative = $listingIsTentative;
+  if ($listsAnother !== undefined) message.listsAnother = $listsAnother;
+  if ($repairCause !== undefined) message.repairCause = rules.text($repairCause, 'repairCause');
   return message;
 }
 
@@ -2323,6 +2369,9 @@ function writeFormResponse(to: FieldWriter, message: types.FormResponse): void {
   to.cleanString(7, message.listedDirectory, 'listedDirectory');
   to.uint64(8, message.floor ?? 0, 'floor');
   to.uint64(9, message.freezeMs ?? 0, 'freezeMs');
+  if (message.listingIsTentative !== undefined) to.bool(10, message.listingIsTentative);
+  if (message.listsAnother !== undefined) to.bool(11, message.listsAnother);
+  if (message.repairCause !== undefined) to.cleanString(12, message.repairCause, 'repairCause');
 }
 
 export const Member: runtime.Codec<types.Member> = { read: readMember, write: writeMember };

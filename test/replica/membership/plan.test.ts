@@ -74,7 +74,7 @@ function runs(
 
 /** Returns the next step as a string: the target roster, or else the type or reason with the progress message. */
 function next(change: MemberChange, given: Given = {}, found?: Identity, force = false): string {
-  const step = nextStep(factsOf(given), { type: 'changeMembers', change, force }, found);
+  const step = nextStep(factsOf(given), { change, force }, found);
   switch (step.type) {
     case 'reconfigure': {
       const { voters, learners, addresses } = step.to;

@@ -15,8 +15,8 @@ export interface BootstrapPorts {
   readonly disk: Disk;
   readonly transport: Transport;
   readonly trace: (line: string) => void;
-  /** Whether this run has an operator who replaces members that lost their disk. */
-  readonly operatorReplacesMembers: boolean;
+  /** Whether this run replaces members that lost their disk, through an operator or a repair. */
+  readonly replacesMembers: boolean;
   readonly time: () => Time;
   /** Converts a duration on the machine's clock to true time. */
   readonly trueMs: (ms: number) => number;
@@ -24,6 +24,8 @@ export interface BootstrapPorts {
   /** Runs a task as soon as the process is not paused. The task is dropped if the process has ended. */
   readonly whenAwake: (task: () => void) => void;
   readonly later: (ms: number, task: () => void) => void;
+  /** Prepares the directory of a node that a leader has agreed to repair. */
+  readonly beginReplacement: () => Promise<void>;
   /** Called before the Genesis record of an incarnation is stored. */
   readonly decided: (incarnation: Incarnation) => void;
   /** Called when the directory has been initialised for a member and opened. */
@@ -100,7 +102,7 @@ export class SimBootstrap {
       case 'store':
         trace(`${self} stores Genesis ${effect.genesis.incarnation.slice(0, 4)}`);
         this.#ports.decided(effect.genesis.incarnation);
-        this.#storeGenesis(effect.genesis).catch(this.#ports.failed);
+        this.#storeGenesis(effect.genesis, effect.replaces === true).catch(this.#ports.failed);
         return;
       case 'formed':
         this.#bootstrapped = true;
@@ -111,14 +113,15 @@ export class SimBootstrap {
         return;
       case 'log':
         trace(`${self} says: ${effect.message}`);
-        // A wiped node waits to be replaced. In a run without an operator to do that, its machine is retired.
-        if (!this.#ports.operatorReplacesMembers && effect.message.includes('the disk was wiped'))
+        // A wiped node waits to be replaced. In a run where nobody does that, its machine is retired.
+        if (!this.#ports.replacesMembers && effect.message.includes('the disk was wiped'))
           this.#ports.refused(effect.message);
     }
   }
 
-  async #storeGenesis(genesis: Genesis): Promise<void> {
-    const { disk, alive, opened } = this.#ports;
+  async #storeGenesis(genesis: Genesis, replaces: boolean): Promise<void> {
+    const { disk, alive, opened, beginReplacement } = this.#ports;
+    if (replaces) await beginReplacement();
     await disk.storeGenesis(genesis);
     if (!alive()) return;
     opened(await disk.open());

@@ -26,6 +26,10 @@ export function handleExit(world: SupervisedWorld, member: SimMember, ending: Ex
       world.coverage.count('stopped in order');
       world.startLater(member, restartMs);
       return;
+    case 'retired':
+      world.coverage.count('failing disk retired');
+      member.gone = true;
+      return;
     case 'assertion':
       if (ending.error instanceof RolledBack && world.checksDisabled) {
         world.coverage.count('member left after a rollback');

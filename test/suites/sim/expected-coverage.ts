@@ -1,3 +1,4 @@
+import { REPAIR_CAUSES } from '../../../src/base/repair.js';
 import { EPISODES } from './faults/scripted/lifelines/episodes.js';
 import { SCENARIOS } from './faults/scripted/scenarios.js';
 
@@ -23,6 +24,12 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'backup restored',
   'different backups rejected',
   'restore rejected for its clock',
+  'byte flipped under a running node',
+  'damage found by a running node',
+  'store rewritten',
+  'damaged directory awaits its repair',
+  ...REPAIR_CAUSES.map((cause) => `${cause} directory replaced`),
+  'failing disk retired',
   'disk stalled',
   'outage',
   'disk stalled at an install',

@@ -3,12 +3,16 @@ import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../src/base
 import { nextUint32 } from '../../../src/base/random.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { createBootstrap } from '../../../src/bootstrap/machine.js';
+import { openDataDirectory } from '../../../src/node/data-directory.js';
 import { createExecutor } from '../../../src/node/executor.js';
+import { isCommittedMember } from '../../../src/raft/replacement.js';
 import type { Member, MemberAddress } from '../../../src/raft/types.js';
 import type { EntryCodec, Store } from '../../../src/replica/ports.js';
 import { createReplica, type Replica } from '../../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../../src/replica/types.js';
 import type { RestoredState } from '../../../src/storage/format/restore.js';
+import type { Replacement } from '../../../src/storage/replace.js';
+import { retirementOfFailing } from '../../../src/storage/retired.js';
 import { isClientCall } from '../../../src/transport/snapshot-throttle.js';
 import type { Transport } from '../../../src/transport/transport.js';
 import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
@@ -16,7 +20,7 @@ import { lifelineMeter } from './coverage.js';
 import { Listener } from './listener.js';
 import type { Machine } from './machine.js';
 import type { ProcessEnding as NetworkEnding, SimNetwork } from './network/network.js';
-import type { Observer, Process } from './observation.js';
+import type { Observer, Process, Report } from './observation.js';
 import type { Parameters } from './parameters.js';
 import { openPeerPort } from './peer-port.js';
 import type { CrashOptions, Disk, Server, SimRuntime } from './ports.js';
@@ -38,6 +42,7 @@ export interface MemberPorts extends Omit<SimRuntime, 'random'> {
   /** Called when a member is about to store the Genesis record of an incarnation. */
   readonly decided: (incarnation: Incarnation) => void;
   readonly cores: Cores;
+  readonly report: Report;
   /** Called when a process exits by itself. */
   readonly ended: (member: SimMember, ending: ExitReason) => void;
 }
@@ -66,6 +71,8 @@ export class SimMember implements Server {
   mayBootstrap: boolean;
   /** The `requireHold` setting of the next process. */
   requireHold = false;
+  /** The `autoRepair` setting of the next process. */
+  autoRepair: boolean;
   /** The `formDelayMs` setting of the next process. */
   formDelayMs = 0;
   /** The `members` setting of the next process. */
@@ -94,6 +101,7 @@ export class SimMember implements Server {
     this.disk = disk;
     this.streams = ports.streams;
     this.addresses = ports.addresses;
+    this.autoRepair = ports.parameters.replica.autoRepair ?? false;
     this.#ports = ports;
   }
 
@@ -269,11 +277,21 @@ export class SimMember implements Server {
 
   async #open(state: ProcessState): Promise<void> {
     if (this.backup !== undefined) await this.disk.restoreBackup(this.backup);
-    const found = await this.disk.inspect();
+    const { disk } = this;
+    const { directory, store, restored, replacement } = await openDataDirectory(
+      {
+        inspectDirectory: () => disk.inspect(),
+        listen: () => Promise.resolve(),
+        openStore: () => disk.open(),
+        prepareDirectory: () => disk.prepare(),
+        replacementAfter: (error) => disk.replacementAfter(error, this.#time().unixMs),
+        replacementOfEmpty: (id) => disk.replacementOfEmpty(id),
+      },
+      this.autoRepair,
+    );
     if (this.#state !== state) return;
-    if (found.type === 'member') state.store = await this.disk.open();
-    const directory = found.type === 'member' ? found.directory : await this.disk.prepare();
-    if (this.#state !== state) return;
+    state.store = store;
+    if (replacement?.hasOldFiles === true) this.#awaitsRepair(replacement);
     this.#directory = directory;
     const { parameters, network } = this.#ports;
     const bootstrap = createBootstrap({
@@ -289,11 +307,20 @@ export class SimMember implements Server {
       limits: parameters.limits,
       incarnation: hexId(this.streams('incarnations')) as Incarnation,
       genesis: state.store?.loaded.genesis,
-      restored: found.restored,
+      restored,
+      replacement,
+      isCommitted: (member) =>
+        state.running !== undefined && isCommittedMember(state.running.replica.context.raft, member),
     });
     const transport = openPeerPort(network, this, state, this.#dispatcher(state), parameters.replica.electionMaxMs);
-    state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state, transport));
+    state.bootstrap = new SimBootstrap(bootstrap, this.#bootstrapPorts(state, transport, replacement));
     state.bootstrap.tick();
+  }
+
+  /** Only an injected fault may make a process give up its directory. */
+  #awaitsRepair({ detail }: Replacement): void {
+    if (this.corrupted) this.#ports.coverage.count('damaged directory awaits its repair');
+    else this.#ports.report({ code: 'REPAIR', text: `${this.node} gives up an intact directory: ${detail}` });
   }
 
   #failedToOpen(state: ProcessState, error: unknown): void {
@@ -306,14 +333,14 @@ export class SimMember implements Server {
     );
   }
 
-  #bootstrapPorts(state: ProcessState, transport: Transport): BootstrapPorts {
+  #bootstrapPorts(state: ProcessState, transport: Transport, replacement: Replacement | undefined): BootstrapPorts {
     const { trace, decided, parameters } = this.#ports;
     return {
       node: this.node,
       disk: this.disk,
       transport,
       trace,
-      operatorReplacesMembers: parameters.clients.membersEveryMs > 0,
+      replacesMembers: parameters.clients.membersEveryMs > 0 || parameters.replica.autoRepair === true,
       time: () => this.#time(),
       trueMs: (ms) => this.machine.trueMs(ms),
       alive: () => this.#state === state,
@@ -322,6 +349,11 @@ export class SimMember implements Server {
       },
       later: (ms, task) => {
         this.#later(state, ms, task);
+      },
+      beginReplacement: async () => {
+        if (replacement !== undefined) await this.disk.beginReplacement(replacement, this.#time().unixMs);
+        this.#ports.coverage.count(`${replacement?.cause ?? ''} directory replaced`);
+        this.corrupted = false;
       },
       decided,
       opened: (store) => {
@@ -353,6 +385,7 @@ export class SimMember implements Server {
       self: member,
       addresses: this.addresses,
       ...parameters.replica,
+      autoRepair: this.autoRepair,
       limits: parameters.limits,
       seed: nextUint32(this.streams('replica')),
     };
@@ -364,6 +397,7 @@ export class SimMember implements Server {
       context: replica.context,
       step: (time, events) => {
         const effects = replica.step(time, events);
+        if (events.some((event) => event.type === 'rewritten' && event.error === undefined)) this.corrupted = false;
         observer.stepped({ process, at: scheduler.now, time, events, effects, context: replica.context });
         return effects;
       },
@@ -382,6 +416,7 @@ export class SimMember implements Server {
       boot: state.boot,
       format: maxClusterVersion,
       echoes: maxClusterVersion > 1,
+      repairs: this.autoRepair,
     };
     network.joined(hello);
     transport.activate(hello);
@@ -403,6 +438,14 @@ export class SimMember implements Server {
         serving: () => undefined,
         configured: (members) => {
           state.bootstrap?.configured(members);
+        },
+        retire: (need) => {
+          executor.halt();
+          this.corrupted = true;
+          const exit = (): void => {
+            this.#exit(state, { type: 'retired' });
+          };
+          this.disk.retire(retirementOfFailing(need)).then(exit, exit);
         },
         stopped: () => {
           listener.drain();

@@ -5,6 +5,7 @@
 import { keyOf } from '../../../src/raft/member.js';
 import type { Configuration, Member } from '../../../src/raft/types.js';
 import { membershipOf } from '../../../src/raft/view.js';
+import { hasBadDisk } from '../../../src/replica/repair/state.js';
 import type { Context } from '../../../src/replica/state.js';
 import type { SimMember } from './member.js';
 import type { SimNetwork } from './network/network.js';
@@ -116,6 +117,7 @@ export function listsMember(configuration: Configuration, member: Member): boole
   return listedBy(configuration).some((each) => keyOf(each) === keyOf(member));
 }
 
-function isLost({ wiped, corrupted }: SimMember): boolean {
-  return wiped || corrupted;
+/** A member that knows of damage may be about to stop. */
+function isLost({ wiped, corrupted, replica }: SimMember): boolean {
+  return wiped || corrupted || (replica !== undefined && hasBadDisk(replica.context.repair));
 }

@@ -7,7 +7,9 @@ import type { Store } from '../../../src/replica/ports.js';
 import type { CallResult, Genesis, Principal } from '../../../src/replica/types.js';
 import type { WatchSink } from '../../../src/server/admission/watch-table.js';
 import type { RestoredState } from '../../../src/storage/format/restore.js';
+import type { Replacement } from '../../../src/storage/replace.js';
 import type { RestoreInfo } from '../../../src/storage/restore.js';
+import type { Retirement } from '../../../src/storage/retired.js';
 import type { Coverage } from './coverage.js';
 import type { Accept } from './rpc/frames.js';
 import type { Scheduler } from './scheduler.js';
@@ -47,6 +49,12 @@ export interface Disk {
   storeGenesis(genesis: Genesis): Promise<void>;
   /** Opens the directory for a process. Rejects if a startup check fails. */
   open(): Promise<Store>;
+  /** The next three do what the functions of `src/storage/replace.ts` do. Only a disk that holds bytes has them. */
+  replacementAfter(error: unknown, unixMs: number): Promise<Replacement>;
+  replacementOfEmpty(directory: DirectoryId): Promise<Replacement>;
+  beginReplacement(replacement: Replacement, unixMs: number): Promise<void>;
+  /** Retires the directory. Only a disk that holds bytes can. */
+  retire(retirement: Retirement): Promise<void>;
   /** Crashes the process that has the directory open. Its pending promises never settle. */
   crash(how: CrashOptions): void;
   /** Makes the write or sync in flight fail, or else the next one. Only one operation fails. */
@@ -72,7 +80,7 @@ export interface Disk {
   /** Erases the contents, as if the machine had a new disk. */
   wipe(): void;
   /**
-   * Corrupts one stored byte. No process may have the directory open. Returns false if this kind of disk stores no
+   * Corrupts one stored byte. Returns false if this kind of disk stores no
    * bytes. Afterwards, `open` must either reject or load exactly what it would have loaded without the damage.
    */
   corruptByte(): boolean;

@@ -16,6 +16,8 @@ export type ExitReason =
   | { readonly type: 'stopped' }
   /** A startup check or the bootstrap did not allow the process to run. */
   | { readonly type: 'refused'; readonly message: string; readonly where: 'directory' | 'forming' }
+  /** The disk is failing, and the leader can spare the member. */
+  | { readonly type: 'retired' }
   | { readonly type: 'disk'; readonly error: Error }
   | { readonly type: 'assertion'; readonly error: Error };
 

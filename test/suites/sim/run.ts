@@ -6,6 +6,7 @@
 import { ERRORS } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
 import { notReadyReasons } from '../../../src/monitoring/readiness.js';
+import { isRepaired } from './checkers/repairs.js';
 import { isIdle } from './checkers/safety/forgotten.js';
 import { Actor } from './clients/actor.js';
 import { FaultInjector } from './faults/inject.js';
@@ -102,6 +103,10 @@ class Run {
     const lastMs = 3 * ttl + clients.waitMs[1] + Math.max(clients.coolDownMs[1], clients.minHoldMs[1]) + bound;
     await this.#expectNewLeader(bound);
     await this.#expectWithin('a leader serves', bound, () => world.leader() !== undefined);
+    if (replica.autoRepair === true && world.parameters.scenario === undefined) {
+      const isRestored = (member: SimMember): boolean => member.gone || isRepaired(world.leader(), member);
+      await this.#expectWithin('every node has repaired itself', bound, () => world.members.every(isRestored));
+    }
     // The load of all clients may exceed the capacity of this cluster, so liveness is required for one client only.
     world.clients.stop();
     await this.#runUntil(world.scheduler.now + STOPPING_MS, () => false);

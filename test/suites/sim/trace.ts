@@ -118,6 +118,9 @@ function eventText(event: Event): string {
     case 'staged':
     case 'snapshotSent':
     case 'diskFree':
+    case 'scrubbed':
+    case 'damaged':
+    case 'rewritten':
     case 'watch':
     case 'watchReady':
     case 'watchClosed':

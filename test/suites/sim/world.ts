@@ -11,6 +11,7 @@ import { IdleChecker } from './checkers/idle.js';
 import { LeaderTimingChecker } from './checkers/leader-timing.js';
 import { LifelineChecker } from './checkers/lifelines.js';
 import { QueueChecker } from './checkers/queues.js';
+import { RepairChecker } from './checkers/repairs.js';
 import { ReplayChecker } from './checkers/replay.js';
 import { RevisionChecker } from './checkers/revisions.js';
 import { BootstrapChecker } from './checkers/safety/bootstrap.js';
@@ -140,6 +141,7 @@ export class World {
         parameters,
         network: this.network,
         cores: this.cores,
+        report: this.report,
         codec,
         observer: this.#observer(),
         // A spare is configured with the addresses of the initial members and its own.
@@ -329,6 +331,7 @@ export class World {
         this.lifelines,
         new IdleChecker(this.report, this.coverage),
         new DeferralChecker(this.report, this.coverage),
+        new RepairChecker(this.report, this.coverage),
         this.#paths,
         this.#memberPaths,
         this.clients.observer,

@@ -23,7 +23,7 @@ interface Registered {
 /** The tables of the page. A metric goes into the first table whose pattern matches its name. */
 const TABLES: Readonly<Record<string, RegExp>> = {
   domains: /^fencepost_domain_/,
-  process: /^process_|^fencepost_(build|event_loop|heap|fsync|disk|history)_/,
+  process: /^process_|^fencepost_(build|event_loop|heap|fsync|disk|history|scrubs|recent)_/,
   health: /^fencepost_(warnings|alarms|state|revision|access|issuers|bearer|certificate)/,
   calls: /_(rpc|connections|response|request)/,
   leases: /^fencepost_(leases|waiters|grants|lifeline|expiry|memory)/,

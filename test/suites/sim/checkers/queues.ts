@@ -251,6 +251,9 @@ function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
     case 'chunksEnded':
     case 'snapshotWritten':
     case 'diskFree':
+    case 'scrubbed':
+    case 'damaged':
+    case 'rewritten':
     case 'descriptors':
     case 'path':
     case 'forwardLost':

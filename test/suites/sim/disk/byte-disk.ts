@@ -8,9 +8,16 @@ import { storeGenesis } from '../../../../src/storage/initialize.js';
 import { moveMember } from '../../../../src/storage/move.js';
 import { openStore, readMember } from '../../../../src/storage/open.js';
 import type { StoragePorts } from '../../../../src/storage/ports.js';
+import {
+  beginReplacement,
+  type Replacement,
+  replacementAfter,
+  replacementOfEmpty,
+} from '../../../../src/storage/replace.js';
 import { writeRestore } from '../../../../src/storage/restore.js';
+import { retireDirectory, type Retirement } from '../../../../src/storage/retired.js';
 import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';
-import { flipByte, dataDirectoryOf } from './damage.js';
+import { flipByte, dataDirectoryOf, plantRecord } from './damage.js';
 import { Device, type DiskLatency } from './device.js';
 import { DirectoryNode } from './file-tree.js';
 import { leftOver } from './left-over.js';
@@ -20,6 +27,8 @@ import { find, simulatedFiles } from './sim-files.js';
 import { Trials, type TrialOptions } from './trials.js';
 
 const PATH = '/data';
+/** A rewrite of a small store ends within this many writes, including those of the node. */
+const REWRITE_OPERATIONS = 40;
 
 /** A disk that runs the production storage code over simulated files and a simulated database. */
 export class ByteDisk implements Disk {
@@ -87,10 +96,40 @@ export class ByteDisk implements Disk {
         if (process.markIsCurrent) this.#trials?.atRest();
         if (rare) this.#trials?.tryEveryOperation();
       },
+      beforeRewrite: () => this.#trials?.tryEveryOperation(REWRITE_OPERATIONS),
       closed: () => {
         this.#device.closed(process);
       },
     });
+  }
+
+  replacementAfter(error: unknown, unixMs: number): Promise<Replacement> {
+    return this.#recordingErrors(replacementAfter(PATH, error, unixMs, this.#ports()));
+  }
+
+  replacementOfEmpty(directory: DirectoryId): Promise<Replacement> {
+    return this.#recordingErrors(replacementOfEmpty(PATH, directory, this.#ports()));
+  }
+
+  async beginReplacement(replacement: Replacement, unixMs: number): Promise<void> {
+    await this.#recordingErrors(beginReplacement(PATH, this.#expected, replacement, unixMs, this.#ports()));
+    this.#directory = replacement.directory;
+  }
+
+  retire(retirement: Retirement): Promise<void> {
+    return retireDirectory(PATH, retirement, this.#ports().files);
+  }
+
+  /** Returns the sorted names in the data directory, or in one of its folders. */
+  list(folder = ''): string[] {
+    const directory = find(this.#root, `${PATH}/${folder}`);
+    return directory instanceof DirectoryNode ? [...directory.names.keys()].sort() : [];
+  }
+
+  /** Adds a record to the state table behind the store's back. Unlike a flipped byte, no later write undoes that. */
+  plantRecord(): void {
+    const database = find(this.#root, `${PATH}/${DATABASE}`);
+    if (database instanceof DatabaseNode) plantRecord(database.records);
   }
 
   /** Returns what a node would load. No process may be running. */

@@ -80,6 +80,7 @@ describe.each(KINDS)('%s', (_, kind) => {
       store.listen({
         written: () => reports++,
         snapshotWritten: () => reports++,
+        report: () => undefined,
         staged: () => reports++,
         failed: () => reports++,
       });

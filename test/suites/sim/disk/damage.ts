@@ -6,11 +6,12 @@
 import { nextInt, type Random } from '../../../../src/base/random.js';
 import type { Loaded } from '../../../../src/replica/types.js';
 import { DATABASE, IDENTITY_FILE, MARK_FILE } from '../../../../src/storage/directory.js';
-import { firstOfBlockKey } from '../../../../src/storage/format/keys.js';
+import { firstOfBlockKey, POINTER_KEY, tableKey } from '../../../../src/storage/format/keys.js';
 import { decodeBlock, encodeBlock } from '../../../../src/storage/format/log-block.js';
+import { decodePointer } from '../../../../src/storage/format/records.js';
 import { chance, pick } from '../random.js';
 import { FileNode, type DirectoryNode } from './file-tree.js';
-import { bytesOf, type Change, type KeyText, type Records } from './records.js';
+import { bytesOf, type Change, type KeyText, type Records, textOf } from './records.js';
 import { DatabaseNode } from './sim-database.js';
 
 /** A member's data directory that no process has open. */
@@ -52,6 +53,12 @@ export function flipByte({ directory, records }: DataDirectory, random: Random):
   if (file instanceof FileNode) file.replace(bytes);
   else records.damage([{ key, value: bytes }]);
   return `byte ${at} of ${file === undefined ? `record ${hex(key)}` : area}`;
+}
+
+/** Adds a record that the meta record of the current table does not count. */
+export function plantRecord(records: Records): void {
+  const prefix = decodePointer(records.get(textOf(POINTER_KEY)) ?? new Uint8Array(0));
+  records.damage([{ key: textOf(tableKey(prefix, Uint8Array.of(0xff))), value: Uint8Array.of(0) }]);
 }
 
 /**

@@ -45,6 +45,11 @@ export class ObjectDisk implements Disk {
     throw new Error('only a ByteDisk can hold a restored backup');
   }
 
+  readonly replacementAfter = cannotRepair;
+  readonly replacementOfEmpty = cannotRepair;
+  readonly beginReplacement = cannotRepair;
+  readonly retire = cannotRepair;
+
   async inspect(): Promise<DirectoryState> {
     const state = await this.#readState();
     return state.type === 'empty' ? state : { type: state.type, directory: state.directory };
@@ -177,6 +182,10 @@ export class ObjectDisk implements Disk {
     this.#device.startFailed(error);
     return error;
   }
+}
+
+function cannotRepair(): never {
+  throw new Error('only a ByteDisk can be repaired');
 }
 
 function copied(memory: MemoryDisk): MemoryDisk {

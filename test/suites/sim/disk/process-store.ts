@@ -1,12 +1,13 @@
 import type { LogWrite } from '../../../../src/raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../../../../src/replica/ports.js';
-import type { SnapshotWrite, Loaded, SnapshotChunk } from '../../../../src/replica/types.js';
+import type { SnapshotWrite, Loaded, SnapshotChunk, StoreContents } from '../../../../src/replica/types.js';
 import { never, type DiskProcess } from './device.js';
 
 /** The callbacks from a {@link ProcessStore} to its disk. */
 interface StoreHooks {
   /** Is called before a write or a snapshot is submitted. `rare` is true if a write truncates or replaces the log. */
   readonly beforeSubmit?: (rare: boolean) => void;
+  readonly beforeRewrite?: () => void;
   /** Is called when the process has closed the store, even if the close failed. */
   readonly closed: () => void;
 }
@@ -27,6 +28,10 @@ export class ProcessStore implements Store {
     return this.#store.loaded;
   }
 
+  get filesVersion(): number | undefined {
+    return this.#store.filesVersion;
+  }
+
   releaseLoaded(): void {
     this.#store.releaseLoaded();
   }
@@ -42,6 +47,9 @@ export class ProcessStore implements Store {
       },
       staged(request, sequence) {
         if (process.isAlive()) listener.staged(request, sequence);
+      },
+      report(report) {
+        if (process.isAlive()) listener.report(report);
       },
       failed(error) {
         if (process.isAlive()) listener.failed(error);
@@ -63,6 +71,16 @@ export class ProcessStore implements Store {
 
   stage(chunk: SnapshotChunk): void {
     if (this.#process.isAlive()) this.#store.stage(chunk);
+  }
+
+  scrub(): void {
+    if (this.#process.isAlive()) this.#store.scrub();
+  }
+
+  rewrite(contents: StoreContents): void {
+    if (!this.#process.isAlive()) return;
+    this.#hooks.beforeRewrite?.();
+    this.#store.rewrite(contents);
   }
 
   openSnapshot(): SnapshotReader {

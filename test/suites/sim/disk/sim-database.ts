@@ -46,7 +46,27 @@ export class DatabaseNode extends DirectoryNode {
 
 /** Returns the databases below `root`, as one process uses them. */
 export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): Databases {
+  const open = (location: string): Promise<Database> =>
+    withDirectoryErrors(location, () =>
+      process.perform({
+        latencyKind: 'stepMs',
+        writes: false,
+        apply: () => {
+          const node = find(root, location);
+          if (!(node instanceof DatabaseNode)) throw new CorruptBytes('CURRENT', 'is missing');
+          for (const name of NAMES) if (!node.names.has(name)) throw new CorruptBytes(name, 'is missing');
+          if (node.user?.isAlive() === true) throw new Error(`${location}: is already open`);
+          // On opening, LevelDB moves the write-ahead log into a synced table.
+          node.records.flush();
+          return new SimulatedDatabase(node, process);
+        },
+      }),
+    );
   return {
+    open,
+    reopen: open,
+    // The simulated files are empty, so only the checks of the records can find damage.
+    reread: () => Promise.resolve(),
     create(location) {
       const slash = location.lastIndexOf('/');
       const create = (names: readonly string[]) => {
@@ -68,22 +88,6 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
         },
       });
     },
-    open: (location) =>
-      withDirectoryErrors(location, () =>
-        process.perform({
-          latencyKind: 'stepMs',
-          writes: false,
-          apply: () => {
-            const node = find(root, location);
-            if (!(node instanceof DatabaseNode)) throw new CorruptBytes('CURRENT', 'is missing');
-            for (const name of NAMES) if (!node.names.has(name)) throw new CorruptBytes(name, 'is missing');
-            if (node.user?.isAlive() === true) throw new Error(`${location}: is already open`);
-            // On opening, LevelDB moves the write-ahead log into a synced table.
-            node.records.flush();
-            return new SimulatedDatabase(node, process);
-          },
-        }),
-      ),
   };
 }
 

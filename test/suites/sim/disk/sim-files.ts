@@ -35,6 +35,11 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
     process.perform({ latencyKind: 'stepMs', writes: true, apply, ...(torn && { torn }) });
   const sync = (apply: () => void, torn?: () => boolean) =>
     process.perform({ latencyKind: 'syncMs', writes: true, apply, ...(torn && { torn }) });
+  const readFile = (path: string) =>
+    read(() => {
+      const node = find(root, path);
+      return node instanceof FileNode ? node.bytes.slice() : undefined;
+    });
 
   return {
     makeDirectory: (path) =>
@@ -57,11 +62,8 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
         const node = find(root, path);
         return node instanceof DirectoryNode ? [...node.names.keys()] : undefined;
       }),
-    read: (path) =>
-      read(() => {
-        const node = find(root, path);
-        return node instanceof FileNode ? node.bytes.slice() : undefined;
-      }),
+    read: readFile,
+    reread: readFile,
     writeSynced(path, bytes) {
       const [parent, name] = split(path);
       const write = (contents: Uint8Array) => {
@@ -84,10 +86,18 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
     rename: (from, to) =>
       step(() => {
         const [parent, name] = split(from);
-        const [, other] = split(to);
+        const [otherParent, other] = split(to);
         const directory = directoryAt(root, parent);
         const node = directory.names.get(name);
         if (node === undefined) throw missing(from);
+        if (otherParent !== parent) {
+          // A file system never loses both names. The new one is taken to be durable at once.
+          const target = directoryAt(root, otherParent);
+          target.change([[other, node]]);
+          target.sync();
+          directory.change([[name, undefined]]);
+          return;
+        }
         directory.change([
           [name, undefined],
           [other, node],

@@ -82,8 +82,8 @@ export class Trials {
   }
 
   /** Tries a power loss before each of the next operations. Call it when a rare job is submitted. */
-  tryEveryOperation(): void {
-    this.#dense = DENSE;
+  tryEveryOperation(operations = DENSE): void {
+    this.#dense = Math.max(this.#dense, operations);
   }
 
   async #losePower(root: DirectoryNode): Promise<void> {

@@ -74,6 +74,7 @@ export class StoreWorkload {
         this.#reported = snapshot?.job ?? Infinity;
       },
       staged: () => undefined,
+      report: () => undefined,
       failed: () => {
         this.failed = true;
       },

@@ -170,6 +170,15 @@ export class FaultInjector {
       case 'flip':
         this.#lostDisks.corrupt(member, ms);
         return;
+      case 'rot':
+        this.#lostDisks.rot(member);
+        return;
+      case 'false alarm':
+        this.#lostDisks.raiseFalseAlarm(member);
+        return;
+      case 'retire':
+        this.#lostDisks.retire(member, random);
+        return;
       case 'form again':
         this.#lostDisks.bootstrapAgain(random);
         return;

@@ -100,6 +100,12 @@ export type FaultKind =
   | 'clone'
   /** One byte on a disk is corrupted. */
   | 'flip'
+  /** Like `flip`, under a running process. */
+  | 'rot'
+  /** A store reports damage, but has none. The recovery trials can therefore check every step of its rewrite. */
+  | 'false alarm'
+  /** A member retires its directory, as it does when it finds itself rolled back or diverged. */
+  | 'retire'
   /** Every disk is lost, and the cluster is bootstrapped again under the same name. */
   | 'form again'
   /** Like `form again`, from a backup that was saved `ms` earlier. */

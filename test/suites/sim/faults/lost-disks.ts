@@ -80,6 +80,30 @@ export class LostDisks {
     this.#world.startLater(member, ms);
   }
 
+  /** Flips one byte under the running member. */
+  rot(member: SimMember): void {
+    if (!canLoseDisk(this.#world.members, member) || !member.disk.corruptByte()) return;
+    this.#world.coverage.count('byte flipped under a running node');
+    member.corrupted = true;
+  }
+
+  raiseFalseAlarm(member: SimMember): void {
+    if (!member.paused && canLoseDisk(this.#world.members, member))
+      member.dispatch({ type: 'damaged', detail: 'a false alarm' });
+  }
+
+  /** Retires the directory of the running member, and restarts the member. */
+  retire(member: SimMember, random: Random): void {
+    if (!canLoseDisk(this.#world.members, member)) return;
+    member.corrupted = true;
+    const need = { cause: pick(random, ['rolled_back', 'diverged'] as const), detail: 'a finding' };
+    const restart = (): void => {
+      member.kill({ lose: 'none', inFlight: 'lost' });
+      this.#world.startLater(member, 10);
+    };
+    member.disk.retire({ reason: need.detail, need }).then(restart, restart);
+  }
+
   /** Wipes every disk. The initial members bootstrap again under the same name. The resource keeps its fence. */
   bootstrapAgain(random: Random): void {
     if (!this.#mayLoseAll()) return;

@@ -42,6 +42,7 @@ export interface Mutant extends Patch {
     | 'MEMBER'
     | 'DIVERGED'
     | 'RETIRED'
+    | 'REPAIR'
     | 'FORM'
     | 'IDLE'
     | 'DEFER'

@@ -12,6 +12,7 @@ import { MIN_HOLD_MUTANTS } from './min-hold.js';
 import type { Mutant } from './mutant.js';
 import { PIPELINE_MUTANTS } from './pipeline.js';
 import { RAFT_MUTANTS } from './raft.js';
+import { REPAIR_MUTANTS } from './repairs.js';
 import { RESTORE_MUTANTS } from './restore.js';
 import { REVISION_MUTANTS } from './revisions.js';
 import { SEMAPHORE_MUTANTS } from './semaphores.js';
@@ -42,6 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PIPELINE_MUTANTS,
   ...FLEET_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...REPAIR_MUTANTS,
   ...BOOTSTRAP_MUTANTS,
   ...RESTORE_MUTANTS,
 ];

@@ -17,9 +17,9 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'written-reported-early',
     area: 'storage',
     file: 'src/storage/queue.ts',
-    text: '        await performLogWrite(disk, job.write);\n',
+    text: '    const unused = await performDataJob(this.#disk, job);\n',
     replacement:
-      '        for (const seq of job.write.seqs.splice(0))\n          this.#report((listener) => {\n            listener.written(seq);\n          });\n        await performLogWrite(disk, job.write);\n',
+      "    for (const seq of job.type === 'log' ? job.write.seqs.splice(0) : [])\n      this.#report((listener) => {\n        listener.written(seq);\n      });\n    const unused = await performDataJob(this.#disk, job);\n",
     also: [
       {
         file: 'src/storage/write-log.ts',
@@ -204,9 +204,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'cut-ahead-of-the-log',
     area: 'storage',
     file: 'src/replica/snapshot/save.ts',
-    text: ` || applied > submittedIndex(context.raft))
-    return;`,
-    replacement: ' || submittedIndex(context.raft) < 0) return;',
+    text: ' && applied <= submittedIndex(raft);',
+    replacement: ' && applied + submittedIndex(raft) >= 0;',
     rule: 'A snapshot is queued only after the log entries that it covers.',
     source: 'docs/internals/storage.md',
   },

@@ -13,6 +13,7 @@ import { endings } from './endings.js';
 import { members } from './members.js';
 import { minHolds } from './min-holds.js';
 import { readers } from './readers.js';
+import { repairs } from './repairs.js';
 import { scripted } from './scripted.js';
 import { snapshots } from './snapshots.js';
 import { takeover } from './takeover.js';
@@ -33,6 +34,7 @@ const PROFILES: readonly Profile[] = [
   { name: 'disks', weight: 100, apply: hardOnDisks },
   { name: 'endings', weight: 100, apply: endings },
   { name: 'members', weight: 90, apply: members },
+  { name: 'repairs', weight: 50, apply: repairs },
   { name: 'elections', weight: 50, apply: elections },
   { name: 'snapshots', weight: 50, apply: snapshots },
   { name: 'minimum holds', weight: 25, apply: minHolds },

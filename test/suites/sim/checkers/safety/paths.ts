@@ -131,6 +131,9 @@ export class PathCounter implements Observer {
       case 'chunksEnded':
       case 'staged':
       case 'diskFree':
+      case 'scrubbed':
+      case 'damaged':
+      case 'rewritten':
       case 'descriptors':
       case 'path':
       case 'watch':
@@ -171,6 +174,9 @@ export class PathCounter implements Observer {
         this.#count('chunk refused');
         return;
       case 'abortSnapshot':
+      case 'scrub':
+      case 'rewrite':
+      case 'retire':
         this.#count('snapshot aborted');
         return;
       case 'answer':

@@ -1,0 +1,66 @@
+/**
+ * Rereads an open store, to find the damage that would make the next start refuse it. LevelDB's files are verified
+ * first, because LevelDB may abort the process if it reads a damaged block. Their contents are verified too, because a
+ * compaction copies damaged bytes into a table with valid checksums.
+ */
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { sameDigest } from '../base/digest.js';
+import { CorruptBytes } from '../wire/codec/corrupt.js';
+import type { Pacer } from './database.js';
+import { DATABASE, IDENTITY_FILE, MARK_FILE } from './directory.js';
+import type { DiskState, OpenDirectory } from './disk-state.js';
+import { decodeIdentity } from './format/identity.js';
+import { GENESIS_KEY, HARD_KEY } from './format/keys.js';
+import { decodeMarkFile } from './format/mark.js';
+import { decodeHardState, unsealGenesis } from './format/records.js';
+import { loadLog } from './load-log.js';
+import { required } from './load-table.js';
+import { SLICE_BYTES } from './pacer.js';
+import type { WriteQueue } from './queue.js';
+import { TableReader } from './snapshot-reader.js';
+
+/** Throws an error for which `isDamage` holds if the store is damaged. Any other error says nothing about the store. */
+export async function scrub(directory: OpenDirectory, disk: DiskState, queue: WriteQueue, pacer: Pacer): Promise<void> {
+  const { path, ports } = directory;
+  const identity = await ports.files.reread(join(path, IDENTITY_FILE), pacer.pace);
+  if (identity !== undefined && !isDeepStrictEqual(decodeIdentity(identity), directory.identity))
+    throw new CorruptBytes(IDENTITY_FILE, 'was overwritten with another identity');
+  const mark = await ports.files.reread(join(path, MARK_FILE), pacer.pace);
+  if (mark !== undefined) decodeMarkFile(mark);
+  await ports.databases.reread(join(path, DATABASE), ports.files, pacer);
+  const check = await queue.between(() => contentsCheck(disk, pacer));
+  await check();
+}
+
+/** Takes a view of the database, and notes what it must contain. No write may be in flight. Returns the comparison. */
+function contentsCheck(disk: DiskState, { pace }: Pacer): () => Promise<void> {
+  const { database, write } = disk;
+  const { count, sum } = disk.table.sum;
+  const { compactionPoint, last } = disk.log;
+  const view = database.snapshot();
+  const table = new TableReader(database);
+
+  const checkTable = async (): Promise<void> => {
+    for (let chunk = await table.next(SLICE_BYTES); chunk !== undefined; chunk = await table.next(SLICE_BYTES))
+      await pace(chunk.records.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0));
+    if (table.count !== count || !sameDigest(table.sum, sum))
+      throw new CorruptBytes('the state table', 'lacks the latest snapshot');
+  };
+
+  return async () => {
+    try {
+      unsealGenesis(await required(database, GENESIS_KEY, 'the Genesis record', view));
+      const hard = decodeHardState(await required(database, HARD_KEY, 'the hard-state record', view));
+      if (hard.write !== write)
+        throw new CorruptBytes('the hard-state record', `is from write ${hard.write} instead of ${write}`);
+      const { index } = await loadLog(database, compactionPoint, { view, pace });
+      if (index.last.index !== last.index || index.last.chain !== last.chain)
+        throw new CorruptBytes('the log', `does not end with the entry that was written at ${last.index}`);
+      await checkTable();
+    } finally {
+      await table.close();
+      await view.close();
+    }
+  };
+}
