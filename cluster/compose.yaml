@@ -8,6 +8,8 @@ x-settings: &settings
   FENCEPOST_MEMBERS: n1=n1:7201,n2=n2:7201,n3=n3:7201
   # Three empty volumes start a new cluster. To keep one for good, add FENCEPOST_REQUIRE_HOLD: 'true' once it runs.
   FENCEPOST_FORM: 'true'
+  # A node whose volume is damaged or deleted gets its data back from the others.
+  FENCEPOST_AUTO_REPAIR: 'true'
   FENCEPOST_INSECURE: 'true'
   FENCEPOST_API_ADDRESS: 0.0.0.0:7401
   # For commands in a container: docker compose exec n1 fencepost status

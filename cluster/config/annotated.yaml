@@ -11,6 +11,8 @@ members:
   - n3=fencepost-3.internal:7201
 # Lets nodes with empty data directories bootstrap the cluster.
 form: true
+# Lets a node with a damaged or empty disk get its data back by itself.
+autoRepair: true
 
 clientAddress: 0.0.0.0:7101
 peerAddress: 0.0.0.0:7201

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: fencepost
     app.kubernetes.io/name: fencepost
   annotations:
-    checksum/members: 61f0ea29414e2e2bc2766fc236d9f632976cd13c559cf3b68e4525ec3b95f821
+    checksum/members: 113d62863321946eb239134fbcb591ed69765df3b104fd6616e5f70af4e39462
 spec:
   serviceName: fencepost
   # Changing this number does not change the membership. See docs/operations/by-hand.md.
@@ -77,6 +77,8 @@ spec:
             - name: FENCEPOST_REQUIRE_HOLD
               valueFrom:
                 configMapKeyRef: { name: fencepost-bootstrap, key: bootstrapped, optional: true }
+            # A member whose volume is damaged or empty gets its data back from the others.
+            - { name: FENCEPOST_AUTO_REPAIR, value: 'true' }
             - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
             - { name: FENCEPOST_CLIENT_ADDRESS, value: '0.0.0.0:7101' }
             - { name: FENCEPOST_PEER_ADDRESS, value: '0.0.0.0:7201' }

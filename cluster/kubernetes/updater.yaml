@@ -118,7 +118,7 @@ spec:
                   https.get(call, async (response) => {
                     const { metadata, spec, status, message } = await require('stream/consumers').json(response);
                     const done =
-                      metadata.annotations?.['checksum/members'] === '61f0ea29414e2e2bc2766fc236d9f632976cd13c559cf3b68e4525ec3b95f821' &&
+                      metadata.annotations?.['checksum/members'] === '113d62863321946eb239134fbcb591ed69765df3b104fd6616e5f70af4e39462' &&
                       status.observedGeneration === metadata.generation &&
                       status.updatedReplicas === spec.replicas &&
                       status.availableReplicas === spec.replicas;

@@ -3,17 +3,24 @@ import type { Registry } from 'prom-client';
 import type { NodeWarning } from '../base/api.js';
 import { describeCause, recentRepairs, REPAIR_CAUSES, type Repair } from '../base/repair.js';
 import { scraped } from '../log/scraped.js';
+import { isLeader } from '../raft/view.js';
+import { nodesWithoutRepairs } from '../replica/repair/peers.js';
 import { hasBadDisk, repairView } from '../replica/repair/state.js';
 import type { Context } from '../replica/state.js';
 
-/** Returns one warning for each repair of the last day. */
+/** Returns one warning for each repair of the last day, and one if only some nodes have the setting. */
 export function repairWarnings(context: Readonly<Context>): NodeWarning[] {
-  return recent(context).map(({ atUnixMs, cause, method, detail }) => {
-    const when = new Date(atUnixMs).toISOString().replace(/\.\d+/, '');
-    const finding = detail === '' ? describeCause(cause) : `${describeCause(cause)} (${detail})`;
-    const how = method === 'rewrite' ? 'wrote its data again from memory' : 'got its data again from the other nodes';
-    return { message: `repaired at ${when}: the data directory ${finding}, and the node ${how}; ${nextStep(cause)}` };
-  });
+  const warnings = recent(context).map(warningOf);
+  const unable = context.options.autoRepair === true && isLeader(context.raft) ? nodesWithoutRepairs(context) : [];
+  if (unable.length === 0) return warnings;
+  return [...warnings, { message: `no node can replace itself, because autoRepair is not on at ${unable.join(', ')}` }];
+}
+
+function warningOf({ atUnixMs, cause, method, detail }: Repair): NodeWarning {
+  const when = new Date(atUnixMs).toISOString().replace(/\.\d+/, '');
+  const finding = detail === '' ? describeCause(cause) : `${describeCause(cause)} (${detail})`;
+  const how = method === 'rewrite' ? 'wrote its data again from memory' : 'got its data again from the other nodes';
+  return { message: `repaired at ${when}: the data directory ${finding}, and the node ${how}; ${nextStep(cause)}` };
 }
 
 function nextStep(cause: Repair['cause']): string {

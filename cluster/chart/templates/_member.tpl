@@ -157,6 +157,12 @@ spec:
 - name: FENCEPOST_REQUIRE_HOLD
   valueFrom:
     configMapKeyRef: { name: {{ $name }}-bootstrap, key: bootstrapped, optional: true }
+{{- /* A release that was installed without the setting gets it only through `env`. */}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | toJson }}
+{{- if or .Release.IsInstall (contains `"name":"FENCEPOST_AUTO_REPAIR","value":"true"` $running) }}
+# A member whose volume is damaged or empty gets its data back from the others.
+- { name: FENCEPOST_AUTO_REPAIR, value: 'true' }
+{{- end }}
 - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
 - { name: FENCEPOST_CLIENT_ADDRESS, value: '{{ $host }}:7101' }
 - { name: FENCEPOST_PEER_ADDRESS, value: '{{ $host }}:7201' }

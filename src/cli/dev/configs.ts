@@ -49,7 +49,8 @@ export async function loadOrCreateNodes(directory: string, count: number): Promi
     return (await isFree(usual)) ? usual : await freeAddress();
   });
   mkdirSync(configs, { recursive: true });
-  for (const place of places)
-    writeFileSync(join(configs, `${place.name}.json`), configText(place, places, { cluster: 'dev' }));
+  // A single node has no peer that could give it its data back.
+  const settings = { cluster: 'dev', autoRepair: count > 1 ? true : undefined };
+  for (const place of places) writeFileSync(join(configs, `${place.name}.json`), configText(place, places, settings));
   return await loadNodes(configs);
 }

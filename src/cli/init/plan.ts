@@ -51,6 +51,7 @@ export async function readPlan(input: Input, directory: Directory | undefined): 
     nodes: nodes.all,
     clients: clients.all,
     started: before?.started === true || AFTER_START.some(has),
+    repairs: before === undefined ? true : before.repairs,
     floor: isRebuild(task) ? task.floor : before?.floor,
     freezeMs: task?.type === 'bootstrap' ? task.freezeMs : pendingFreezeMs,
     caChange: nextStage(input, before?.caChange, task),

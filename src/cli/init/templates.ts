@@ -11,7 +11,7 @@ export type Settings = Readonly<Record<string, string | number | boolean | undef
  * Returns the settings of `node.yaml`. A bootstrap needs all `members` to be empty, so none can start beside a live
  * member. Nothing on an empty host tells a first start from a total loss, so `requireHold` carries that fact.
  */
-export function nodeSettings({ cluster, nodes, started, floor, freezeMs }: Deployment, node: Node): Settings {
+export function nodeSettings({ cluster, nodes, started, repairs, floor, freezeMs }: Deployment, node: Node): Settings {
   const members = node.joins ? [node] : nodes.filter(({ joins }) => !joins);
   const [host] = node.hosts;
   // A host's own name may resolve to a loopback address there, and a public address may be on no interface.
@@ -22,6 +22,7 @@ export function nodeSettings({ cluster, nodes, started, floor, freezeMs }: Deplo
     nodeId: node.name,
     members: membersOf(members),
     form: !node.joins,
+    autoRepair: repairs,
     clientAddress: addressOf(node, 'client', open),
     peerAddress: addressOf(node, 'peer', open),
     apiAddress: addressOf(node, 'api', open),

@@ -61,8 +61,11 @@ export function continueRepair(context: Context, event: Extract<Event, { type: '
     logObstacle(context, leadership, node, `autoRepair is not on at ${unable}: run fencepost member replace ${node}`);
 }
 
-/** A node that has never connected to this process says nothing, or one dead node would block all repairs. */
-function nodesWithoutRepairs(context: Context): NodeId[] {
+/**
+ * Returns the other nodes that lack the setting. One that has never connected to this process is not among them, or one dead
+ * node would block all repairs.
+ */
+export function nodesWithoutRepairs(context: Readonly<Context>): NodeId[] {
   return otherNodes(context).flatMap(({ node }) => (peerView(context.peers, node)?.repairs === false ? [node] : []));
 }
 

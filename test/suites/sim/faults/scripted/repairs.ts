@@ -173,8 +173,9 @@ async function loseTwo(stage: Stage, leader: SimMember): Promise<void> {
     wipe(member);
     member.disk.delaySyncs(200);
   }
-  for (const member of lost) await expectRepair(stage, member);
+  await stage.wait(WATCH_MS);
   for (const member of lost) member.disk.delaySyncs(0);
+  for (const member of lost) await expectRepair(stage, member);
 }
 
 /** A replaced directory and a removed node return at the recorded address. */
