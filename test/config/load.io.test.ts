@@ -54,6 +54,7 @@ describe('a valid configuration', () => {
       floor: 0,
       holdMs: 0,
       requireHold: false,
+      autoRepair: false,
       formDelayMs: 3_000,
       maxClusterVersion: 8,
       clientCertFile: '',

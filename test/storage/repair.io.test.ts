@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { crc32c } from '../../src/base/digest.js';
 import type { Repair } from '../../src/base/repair.js';
 import { type Store, StoreDamaged } from '../../src/replica/ports.js';
 import type { StoreReport } from '../../src/replica/types.js';
@@ -218,6 +219,16 @@ describe('a start', () => {
     const path = await stopped();
     const error = await openStore(path, { ...EXPECTED, cluster: 'other' }).catch((thrown: unknown) => thrown);
     await expect(replacementAfter(path, error, NOW)).rejects.toBe(error);
+  });
+
+  it('does not take a newer format for damage', async () => {
+    const path = await stopped();
+    const body = 'fencepost-identity 9\n';
+    writeFileSync(
+      join(path, 'IDENTITY'),
+      `${body}checksum ${crc32c(Buffer.from(body)).toString(16).padStart(8, '0')}\n`,
+    );
+    await expect(replacementAfter(path, await failureOf(path), NOW)).rejects.toThrow('it is not damaged');
   });
 
   it('refuses the third repair within a day, but counts no empty disk', async () => {

@@ -191,6 +191,23 @@ tests:
             exp_annotations:
               summary: 'a has an alarm.'
               description: 'Run `fencepost status`, which shows the alarm and the next step.'
+  - name: FencepostNodeRepaired
+    interval: 1m
+    input_series:
+      - series: 'fencepost_recent_repairs{job="fencepost", instance="a", cause="damaged"}'
+        values: 0x20 1x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="FencepostNodeRepaired", alertstate="firing"}[19m])
+        eval_time: 19m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: FencepostNodeRepaired
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: fencepost, instance: a, cause: damaged }
+            exp_annotations:
+              summary: 'a has repaired its data directory, with the cause damaged.'
+              description: 'Run `fencepost health` for the details, and check the disk. A third repair within a day stops the node.'
   - name: FencepostRestarting
     interval: 1m
     input_series:

@@ -119,6 +119,20 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   },
   {
     ...REPAIR,
+    name: 'caller-takes-a-place',
+    file: 'src/transport/transport.ts',
+    text: 'onForm: options.onForm,',
+    replacement: `onForm: (request) => {
+        const { node } = request.hello;
+        const outcome = identityOf({ ...request, bootstrapping: false, repairCause: 'empty' });
+        this.#emit({ type: 'identified', node, peerAddress: this.#peers.get(node)?.address ?? '', outcome });
+        return options.onForm(request);
+      },`,
+    rule: "Only the process at a member's recorded address can take its place.",
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
     name: 'removed-node-repaired',
     file: PEERS,
     text: 'for (const { node, peerAddress } of suspects(context)) {',

@@ -9,6 +9,7 @@ import { ByteDisk } from '../../disk/byte-disk.js';
 import type { SimMember } from '../../member.js';
 import { listsMember } from '../../membership.js';
 import type { Parameters } from '../../parameters.js';
+import { CLUSTER } from '../../process.js';
 import { sameMachines } from '../../profiles/alike.js';
 import { chance, pick } from '../../random.js';
 import type { Scenario, Stage } from './stage.js';
@@ -31,6 +32,7 @@ export const REPAIR_SCENARIOS: readonly Scenario[] = [
   scenario('most disks are lost', loseMost),
   scenario('two of five disks are lost', loseTwo, { nodes: 5 }),
   scenario('a former member asks for a repair', comeBack),
+  scenario('an empty node runs at another address', runElsewhere),
   scenario('one node cannot repair', mixSettings),
   scenario('a start fails without damage', failHarmlessly),
 ];
@@ -201,6 +203,21 @@ async function comeBack(stage: Stage, leader: SimMember): Promise<void> {
   check(stage, !isListedAt(world.leader(), member), `${member.node} has been let in again`);
   member.kill(KILLED);
   member.gone = true;
+}
+
+/** A clone can dial the others, but the member's address does not lead to it. The member itself is only paused. */
+async function runElsewhere(stage: Stage, leader: SimMember): Promise<void> {
+  const { world } = stage;
+  const member = stage.other(leader);
+  const { node } = member;
+  const disk = new ByteDisk(world.runtimeFor(`clone ${node}`), { node, cluster: CLUSTER }, world.parameters.disk);
+  const stranger = member.createClone(disk, () => undefined);
+  member.pause();
+  stranger.start();
+  await stage.wait(WATCH_MS);
+  check(stage, !isListedAt(world.leader(), stranger), `a process at another address is taking the place of ${node}`);
+  stranger.kill(KILLED);
+  member.resume();
 }
 
 async function mixSettings(stage: Stage, leader: SimMember): Promise<void> {
