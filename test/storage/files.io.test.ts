@@ -26,6 +26,24 @@ it('a write in place leaves the event loop only while the file is being synced',
   expect(await readFile(path, 'utf8')).toBe('abc');
 });
 
+it('writeSynced resolves only after a sync of the whole contents', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'fencepost-files-'));
+  const path = join(directory, 'file');
+  const handle = await open(import.meta.filename);
+  const synced: string[] = [];
+  const sync = vi.spyOn(Object.getPrototypeOf(handle) as typeof handle, 'sync').mockImplementation(async () => {
+    synced.push(await readFile(path, 'utf8'));
+  });
+  onTestFinished(async () => {
+    sync.mockRestore();
+    await handle.close();
+    await rm(directory, { recursive: true });
+  });
+
+  await nodeFiles.writeSynced(path, Buffer.from('abc'));
+  expect(synced).toEqual(['abc']);
+});
+
 it('makeDirectory syncs the parent of every directory that it creates', async () => {
   const root = await mkdtemp(join(tmpdir(), 'fencepost-files-'));
   const sync = vi.spyOn(nodeFiles, 'syncDirectory');
