@@ -1,5 +1,5 @@
 /** The log of a node: one JSON line per event on standard error. No other part of a node writes there. */
-import { write, writeSync } from 'node:fs';
+import { fstatSync, write, writeSync } from 'node:fs';
 import { destination, type DestinationStream, pino } from 'pino';
 import { AuditQueue } from './audit-queue.js';
 
@@ -43,6 +43,7 @@ const FLUSH_MS = 1_000;
 /** Above `error`, so that no level hides it. */
 const AUDIT = 70;
 const STANDARD_ERROR = 2;
+const JOURNAL_PRIORITIES: Readonly<Record<string, string>> = { error: '<3>', warn: '<4>' };
 /** The delay between attempts to write to a full pipe. */
 const FULL_PIPE_MS = 20;
 
@@ -54,7 +55,7 @@ interface QueuedLine {
 
 /** Creates a log that adds the `base` fields (the node id) to every line. Tests replace standard error with `to`. */
 export function createLog(level: LogLevel, base: LogFields, to?: DestinationStream): Log {
-  const logger = createLogger(level, base, Date.now, to ?? destination({ dest: STANDARD_ERROR, sync: true }));
+  const logger = createLogger(level, base, Date.now, to ?? standardError());
   let line: QueuedLine = { unixMs: 0, message: '', fields: {} };
   let text = '';
   const formatter = createLogger(level, base, () => line.unixMs, {
@@ -124,6 +125,26 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
       }
     },
   };
+}
+
+/** Under systemd, a warning or an error begins with its priority, which the journal removes from the message. */
+function standardError(): DestinationStream {
+  const stream = destination({ dest: STANDARD_ERROR, sync: true });
+  if (!isJournal(STANDARD_ERROR)) return stream;
+  return {
+    write: (line) => {
+      const [, level = ''] = /^\{"level":"(\w+)"/.exec(line) ?? [];
+      stream.write(`${JOURNAL_PRIORITIES[level] ?? ''}${line}`);
+    },
+  };
+}
+
+/** A child of a service inherits the variable, but may write elsewhere. */
+function isJournal(descriptor: number): boolean {
+  const named = process.env['JOURNAL_STREAM'];
+  if (named === undefined) return false;
+  const { dev, ino } = fstatSync(descriptor, { bigint: true });
+  return named === `${dev}:${ino}`;
 }
 
 function createLogger(level: LogLevel, base: LogFields, unixMs: () => number, to: DestinationStream) {

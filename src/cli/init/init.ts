@@ -12,6 +12,7 @@ import { SSH_OPTIONS, TASK_OPTIONS } from './options.js';
 import { readPlan } from './plan.js';
 import { readRun } from './run.js';
 import { carryOut } from './ssh/carry-out.js';
+import { Remote } from './ssh/remote.js';
 import { readSshSettings } from './ssh/settings.js';
 import { logSteps, warningsOf } from './steps/report.js';
 import { pathIn } from './steps/steps.js';
@@ -44,10 +45,15 @@ the cluster is not ready for the task, or a step failed. Only --ssh exits with 1
       await readPlan(input, undefined);
       input.finish();
     }
-    const work = (changes: Changes): Promise<number> =>
-      ssh === undefined
-        ? printSteps(input, io, changes, pathIn(dir))
-        : carryOut(input, { io, changes, path: pathIn(dir), ssh });
+    const work = async (changes: Changes): Promise<number> => {
+      if (ssh === undefined) return printSteps(input, io, changes, pathIn(dir));
+      const remote = new Remote(io, ssh.user);
+      try {
+        return await carryOut(input, { io, changes, path: pathIn(dir), ssh, remote });
+      } finally {
+        remote.close();
+      }
+    };
     const onLocked = (notice: string): void => {
       // After the wait, a second --ssh would do the task again, and a second rebuild would drop the new leases.
       if (ssh !== undefined)

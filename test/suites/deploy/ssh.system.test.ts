@@ -3,7 +3,7 @@
  * cluster. `year` runs the real programs.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, type TestContext } from 'vitest';
 import { archiveName } from '../../../src/cli/init/steps/on-host.js';
@@ -87,7 +87,7 @@ test('one command deploys and records the start, and a task that cannot work cha
   expect(await init('--revoke billing --ssh')).toMatchObject({ code: 0 });
   expect(read('c.test/etc/fencepost/access.yaml')).not.toContain('billing');
   hosts.c.powerOff();
-  await refuses('', /c.test, the host of n3, cannot be asked.*replace it with --node n3=HOST/);
+  await refuses('--rotate-ca', /c.test, the host of n3, cannot be asked.*replace it first with --node n3=HOST/);
   rmSync(join(folder, 'shop'), { recursive: true });
   renameSync(join(folder, 'older'), join(folder, 'shop'));
   await refuses('', /this directory is out of date/);
@@ -154,4 +154,63 @@ test('the printed steps after a corrected address stop the node on its real host
   expect(stops).toHaveLength(2);
   await new Child('sh', ['-c', stops.join('\n')], { cwd: folder, env: environment }).result();
   expect(running()).toEqual([true, true, false, false]);
+});
+
+test('a host that responds is never taken for dead, and a later release is never replaced unasked', async (context) => {
+  const { hosts, init, starts } = await site(context);
+  const rebuild = '--bootstrap --grant-freeze 1s --node n3=d.test --ssh --yes';
+  for (const refusal of [
+    'Host key verification failed.',
+    'ssh: connect to host jump.test port 22: No route to host\nConnection closed by UNKNOWN port 65535',
+  ]) {
+    writeFileSync(hosts.c.path('refusal'), `${refusal}\n`);
+    const { code, err } = await init(rebuild);
+    expect([code, err, starts()]).toEqual([
+      3,
+      expect.stringContaining('c.test, the host of n3, cannot be asked'),
+      [1, 1, 1, 0],
+    ]);
+  }
+  const behindJumpHost =
+    'channel 0: open failed: connect failed: No route to host\nConnection closed by UNKNOWN port 65535\n';
+  writeFileSync(hosts.c.path('refusal'), behindJumpHost);
+  expect((await init(rebuild.replace(' --yes', ''))).out).toContain('c.test counts as down');
+
+  rmSync(hosts.c.path('refusal'));
+  rmSync(hosts.b.path('usr/local/bin/fencepost'));
+  symlinkSync('/opt/fencepost-10.0.0-linux-x64-0/bin/fencepost', hosts.b.path('usr/local/bin/fencepost'));
+  const downgrade = await init('--upgrade --ssh --yes');
+  expect([downgrade.code, downgrade.err]).toEqual([3, expect.stringContaining('b.test has 10.0.0')]);
+});
+
+test('a bearer token is revoked while a host is down, and that host catches up later', async (context) => {
+  const { hosts, read, init } = await site(context);
+  hosts.c.powerOff();
+  expect(await init('--revoke billing --ssh')).toMatchObject({ code: 1 });
+  const { code, out } = await init('--revoke billing --ssh --yes', undefined, (command) =>
+    Number(command.startsWith('health')),
+  );
+  expect(code).toBe(0);
+  expect(out).toMatch(
+    /Left for you:.*still accepts the revoked bearer tokens of billing.*run: fencepost init --dir shop --ssh/s,
+  );
+  const knowsBilling = (): boolean[] =>
+    ['a', 'b', 'c'].map((host) => read(`${host}.test/etc/fencepost/access.yaml`).includes('billing'));
+  expect(knowsBilling()).toEqual([false, false, true]);
+  mkdirSync(hosts.c.path('run'));
+  expect(await init('--ssh')).toMatchObject({ code: 0 });
+  expect(knowsBilling()).toEqual([false, false, false]);
+});
+
+test('what a login prints reaches no data, and a failed guard leaves no keys behind', async (context) => {
+  const { hosts, read, init } = await site(context);
+  for (const host of Object.values(hosts)) writeFileSync(host.path('greeting'), 'Welcome!\n');
+  const failed = await init('--upgrade --ssh --yes', undefined, () => 1);
+  expect([failed.code, failed.commands]).toEqual([3, ['member can-stop --timeout 2m n1']]);
+  expect(readdirSync(hosts.a.path('root'))).toEqual([]);
+
+  writeFileSync(hosts.c.path('var/lib/fencepost/proof'), 'the data');
+  expect(await init('--move --node n3=d.test --ssh --yes')).toMatchObject({ code: 0 });
+  const [copy = ''] = readdirSync(hosts.d.path('root'));
+  expect(read(`d.test/root/${copy}/proof`)).toBe('the data');
 });

@@ -13,6 +13,7 @@ import { isRebuild } from '../task.js';
 import { confirms } from './consent.js';
 import { saveProgress } from './progress.js';
 import { type Attempt, carryOutRun, type Context } from './run.js';
+import { sshFlags } from './settings.js';
 
 /** The flags with which a task goes on after a pause. */
 const LATER_FLAGS = ['switch-ca', 'drop-old', 'started'];
@@ -86,8 +87,7 @@ function meaningOfRepetition({ task }: Plan): string {
 async function clientsAreReady({ flags }: LaterRun, { io, ssh, path }: Context): Promise<boolean> {
   io.out('\nThe rest of the task locks out any client that lacks its new files.');
   if (!ssh.agreed && (await confirms(io, 'Does every client have them?'))) return true;
-  const login: Flag[] = ssh.user === undefined ? [] : [['ssh-user', ssh.user]];
-  io.out(`Once every client has them, run: ${initLine(path, [...flags, ['ssh'], ...login])}`);
+  io.out(`Once every client has them, run: ${initLine(path, [...flags, ...sshFlags(ssh)])}`);
   return false;
 }
 

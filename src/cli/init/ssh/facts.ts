@@ -3,7 +3,7 @@ import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
 import { certificatesIn } from '../../cert/folder.js';
 import { CONFIG, DATA } from '../steps/on-host.js';
 import { parseYaml } from '../updates.js';
-import { NO_CONNECTION, type Remote } from './remote.js';
+import { couldNotConnect, type Remote } from './remote.js';
 
 export interface Facts {
   readonly type: 'known';
@@ -26,14 +26,11 @@ export interface Facts {
 
 export interface Unknown {
   readonly type: 'unknown';
-  /** Whether the host responded, but rejected the login or sudo. Otherwise it may be down. */
-  readonly hasResponded: boolean;
+  /** Whether no connection could be made. After any other failure, the host's node may well be running. */
+  readonly isDown: boolean;
   /** What ssh or sudo printed. */
   readonly errors: string;
 }
-
-/** A shell's start-up files may print lines of their own. */
-const MARKER = 'fencepost-fact';
 
 /** The command that prints each fact. */
 const QUESTIONS = {
@@ -49,22 +46,18 @@ const QUESTIONS = {
 };
 
 const SCRIPT = Object.entries(QUESTIONS)
-  .map(([name, command]) => `echo ${MARKER} ${name} $({ ${command}; } 2>/dev/null | base64)`)
+  .map(([name, command]) => `echo ${name} $({ ${command}; } 2>/dev/null | base64)`)
   .join('; ');
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: 'x64', aarch64: 'arm64' };
 
 export async function askHost(remote: Remote, host: string): Promise<Facts | Unknown> {
   const answers = new Map<string, string>();
-  const { code, errors } = await remote.run(host, SCRIPT, (line) => {
-    const [, name, encoded = ''] = new RegExp(`${MARKER} (\\w+)(.*)`).exec(line) ?? [];
-    if (name !== undefined) answers.set(name, Buffer.from(encoded, 'base64').toString().trim());
+  const outcome = await remote.run(host, SCRIPT, (line) => {
+    const [name = '', ...encoded] = line.split(' ');
+    answers.set(name, Buffer.from(encoded.join(''), 'base64').toString().trim());
   });
-  // ssh has one exit code for all its failures, so only its text tells a rejected login from a dead host.
-  if (code !== 0)
-    return { type: 'unknown', hasResponded: code !== NO_CONNECTION || errors.includes('Permission denied'), errors };
-  // A forced command in authorized_keys may succeed without running the script.
-  if (answers.size === 0) return { type: 'unknown', hasResponded: true, errors: 'the login runs no commands' };
+  if (outcome.code !== 0) return { type: 'unknown', isDown: couldNotConnect(outcome), errors: outcome.errors };
 
   const answer = (name: keyof typeof QUESTIONS): string => answers.get(name) ?? '';
   const settings = parseYaml(answer('settings'));

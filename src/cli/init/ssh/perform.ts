@@ -6,9 +6,10 @@ import { shellWord } from '../../../base/shell-word.js';
 import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';
 import { printable } from '../../output/printable.js';
+import { BACKUP } from '../deployment.js';
 import * as onHost from '../steps/on-host.js';
 import { commandLine } from '../steps/shell.js';
-import type { Action, Command, CopyData, Install, LaterRun, Stop } from '../steps/step.js';
+import { type Action, type Command, type CopyData, type Install, type LaterRun, type Stop } from '../steps/step.js';
 import { findArchive } from './archive.js';
 import { askHost, describeHost, type Facts, hasNode } from './facts.js';
 import { NO_CONNECTION, type Outcome, type Remote } from './remote.js';
@@ -33,6 +34,8 @@ export interface Stage {
   readonly changes: Changes;
   readonly cluster: string;
   readonly survey: Survey;
+  /** The installations that the operator has agreed to leave out. */
+  readonly skipped: readonly Install[];
   /** The variables with which a command calls the cluster as an operator. */
   readonly asOperator: Io['environment'];
   /** Whether no later run of `init` belongs to the task. */
@@ -65,7 +68,10 @@ export function describeAction(action: Exclude<Action, LaterRun>): string {
 /** Throws {@link StepFailure}. Every action can be repeated after a failure. */
 export async function perform(action: Exclude<Action, LaterRun>, stage: Stage): Promise<void> {
   if (action.type === 'fencepost') {
-    if (action.otherwise === undefined) await requireSuccess(action.command, stage);
+    // A cluster with a dead host cannot become healthy, and the operator knows why.
+    if (action.command[0] === 'health' && stage.skipped.some(({ target }) => target.name !== BACKUP))
+      await callCluster(['health'], stage, { warns: false });
+    else if (action.otherwise === undefined) await requireSuccess(action.command, stage);
     else if ((await callCluster(action.command, stage)) !== EXIT.ok) await requireSuccess(action.otherwise, stage);
     return;
   }
@@ -90,14 +96,31 @@ export async function perform(action: Exclude<Action, LaterRun>, stage: Stage): 
 }
 
 async function install(action: Install, stage: Stage): Promise<void> {
+  const { host } = action.target;
+  // The survey has made the same check, and a mistyped address must not get the node's keys.
+  if (action.effect === 'check') return;
+  if (stage.skipped.includes(action)) {
+    report(stage, `Skipped, because ${host} is down.`);
+    return;
+  }
+  // An earlier attempt that has lost its connection must not go on after this one, and its files may fill the disk.
+  await runLocked(host, `rm -rf ${INCOMING}*`, stage);
+  const incoming = `${INCOMING}${randomUUID()}`;
+  try {
+    await installFrom(incoming, action, stage);
+  } catch (error) {
+    // The folder has the node's keys. The installer may still be reading it, after a lost connection.
+    await stage.remote.run(host, `flock -n . rm -rf ${incoming}`);
+    throw error;
+  }
+}
+
+async function installFrom(incoming: string, action: Install, stage: Stage): Promise<void> {
   const { target, effect, file, guard, words = [] } = action;
   const { io, changes, survey } = stage;
-  // The survey has made the same check, and a mistyped address must not get the node's keys.
-  if (effect === 'check') return;
   const surveyed = survey.get(target.host);
   assert(surveyed?.type === 'known', 'the survey rejects a task whose host is down');
 
-  const incoming = `${INCOMING}${randomUUID()}`;
   const paths = new Map([['folder', changes.path(target.name)]]);
   const archive = action.program === true ? findArchive(io.folder, surveyed.architecture) : undefined;
   if (archive !== undefined) paths.set('archive.tar.gz', archive);
@@ -117,8 +140,6 @@ async function install(action: Install, stage: Stage): Promise<void> {
     ...(archive === undefined ? [] : [`${incoming}/archive.tar.gz`]),
   ];
   const script = [
-    // An earlier attempt that has lost its connection must not go on after this one.
-    `for old in ${INCOMING}*; do [ "$old" = ${incoming} ] || rm -rf "$old"; done`,
     ...(file === undefined ? [] : [`mv ${incoming}/file ${shellWord(`./${basename(file)}`)}`]),
     [...installer, ...words].map(shellWord).join(' '),
   ].join(' && ');
@@ -162,7 +183,11 @@ async function factsUnlessDown(host: string, stage: Stage): Promise<Facts | unde
   if (stage.survey.get(host)?.type === 'known') return await factsOf(host, stage);
   const facts = await askHost(stage.remote, host);
   if (facts.type === 'known') return facts;
-  report(stage, `Skipped, because ${host} is still down.`);
+  const surveyed = stage.survey.get(host);
+  // The host has come back, but its node cannot be stopped.
+  if (!facts.isDown && surveyed?.type === 'unknown' && surveyed.isDown)
+    throw new StepFailure(`${host} ${describeHost(facts)}`);
+  report(stage, `Skipped, because ${host} ${facts.isDown ? 'is still down' : 'still cannot be asked'}.`);
   return undefined;
 }
 
@@ -197,10 +222,17 @@ async function requireSuccess(command: Command, stage: Stage, consequence?: stri
 export async function callCluster(command: Command, stage: Stage, { warns = true } = {}): Promise<number> {
   const { io, asOperator } = stage;
   assert(io.runCommand !== undefined, 'the program gives every command this function');
+  const withheld: string[] = [];
   const show = (text: string): void => {
-    for (const line of text.split('\n')) if (warns || !line.startsWith('warning:')) report(stage, line);
+    for (const line of text.split('\n')) {
+      if (warns || !line.startsWith('warning:')) report(stage, line);
+      else withheld.push(line);
+    }
   };
-  return await io.runCommand(command, { ...io, environment: asOperator, colour: false, out: show, err: show });
+  const code = await io.runCommand(command, { ...io, environment: asOperator, colour: false, out: show, err: show });
+  // A warning may have the cause, such as a name that does not resolve.
+  if (code !== EXIT.ok) for (const line of withheld) report(stage, line);
+  return code;
 }
 
 function report({ io }: Pick<Stage, 'io'>, line: string): void {

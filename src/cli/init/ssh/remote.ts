@@ -1,6 +1,11 @@
 /** Runs scripts as root on the hosts. The system's ssh brings the user's keys, known hosts and jump hosts. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { shellWord } from '../../../base/shell-word.js';
 import type { Io } from '../../io.js';
 
@@ -12,7 +17,7 @@ const OPTIONS = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=5',
 /** Runs its argument as root. Without `-n`, sudo would take the files on standard input for a password. */
 const AS_ROOT = 'if [ "$(id -u)" = 0 ]; then exec sh -c "$1"; else exec sudo -n sh -c "$1"; fi';
 /** Explains a failure. Earlier lines are usually a banner. */
-const KEPT_LINES = 3;
+const KEPT_LINES = 4;
 
 export interface Outcome {
   readonly code: number;
@@ -20,27 +25,51 @@ export interface Outcome {
   readonly errors: string;
 }
 
-/** A running program. The caller must end its standard input, and read its standard output. */
+/** A running program. The caller must end its standard input, and read `output`. */
 export interface Running {
   readonly child: ChildProcessWithoutNullStreams;
+  /** The standard output. For a script on a host, it lacks whatever the login has printed. */
+  readonly output: Readable;
   readonly outcome: Promise<Outcome>;
 }
 
+/** Logs in to each host once, because a firewall may limit the rate of logins. Call {@link close} at the end of a task. */
 export class Remote {
   readonly #io: Io;
   readonly #user: string | undefined;
+  /** Holds the sockets through which later calls of ssh share the first one's connection. Their paths must be short. */
+  readonly #sockets = mkdtempSync('/tmp/fencepost-ssh-');
+  readonly #logins = new Map<string, { readonly socket: string; readonly session: Running }>();
+  #loginCount = 0;
 
   constructor(io: Io, user: string | undefined) {
     this.#io = io;
     this.#user = user;
   }
 
-  /** Starts a script of one line in root's home directory. */
+  /** Opens the connection to `host`, unless it is open. Resolves with the outcome of a failed attempt. */
+  async logIn(host: string): Promise<Outcome | undefined> {
+    if (this.#logins.has(host)) return undefined;
+    const socket = join(this.#sockets, `${this.#loginCount++}`);
+    // The session ends with its input, and thus with this process. ControlPersist would hide the errors of a jump host.
+    const session = this.#ssh(host, 'echo; cat >/dev/null', [
+      'ControlMaster=yes',
+      'ControlPersist=no',
+      `ControlPath=${socket}`,
+    ]);
+    this.#logins.set(host, { socket, session });
+    const ended = session.outcome.then((outcome) => {
+      this.#logins.delete(host);
+      // A forced command in authorized_keys may succeed without running the script.
+      return outcome.code === 0 ? { code: 1, errors: 'the login runs no commands' } : outcome;
+    });
+    return await Promise.race([once(session.output, 'data').then(() => undefined), ended]);
+  }
+
+  /** Starts a script of one line in root's home directory. Without an open connection, ssh makes a new one. */
   start(host: string, script: string): Running {
-    const login = this.#user === undefined ? [] : ['-l', this.#user];
-    // ssh joins its arguments, and the user's shell on the host splits them again.
-    const command = ['sh', '-c', AS_ROOT, 'sh', `cd ~root && { ${script}; }`].map(shellWord).join(' ');
-    return startProgram('ssh', [...OPTIONS, ...login, '--', host, command], this.#io.folder, this.#io.environment);
+    const socket = this.#logins.get(host)?.socket;
+    return this.#ssh(host, script, socket === undefined ? [] : ['ControlMaster=no', `ControlPath=${socket}`]);
   }
 
   /** Runs a script without input. `onOutput` and `onError` get the lines of the two streams. */
@@ -50,11 +79,72 @@ export class Remote {
     onOutput: (line: string) => void = () => undefined,
     onError?: (line: string) => void,
   ): Promise<Outcome> {
-    const { child, outcome } = this.start(host, script);
+    const failure = await this.logIn(host);
+    if (failure !== undefined) {
+      onError?.(failure.errors);
+      return failure;
+    }
+    const { child, output, outcome } = this.start(host, script);
     child.stdin.end();
-    createInterface({ input: child.stdout }).on('line', onOutput);
+    const lines = createInterface({ input: output }).on('line', onOutput);
     if (onError !== undefined) createInterface({ input: child.stderr }).on('line', onError);
+    await once(lines, 'close');
     return await outcome;
+  }
+
+  /** Ends all connections. */
+  close(): void {
+    for (const { session } of this.#logins.values()) {
+      session.child.stdin.end();
+      session.child.kill();
+    }
+    rmSync(this.#sockets, { recursive: true, force: true });
+  }
+
+  #ssh(host: string, script: string, settings: readonly string[]): Running {
+    const login = this.#user === undefined ? [] : ['-l', this.#user];
+    const options = [...OPTIONS, ...settings.flatMap((setting) => ['-o', setting]), ...login];
+    const marker = `fencepost-${randomUUID()}`;
+    const marked = `printf ${marker}; (cd ~root && { ${script}; }); code=$?; printf ${marker}; exit $code`;
+    // ssh joins its arguments, and the user's shell on the host splits them again.
+    const command = ['sh', '-c', AS_ROOT, 'sh', marked].map(shellWord).join(' ');
+    const running = startProgram('ssh', [...options, '--', host, command], this.#io.folder, this.#io.environment);
+    return {
+      ...running,
+      output: Readable.from(betweenMarkers(running.output, Buffer.from(marker)), { objectMode: false }),
+    };
+  }
+}
+
+/**
+ * Whether ssh could not connect to the host, which may therefore be down. ssh has one exit code for all its failures, so only
+ * its text tells. Any other failure, such as an unknown host key or a dead jump host, says nothing about the host's node.
+ */
+export function couldNotConnect({ code, errors }: Outcome): boolean {
+  if (code !== NO_CONNECTION) return false;
+  // ssh calls the far end of a jump host or a proxy command UNKNOWN.
+  const isIndirect = /UNKNOWN port|kex_exchange_identification/.test(errors);
+  const failure = isIndirect
+    ? /open failed: connect failed|Connection to UNKNOWN port \d+ timed out/
+    : /ssh: (connect to host \S+ port \d+|Could not resolve hostname \S+):/;
+  return failure.test(errors);
+}
+
+/** Yields the bytes between the first two markers. A shell's start-up files may print before and after them. */
+async function* betweenMarkers(source: AsyncIterable<Buffer>, marker: Buffer): AsyncGenerator<Buffer> {
+  let markers = 0;
+  let rest = Buffer.alloc(0);
+  for await (const chunk of source) {
+    rest = Buffer.concat([rest, chunk]);
+    for (let at = rest.indexOf(marker); at >= 0; at = rest.indexOf(marker)) {
+      if (markers === 1 && at > 0) yield rest.subarray(0, at);
+      markers++;
+      rest = rest.subarray(at + marker.length);
+    }
+    // The end may be the beginning of a marker, which has no line break.
+    const certain = Math.max(rest.length - marker.length, rest.lastIndexOf('\n') + 1);
+    if (markers === 1 && certain > 0) yield rest.subarray(0, certain);
+    rest = rest.subarray(certain);
   }
 }
 
@@ -77,5 +167,5 @@ export function startProgram(name: string, args: readonly string[], cwd: string,
       resolve({ code: code ?? NO_CONNECTION, errors });
     });
   });
-  return { child, outcome };
+  return { child, output: child.stdout, outcome };
 }

@@ -6,7 +6,7 @@ import { printable } from '../../output/printable.js';
 import type { Progress } from '../deployment.js';
 import type { Run } from '../run.js';
 import { dashboard, keeping, logSteps, OVERRIDES, warningsOf } from '../steps/report.js';
-import { withLines } from '../steps/shell.js';
+import { initLine, withLines } from '../steps/shell.js';
 import type { Action, LaterRun, Step } from '../steps/step.js';
 import { listSteps, operatorOf } from '../steps/steps.js';
 import type { Path } from '../steps/text.js';
@@ -14,15 +14,25 @@ import { confirms, planOf } from './consent.js';
 import { describeHost, hasNode } from './facts.js';
 import { callCluster, describeAction, perform, type Stage, StepFailure } from './perform.js';
 import { fingerprintOf, saveProgress } from './progress.js';
-import { Remote } from './remote.js';
-import type { SshSettings } from './settings.js';
-import { consequences, type Findings, hostProblems, onHosts, planProblems, surveyHosts } from './survey.js';
+import type { Remote } from './remote.js';
+import { sshFlags, type SshSettings } from './settings.js';
+import {
+  consequences,
+  describePostponed,
+  type Findings,
+  hostProblems,
+  onHosts,
+  planProblems,
+  postponed,
+  surveyHosts,
+} from './survey.js';
 
 export interface Context {
   readonly io: Io;
   readonly changes: Changes;
   readonly path: Path;
   readonly ssh: SshSettings;
+  readonly remote: Remote;
 }
 
 /** A run, and how far its task has come. */
@@ -40,7 +50,7 @@ export type Ending =
 
 export async function carryOutRun(attempt: Attempt, context: Context): Promise<Ending> {
   const { run, isRecorded } = attempt;
-  const { io, changes, path, ssh } = context;
+  const { io, changes, path, ssh, remote } = context;
   const { plan } = run;
   const impossible = planProblems(plan);
   if (impossible.length > 0) return refuse(io, impossible, EXIT.usage);
@@ -52,12 +62,15 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   const done = actions.slice(0, fingerprint === attempt.progress.fingerprint ? attempt.progress.done : 0);
   const remaining = onHosts(actions.slice(done.length));
 
-  const remote = new Remote(io, ssh.user);
   if (remaining.length > 0) io.out('\nThe hosts:');
   const survey = await surveyHosts(remote, remaining, (host, facts) => {
     io.out(printable(`  ${host} ${describeHost(facts)}`));
   });
   const findings: Findings = { plan, actions: remaining, survey, changes, cwd: io.folder };
+  const skipped = postponed(findings);
+  const reminders = skipped.map((action) =>
+    describePostponed(action, findings, (flags) => initLine(path, [...flags, ...sshFlags(ssh)])),
+  );
   const operator = operatorOf(changes, plan.after);
   const asOperator = environmentOf(context, operator);
   const stage: Stage = {
@@ -66,6 +79,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
     changes,
     cluster: plan.after.cluster,
     survey,
+    skipped,
     asOperator,
     isLastRun: next === undefined,
   };
@@ -78,7 +92,8 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   for (const warning of warningsOf(changes, plan)) io.err(`warning: ${warning}`);
   changes.warnings.length = 0;
   const notices = steps.flatMap((step) => (step.type === 'notice' ? step.title : []));
-  if (!(await agrees(context, [...consequences(findings), ...notices]))) return { type: 'ended', code: EXIT.no };
+  if (!(await agrees(context, [...consequences(findings), ...reminders, ...notices])))
+    return { type: 'ended', code: EXIT.no };
 
   const record = (count: number): void => {
     saveProgress(changes, { ...attempt.progress, fingerprint, done: count });
@@ -89,13 +104,18 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   io.out('\nIf the task is interrupted, repeat this command to continue it.');
   const succeeded = await follow(steps, done, stage, (action) => {
     // A later action may start the node again without being recorded, and a repetition must then stop it again.
-    if (action.type !== 'stop') record(actions.indexOf(action) + 1);
+    // A repetition tries the hosts again that were down, so nothing after them counts as done.
+    if (action.type !== 'stop' && skipped.length === 0) record(actions.indexOf(action) + 1);
   });
   if (!succeeded) return { type: 'ended', code: EXIT.failed };
 
   const chores = steps.flatMap((step) => (step.type === 'chore' ? withLines(step.title, step.lines) : []));
-  const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path, [['ssh']])]);
-  return { type: 'done', chores: [...new Set([...attempt.progress.chores, ...chores, ...welcome])], next };
+  const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path, sshFlags(ssh))]);
+  return {
+    type: 'done',
+    chores: [...new Set([...attempt.progress.chores, ...reminders, ...chores, ...welcome])],
+    next,
+  };
 }
 
 function refuse(io: Io, problems: readonly string[], code: number): Ending {

@@ -1,4 +1,5 @@
 import type { Input } from '../../arguments/input.js';
+import type { Flag } from '../steps/step.js';
 
 export interface SshSettings {
   /** Undefined leaves the choice to the user's configuration of ssh. */
@@ -16,4 +17,9 @@ export function readSshSettings(input: Input): SshSettings | undefined {
   for (const flag of ['ssh-user', 'yes'])
     if (input.has(flag)) input.addProblem(`--${flag} applies only to --ssh: add --ssh`);
   return undefined;
+}
+
+/** Returns the flags with which a later command reaches the hosts in the same way. */
+export function sshFlags({ user }: SshSettings): Flag[] {
+  return user === undefined ? [['ssh']] : [['ssh'], ['ssh-user', user]];
 }

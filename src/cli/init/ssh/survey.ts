@@ -1,10 +1,12 @@
 /** Compares what the hosts run with what the actions of a task expect, before the task records or changes anything. */
 import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
+import { ownVersion } from '../../../node/version.js';
 import type { Changes } from '../../cert/changes.js';
+import { BACKUP } from '../deployment.js';
 import type { Plan } from '../plan.js';
 import { quorumAdvice } from '../steps/nodes.js';
 import { archiveName, CONFIG, DATA } from '../steps/on-host.js';
-import type { Action, HostAction, Install, Stop } from '../steps/step.js';
+import type { Action, Flag, HostAction, Install, Stop } from '../steps/step.js';
 import { findArchive } from './archive.js';
 import { askHost, describeHost, type Facts, hasNode, rootsIn, type Unknown } from './facts.js';
 import type { Remote } from './remote.js';
@@ -24,7 +26,7 @@ export interface Findings {
 }
 
 const LOGIN_ADVICE =
-  'Check that ssh logs in there as root, or as a user who may use sudo without a password; --ssh-user names the user';
+  'Check that ssh logs in there without a question, as root or as a user who may use sudo without a password; --ssh-user names the user';
 
 export function onHosts(actions: readonly Action[]): HostAction[] {
   return actions.filter((action) => 'target' in action);
@@ -65,6 +67,48 @@ function isOptional(action: HostAction): boolean {
   );
 }
 
+/**
+ * Whether an installation may wait until its host is back, so that a dead host blocks no revocation. A node must not miss a
+ * task that involves every node, such as a stage of a change of the CAs.
+ */
+function mayWait(action: HostAction, { plan, survey, actions }: Findings): action is Install {
+  if (action.type !== 'install' || action.effect !== 'none' || plan.before === undefined) return false;
+  // If no host responds, the fault is more likely on this machine.
+  if (!actions.some(({ target }) => survey.get(target.host)?.type === 'known')) return false;
+  if (action.target.name === BACKUP && !isNode(action, plan)) return !plan.schedules;
+  return plan.task === undefined && action.program !== true;
+}
+
+function isNode({ target }: HostAction, { after }: Plan): boolean {
+  return after.nodes.some(({ name }) => name === target.name);
+}
+
+/** Returns the installations that the task leaves out, because their hosts are down. */
+export function postponed(findings: Findings): Install[] {
+  return findings.actions.filter((action): action is Install => {
+    const facts = findings.survey.get(action.target.host);
+    return facts?.type === 'unknown' && facts.isDown && mayWait(action, findings);
+  });
+}
+
+/** Says what a host has missed, and how it catches up. `commandFor` returns the command with these flags. */
+export function describePostponed(action: Install, { plan }: Findings, commandFor: (flags: Flag[]) => string): string {
+  const { name, host } = action.target;
+  const skipped = `${host} is down, so ${isNode(action, plan) ? name : 'the host of the backups'} keeps its old files.`;
+  if (!isNode(action, plan))
+    return `${skipped} No backup is saved meanwhile. When it returns, run: ${commandFor([['backup', host]])}`;
+  const { revoked, kept, tokens } = plan.clients;
+  const accepted = [...revoked.map((client) => client.name), ...kept.keys()].join(', ');
+  const rejected = [...tokens.keys()].join(', ');
+  return [
+    skipped,
+    ...(accepted === '' ? [] : [`If it returns, it still accepts the revoked bearer tokens of ${accepted}.`]),
+    ...(rejected === '' ? [] : [`It does not know the new bearer tokens of ${rejected}.`]),
+    ...(plan.certified.some((node) => node.name === name) ? ['Its old certificates still expire.'] : []),
+    `As soon as it is back, run: ${commandFor([])}`,
+  ].join(' ');
+}
+
 /** Returns the reasons why the task must not begin. */
 export function hostProblems(findings: Findings): string[] {
   const problems = findings.actions.flatMap((action) => {
@@ -77,16 +121,17 @@ export function hostProblems(findings: Findings): string[] {
   return [...new Set(problems)];
 }
 
-function unknownProblem(action: HostAction, { hasResponded }: Unknown, { plan }: Findings): string | undefined {
+function unknownProblem(action: HostAction, { isDown }: Unknown, findings: Findings): string | undefined {
+  const { plan } = findings;
   const { name, host } = action.target;
   const cannotAsk = `${host}, the host of ${name}, cannot be asked what it runs`;
   // No membership change retires the old nodes of a rebuilt cluster, so a host that is up must really stop its node.
   const mustStop = action.type === 'stop' && plan.task !== undefined;
-  if (hasResponded) return isOptional(action) && !mustStop ? undefined : `${cannotAsk}. ${LOGIN_ADVICE}`;
-  if (isOptional(action)) return undefined;
+  if (!isDown) return isOptional(action) && !mustStop ? undefined : `${cannotAsk}. ${LOGIN_ADVICE}`;
+  if (isOptional(action) || mayWait(action, findings)) return undefined;
   const isOldHost = plan.before?.nodes.some((node) => node.name === name && node.hosts[0] === host) === true;
   const next = isOldHost
-    ? `If it is lost, replace it with --node ${name}=HOST. To change only the other hosts, leave out --ssh and follow the printed steps`
+    ? `This task needs every node. If the host is lost, replace it first with --node ${name}=HOST`
     : 'Check the address, and that ssh can log in there';
   return `${cannotAsk}. ${next}`;
 }
@@ -118,14 +163,16 @@ function isNewHostOf(action: HostAction, host: string, { node }: Facts): boolean
 
 function installProblem(action: Install, facts: Facts, findings: Findings): string | undefined {
   const { name, host } = action.target;
-  const { cluster, nodes } = findings.plan.after;
+  const { cluster } = findings.plan.after;
   const isOurs = facts.node?.cluster === cluster;
   if (action.effect === 'check') return isOurs ? directoryProblem(host, facts, findings) : undefined;
   if (!facts.hasSystemd) return `${host} has no systemd, which the installer needs: see docs/operations/by-hand.md`;
   if (action.program === true && findArchive(findings.cwd, facts.architecture) === undefined)
     return `the server archive ${archiveName(facts.architecture)} is missing: put it into ${findings.cwd}`;
-  const isBackupFolder = !nodes.some((node) => node.name === name);
-  if (isBackupFolder) return undefined;
+  const newer = action.program === true ? newerHost(findings.survey, cluster) : undefined;
+  if (newer !== undefined)
+    return `${newer}, but this command would install the older ${ownVersion()}: use the fencepost command of the nodes' release`;
+  if (!isNode(action, findings.plan)) return undefined;
 
   const found = `${host} is given for ${name}, but it ${describeHost(facts)}`;
   if (facts.node === undefined) {
@@ -136,6 +183,15 @@ function installProblem(action: Install, facts: Facts, findings: Findings): stri
     return directoryProblem(host, facts, findings);
   const reuse = facts.isRunning ? '' : `. If that node is gone for good, delete ${CONFIG} and ${DATA} there`;
   return `${found}: check the address${reuse}`;
+}
+
+/** Describes a host of the cluster that has a later release than this command. */
+function newerHost(survey: Survey, cluster: string): string | undefined {
+  for (const [host, facts] of survey) {
+    if (facts.type !== 'known' || facts.node?.cluster !== cluster || facts.version === undefined) continue;
+    if (facts.version.localeCompare(ownVersion(), 'en', { numeric: true }) > 0) return `${host} has ${facts.version}`;
+  }
+  return undefined;
 }
 
 /** Whether the task stops the node that the host has now, and replaces its data. */

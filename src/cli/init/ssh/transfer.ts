@@ -16,8 +16,8 @@ import { type Outcome, type Remote, type Running, startProgram } from './remote.
  */
 export async function pipePrograms(sender: Running, receiver: Running, { asGzip = false } = {}): Promise<Outcome> {
   sender.child.stdin.end();
-  receiver.child.stdout.resume();
-  const [from, to] = [sender.child.stdout, receiver.child.stdin];
+  receiver.output.resume();
+  const [from, to] = [sender.output, receiver.child.stdin];
   // A broken pipe ends the other program too, and the exit codes tell which one failed.
   const piped = (asGzip ? pipeline(from, createGzip({ level: 0 }), to) : pipeline(from, to)).catch(() => undefined);
   const first = await Promise.race([sender.outcome, receiver.outcome]);
@@ -53,10 +53,10 @@ export async function send(
 /** Copies a file from root's home directory on the host to `path`, which is never left incomplete. */
 export async function fetch(remote: Remote, host: string, file: string, path: string): Promise<Outcome> {
   const draft = `${path}.${randomUUID()}`;
-  const { child, outcome } = remote.start(host, `cat ${shellWord(`./${file}`)}`);
+  const { child, output, outcome } = remote.start(host, `cat ${shellWord(`./${file}`)}`);
   child.stdin.end();
   try {
-    await pipeline(child.stdout, createWriteStream(draft, { mode: SECRET, flush: true }));
+    await pipeline(output, createWriteStream(draft, { mode: SECRET, flush: true }));
     if ((await outcome).code === 0) renameSync(draft, path);
     return await outcome;
   } finally {

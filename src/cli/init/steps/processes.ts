@@ -3,7 +3,7 @@ import { shellWord } from '../../../base/shell-word.js';
 import type { Node } from '../deployment.js';
 import type { Hosts, Source } from './hosts.js';
 import { commandLine } from './shell.js';
-import { chore, fencepost, type Step, step, typedChore, WAIT } from './step.js';
+import { chore, fencepost, restartGuard, type Step, step, typedChore } from './step.js';
 import { chain, namesOf, type Path, pathWord } from './text.js';
 
 /** `stamp` makes the names of this run's files unique. */
@@ -44,7 +44,7 @@ export function processHosts(path: Path, stamp: string): Hosts {
     restart: (nodes) => [
       ...update(nodes),
       ...nodes.flatMap((node) => [
-        ...step('Go on only while the cluster is healthy', [fencepost(...WAIT)]),
+        ...step('Go on only if this command succeeds', [fencepost(...restartGuard(node.name, nodes.length))]),
         chore(`Stop ${node.name}.`),
         ...start([node]),
       ]),

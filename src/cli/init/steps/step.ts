@@ -1,4 +1,5 @@
 /** The steps of a task as data. `shell.ts` prints them, and `../ssh/perform.ts` carries them out. */
+import { BACKUP_DOMAIN } from '../../../base/domain.js';
 
 /** The arguments of a `fencepost` command. */
 export type Command = readonly string[];
@@ -81,6 +82,14 @@ export type Step =
   | { readonly type: 'notice'; readonly title: string };
 
 export const WAIT: Command = ['health', '--wait', '2m'];
+
+/**
+ * Returns the command that succeeds when a node may restart. Unlike `health`, it ignores alarms, because the restart may be
+ * their remedy. A cluster of one or two nodes can spare none, so it only has to serve again after the previous restart.
+ */
+export function restartGuard(name: string, nodeCount: number): Command {
+  return nodeCount >= 3 ? ['member', 'can-stop', '--timeout', '2m', name] : ['get', '--timeout', '2m', BACKUP_DOMAIN];
+}
 
 /** Returns a step, or none if there is no action. `title` and `advice` are sentences without their last full stop. */
 export function step(title: string, actions: readonly Action[], advice?: string): Step[] {

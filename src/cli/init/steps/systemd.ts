@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import type { Node } from '../deployment.js';
 import type { Hosts, Source } from './hosts.js';
 import { DATA } from './on-host.js';
-import { type Action, type Install, step, type Target, WAIT } from './step.js';
+import { type Action, type Install, restartGuard, step, type Target } from './step.js';
 import { namesOf } from './text.js';
 
 /** `stamp` makes the names of this run's files unique. */
@@ -56,8 +56,15 @@ export function systemdHosts(stamp: string): Hosts {
       ),
     restart: (nodes, program) =>
       step(
-        'Restart one node at a time with its new files. Go on only while the cluster is healthy',
-        nodes.map((node) => install(node, { effect: 'restart', program, words: ['--restart'], guard: WAIT })),
+        'Restart one node at a time with its new files. Go on only while the cluster can spare the node',
+        nodes.map((node) =>
+          install(node, {
+            effect: 'restart',
+            program,
+            words: ['--restart'],
+            guard: restartGuard(node.name, nodes.length),
+          }),
+        ),
       ),
   };
 }
