@@ -16,7 +16,8 @@ it(
   async () => {
     // Without the flag, the command draws a seed.
     const seed = sized(['--seed', '1'], []);
-    const { code, text } = await chaos('--minutes', '0.25', ...seed);
+    // Only a run of a minute waits for a scrub.
+    const { code, text } = await chaos('--minutes', sized('0.25', '1'), ...seed);
     expect(code, text).toBe(0);
     expect(text).toMatch(/^verdict after \d+ s: nothing violated$/m);
     const [, grants = '0', claims = '0', writes = '0'] =

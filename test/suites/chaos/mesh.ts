@@ -35,6 +35,12 @@ export class Mesh {
     return link.proxy.address;
   }
 
+  /** Returns the port of the proxy that `from` uses for each peer port of the other nodes. */
+  routes(from: ProcessNode, nodes: readonly ProcessNode[]): Record<number, number> {
+    const others = nodes.filter((node) => node !== from);
+    return Object.fromEntries(others.map((to) => [portOf(to.peerAddress), portOf(this.address(from.name, to.name))]));
+  }
+
   /** Returns the proxies of all links from any process in `from` to any node in `to`. */
   proxies(from: readonly string[], to: readonly string[]): TcpProxy[] {
     return this.links.filter((link) => from.includes(link.from) && to.includes(link.to)).map(({ proxy }) => proxy);

@@ -2,7 +2,7 @@
 import { nextInt } from '../../../src/base/random.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { until } from '../../support/until.js';
-import { flipBytes } from './byte-flip.js';
+import { LOST_DISK_FAULTS } from './disk-faults.js';
 import { type Fault, type FaultPorts, LONGEST_TTL_MS, pick, pickSome } from './fault.js';
 
 /** How long a node may take to exit or to load its data directory, in milliseconds. */
@@ -33,7 +33,7 @@ export const NODE_FAULTS: readonly Fault[] = [
   { name: 'restart one', inject: restart },
   { name: 'transfer leadership', inject: transfer },
   { name: 'half-open: a node dies and nobody hears it', inject: killSilently },
-  { name: 'bytes flipped in the files of a stopped node', inject: flip },
+  ...LOST_DISK_FAULTS,
 ];
 
 /** The faults that need a `SmallDisk`. */
@@ -113,28 +113,6 @@ async function killSilently({ random, testbed, pause }: FaultPorts): Promise<boo
   await pause(500, 5_000);
   for (const proxy of proxies) proxy.heal();
   testbed.nodes.start(node);
-  return true;
-}
-
-/** Corrupts a node's files. The node must exit at start or be unharmed. If it exits, its files are restored. */
-async function flip(ports: FaultPorts): Promise<boolean> {
-  const { random, testbed } = ports;
-  const node = pick(random, testbed.nodes.all);
-  await testbed.nodes.kill([node]);
-  const flipped = await flipBytes(node.dataDir, random);
-  testbed.log(`${node.name}: flipped ${flipped.description}`);
-  testbed.nodes.start(node);
-  testbed.nodes.expectExit(node, 1);
-  await untilLoadedOrExited(ports, node);
-  const rejected = node.child === undefined;
-  testbed.log(`${node.name} ${rejected ? 'rejected its corrupted files' : 'is unharmed'}`);
-  if (rejected) {
-    await flipped.restore();
-    testbed.nodes.start(node);
-  } else {
-    testbed.nodes.expectExit(node);
-  }
-  await flipped.discardBackup();
   return true;
 }
 

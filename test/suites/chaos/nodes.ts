@@ -4,20 +4,21 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import type { ExitStatus } from '../../support/processes/child.js';
-import { ProcessCluster } from '../../support/processes/cluster.js';
+import type { ProcessCluster } from '../../support/processes/cluster.js';
+import { REPAIRED } from '../../support/processes/repairs.js';
 import { until } from '../../support/until.js';
 import { now } from './clock.js';
-import type { Mesh } from './mesh.js';
 
-/** The nodes of a chaos run. Tracks which exits the injected faults explain, and compares the nodes' state hashes. */
+/** The nodes of a chaos run. Tracks which exits and repairs the injected faults explain, and compares state hashes. */
 export class Nodes {
   readonly cluster: ProcessCluster;
-  /** Unexpected exits, reports of lost acknowledged entries, and differing state hashes. */
+  /** Unexpected exits and repairs, reports of lost acknowledged entries, and differing state hashes. */
   readonly violations: string[] = [];
   readonly #home: string;
   /** The expected exit codes or signals of each process. */
   readonly #expectedExits = new WeakMap<ChildProcess, readonly ExitStatus[]>();
   readonly #paused = new Set<ProcessNode>();
+  readonly #mayRepair = new Set<ProcessNode>();
   /** The first state hash that any node reported at each revision. */
   readonly #hashes = new Map<number, { readonly hash: string; readonly node: string }>();
 
@@ -31,17 +32,6 @@ export class Nodes {
     return this.cluster.nodes;
   }
 
-  /** Configures every node to reach its peers through the mesh. */
-  async configure(mesh: Mesh): Promise<void> {
-    for (const node of this.all) {
-      const members = this.all.map(({ name, peerAddress }) => ({
-        nodeId: name,
-        peerAddress: name === node.name ? peerAddress : mesh.address(node.name, name),
-      }));
-      await this.cluster.configure(node, { members });
-    }
-  }
-
   start(node: ProcessNode): void {
     const child = this.cluster.start(node);
     child.stderr?.on('data', (text: string) => {
@@ -49,6 +39,10 @@ export class Nodes {
       // A run never rolls a disk back, so an acknowledged entry that is missing was never durable.
       const alarm = /"([^"]*although it acknowledged[^"]*)"/.exec(text)?.[1];
       if (alarm !== undefined) this.violations.push(`${node.name} logged: ${alarm}`);
+      // A repair would otherwise hide a state that has diverged, or a store that a crash has damaged.
+      const isUnexplained = text.includes(`"${REPAIRED}"`) && !this.#mayRepair.has(node);
+      if (isUnexplained || text.includes('this member leaves the cluster'))
+        this.violations.push(`${node.name} needed a repair that no injected fault explains: ${text}`);
     });
     child.once('exit', (code, signal) => {
       const end = code ?? String(signal);
@@ -62,6 +56,12 @@ export class Nodes {
   /** Sets the exit codes or signals that are expected of the node's current process. Any other exit is a violation. */
   expectExit(node: ProcessNode, ...ends: readonly ExitStatus[]): void {
     if (node.child !== undefined) this.#expectedExits.set(node.child, ends);
+  }
+
+  /** Lets the node repair itself while `work` runs. Any other repair is a violation. */
+  async allowRepair(node: ProcessNode, work: () => Promise<void>): Promise<void> {
+    this.#mayRepair.add(node);
+    await work().finally(() => this.#mayRepair.delete(node));
   }
 
   /** Kills the nodes and waits until they have exited. */

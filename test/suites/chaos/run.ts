@@ -11,6 +11,7 @@ import { until } from '../../support/until.js';
 import { type Counts, ChaosChecker } from './checker.js';
 import { CLIENT_FAULTS, CONNECTION_FAULTS } from './client-faults.js';
 import { now } from './clock.js';
+import { SCRUB_FAULTS } from './disk-faults.js';
 import type { Fault, FaultPorts } from './fault.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { DISK_FAULTS, NODE_FAULTS } from './node-faults.js';
@@ -24,6 +25,8 @@ import { Testbed, type TestbedSettings } from './testbed.js';
 const RECOVERY_TIMEOUT_MS = 120_000;
 /** How long a run may go on past its duration to inject the faults that are still due. */
 const OVERTIME_MS = 600_000;
+/** A shorter run leaves out the faults that wait for a scrub. */
+const MIN_MS_FOR_SCRUBS = 60_000;
 const MIN_JOINED_READERS = 20;
 const CHECK_INTERVAL_MS = 2_000;
 const REPORT_MS = 30_000;
@@ -84,8 +87,13 @@ export async function runChaos(settings: ChaosSettings): Promise<ChaosResult> {
     await guarded(testbed.start());
     const endsAt = now() + settings.ms;
     const random = createRandom(settings.seed);
+    const nodeFaults = [
+      ...NODE_FAULTS,
+      ...(typeof testbed.disk === 'string' ? [] : DISK_FAULTS),
+      ...(settings.ms < MIN_MS_FOR_SCRUBS ? [] : SCRUB_FAULTS),
+    ];
     const lanes: readonly Lane[] = [
-      { faults: [...NODE_FAULTS, ...(typeof testbed.disk === 'string' ? [] : DISK_FAULTS)], restMs: 5_000 },
+      { faults: nodeFaults, restMs: 5_000 },
       { faults: NETWORK_FAULTS, restMs: 5_000 },
       // Shorter pauses make leases change hands while the cluster is healthy and only their holders are faulty.
       { faults: CLIENT_FAULTS, restMs: 1_500 },

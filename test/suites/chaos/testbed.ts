@@ -3,9 +3,11 @@ import { cp, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { appendFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { createRandom, nextUint32 } from '../../../src/base/random.js';
 import { freePort } from '../../../src/testing/processes/ports.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
+import { until } from '../../support/until.js';
 import type { ResourceConfig, WorkerConfig } from './child-config.js';
 import { Program } from './children.js';
 import { now } from './clock.js';
@@ -63,11 +65,22 @@ export class Testbed {
   /** Creates the directories, proxies and programs. It starts no process. */
   static async create(settings: TestbedSettings): Promise<Testbed> {
     const home = await mkdtemp(join(tmpdir(), `fencepost-chaos-${settings.seed}-`));
-    const cluster = await ProcessCluster.create({ nodes: settings.nodes, package: settings.package });
+    // The routes are added below, once the nodes have their ports.
+    const environment: Record<string, Record<string, string>> = {};
+    const cluster = await ProcessCluster.create({
+      nodes: settings.nodes,
+      package: settings.package,
+      config: { autoRepair: true },
+      environment,
+    });
     const nodes = new Nodes(cluster, home);
     const names = Array.from({ length: WORKERS }, (_, at) => `w${at + 1}`);
     const mesh = await Mesh.between(cluster.nodes, names);
-    await nodes.configure(mesh);
+    const reroute = pathToFileURL(join(settings.package, 'test/suites/chaos/reroute.mjs'));
+    for (const node of cluster.nodes) {
+      const routes = JSON.stringify(mesh.routes(node, cluster.nodes));
+      environment[node.name] = { NODE_OPTIONS: `--import=${reroute.href}`, CHAOS_ROUTES: routes };
+    }
     const last = cluster.nodes.at(-1);
     if (last === undefined) throw new Error('a chaos run needs at least one node');
     const tail = new Tail<ClientEvent | Applied>(home);
@@ -110,6 +123,10 @@ export class Testbed {
   async start(): Promise<void> {
     for (const node of this.nodes.all) this.nodes.start(node);
     await this.nodes.cluster.untilLeader();
+    // A transport that evaded `reroute.mjs` would meet no network fault.
+    const names = this.nodes.all.map(({ name }) => name);
+    const proxies = this.mesh.proxies(names, names);
+    await until('each node to dial its peers through the mesh', () => proxies.every(({ open }) => open > 0));
     await Promise.all([...this.workers, this.resource].map((program) => program.start()));
   }
 
