@@ -33,7 +33,7 @@ export function backupSource(
       yield* backup(log, store, context, order);
     } catch (error) {
       if (!(error instanceof StoreDamaged)) throw error;
-      const text = `the disk of node ${context.options.self.node} is damaged (${error.message}); save from another node`;
+      const text = `the disk of node ${context.options.self.node} is damaged (${error.message})`;
       throw new BackupFailed(failure('DISK_DAMAGED', text));
     }
   };

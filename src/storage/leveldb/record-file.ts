@@ -70,7 +70,8 @@ export function* recordsFrom(
         throw new CorruptBytes(what, `the record at ${at} is longer than its block`);
       }
       if (type === ZERO && length === 0) {
-        if (isZeros(bytes.subarray(at))) return;
+        // LevelDB ignores zeros after a whole record, but reports them as damage after a fragment.
+        if (parts.length === 0 && isZeros(bytes.subarray(at))) return;
         throw new CorruptBytes(what, `has a hole at ${at}`);
       }
       if (view.getUint32(at, true) !== maskedCrc(bytes.subarray(at + 6, next))) {

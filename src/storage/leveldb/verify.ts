@@ -54,18 +54,31 @@ export async function checkDatabaseFiles(location: string, files: Files, markedW
   if (logs.length === 0)
     throw new CorruptBytes('the write-ahead log', `is missing (no .log file numbered ${version.firstLog} or higher)`);
   const batches: (readonly Uint8Array[])[] = [];
-  for (const name of logs) batches.push((await intactPart(name)).records);
+  const beforeAnyLoss: (readonly Uint8Array[])[] = [];
+  for (const name of logs) {
+    const isUnbroken = problems.length === 0;
+    const { records } = await intactPart(name);
+    batches.push(records);
+    if (isUnbroken) beforeAnyLoss.push(records);
+  }
   const [problem] = problems;
-  if (problem !== undefined && lastUnbrokenWrite(newestInTables, batches.flat()) < markedWrite) throw problem;
+  if (problem === undefined) return torn;
+  // A rewritten database begins with the old one's write number, which may not be in a table yet.
+  const known = newestInTables.length > 0 ? newestInTables : firstHardState(beforeAnyLoss.flat());
+  if (lastUnbrokenWrite(known, batches.flat()) < markedWrite) throw problem;
   return torn;
+}
+
+function firstHardState(batches: readonly Uint8Array[]): Uint8Array[] {
+  return batches.flatMap((batch) => [...hardStatesIn(batch)]).slice(0, 1);
 }
 
 /**
  * Returns the last write that no lost one precedes. Each write stores its number in the hard-state record, and LevelDB may
  * have begun a new log after the one that is damaged.
  */
-function lastUnbrokenWrite(newestInTables: readonly Uint8Array[], batches: readonly Uint8Array[]): number {
-  let last = Math.max(0, ...newestInTables.map((value) => decodeHardState(value).write));
+function lastUnbrokenWrite(known: readonly Uint8Array[], batches: readonly Uint8Array[]): number {
+  let last = Math.max(0, ...known.map((value) => decodeHardState(value).write));
   for (const batch of batches) {
     for (const value of hardStatesIn(batch)) if (decodeHardState(value).write === last + 1) last++;
   }
