@@ -1,0 +1,112 @@
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { expect, it } from 'vitest';
+import { LOG_KEEP_BYTES } from '../../../../src/base/limits.js';
+import { createRandom } from '../../../../src/base/random.js';
+import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
+import { acquireOf } from '../../../support/processes/calls.js';
+import { ProcessCluster } from '../../../support/processes/cluster.js';
+import { probe, untilReadyz } from '../../../support/processes/http.js';
+import {
+  damageData,
+  directoryOf,
+  linesOf,
+  REPAIRED,
+  untilLine,
+  untilVoter,
+} from '../../../support/processes/repairs.js';
+import { until } from '../../../support/until.js';
+import { member } from '../members/command.js';
+import { command, hold, isHeld, WITH_REPAIRS } from './kit.js';
+
+/** Makes every node drop the beginning of its log, from which a new member would otherwise rebuild the whole history. */
+async function compactLogs(cluster: ProcessCluster): Promise<void> {
+  const leader = await cluster.untilLeader();
+  const value = 'x'.repeat(4_000);
+  const metadata = [['filler', value]] as const;
+  let bytes = 0;
+  const fill = async (): Promise<void> => {
+    while ((bytes += value.length) < 1.1 * LOG_KEEP_BYTES)
+      await cluster.callUntilSuccess(leader, acquireOf(`filler/${bytes}`, { metadata }));
+  };
+  await Promise.all(Array.from({ length: 64 }, fill));
+  // A backup waits for the node's next snapshot, which compacts its log.
+  const save = (node: ProcessNode) =>
+    command([node], 'snapshot', 'save', join(dirname(node.dataDir), `${node.name}.backup`));
+  for (const { code, stderr } of await Promise.all(cluster.nodes.map(save))) expect(code, stderr).toBe(0);
+}
+
+it('a wiped node and a damaged node become voters again without a command, and report their repairs', async () => {
+  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  const lease = await hold(cluster, 'held');
+  const [wiped, damaged] = [cluster.node(0), cluster.node(1)];
+  const faults = [
+    { node: wiped, cause: 'empty', harm: () => cluster.wipe(wiped) },
+    { node: damaged, cause: 'damaged', harm: () => damageData(damaged, createRandom(1)) },
+  ];
+
+  for (const { node, cause, harm } of faults) {
+    const before = await directoryOf(node);
+    await cluster.kill(node);
+    await harm();
+    cluster.start(node);
+    await untilVoter(cluster, node);
+
+    expect(await directoryOf(node)).not.toBe(before);
+    expect(await isHeld(cluster, node, lease)).toBe(true);
+    expect(await untilLine(node, REPAIRED)).toMatchObject({ cause, method: 'replace' });
+    await until("the leader's audit line", () =>
+      cluster.nodes
+        .flatMap((each) => linesOf(each, 'members changed'))
+        .some(({ by, change }) => by === 'repair' && change === `replace ${node.name}`),
+    );
+    expect(await probe(node, '/metrics')).toContain(`fencepost_recent_repairs{cause="${cause}"} 1\n`);
+  }
+
+  expect(existsSync(join(wiped.dataDir, 'set-aside'))).toBe(false);
+  expect(await readdir(join(damaged.dataDir, 'set-aside'))).toEqual(expect.arrayContaining(['IDENTITY', 'database']));
+  for (const node of cluster.nodes) await untilReadyz(node);
+  const { stdout } = await command(cluster.nodes, 'health');
+  expect(stdout).toMatch(/^warning: n1: repaired at \S+: the data directory was empty/m);
+  expect(stdout).toMatch(/^warning: n2: repaired at \S+: the data directory was damaged \(.+\.(log|ldb)/m);
+
+  const { members } = await cluster.status(wiped);
+  await member(cluster.nodes, 'replace', wiped.name);
+  const directories = (await cluster.status(wiped)).members.map(({ directory }) => directory);
+  expect(directories).toEqual(members.map(({ directory }) => directory));
+});
+
+it('the history of a repaired node comes from its peers, and has a gap where they cannot supply it', async () => {
+  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  const [n1, n2, n3] = [cluster.node(0), cluster.node(1), cluster.node(2)];
+  const lease = await hold(cluster, 'past');
+  await cluster.callUntilSuccess(n1, { type: 'release', lease });
+  await compactLogs(cluster);
+  const historyOn = async (node: ProcessNode) => {
+    const { stdout, stderr } = await command([node], 'history', 'past', '--json');
+    expect(stdout, stderr).not.toBe('');
+    const { tenures, gaps } = JSON.parse(stdout) as { tenures: { token: string }[]; gaps: { reason: string }[] };
+    // An election that none of the remaining processes has witnessed also counts as a possible outage.
+    const reasons = gaps.map(({ reason }) => reason).filter((reason) => reason !== 'outage');
+    return { tokens: tenures.map(({ token }) => Number(token)), gaps: [...new Set(reasons)] };
+  };
+  const repair = async (node: ProcessNode): Promise<void> => {
+    await cluster.kill(node);
+    await cluster.wipe(node);
+    cluster.start(node);
+    await untilVoter(cluster, node);
+    await cluster.untilAllServe();
+  };
+
+  await repair(n1);
+  expect(await historyOn(n1)).toEqual({ tokens: [lease.token], gaps: [] });
+
+  await repair(n2);
+  await cluster.kill(n3);
+  await cluster.untilLeader();
+  expect(await historyOn(n1)).toEqual({ tokens: [], gaps: ['unreachable'] });
+
+  await repair(n3);
+  expect(await historyOn(n1)).toEqual({ tokens: [], gaps: ['not_recorded'] });
+});
