@@ -18,6 +18,7 @@ import { group } from './workloads/group.js';
 import { halfway } from './workloads/halfway.js';
 import { growth } from './workloads/growth.js';
 import { million } from './workloads/million.js';
+import { lostDisk, scrub } from './workloads/repair.js';
 import { steady } from './workloads/steady.js';
 import { watchers } from './workloads/watchers.js';
 
@@ -34,6 +35,8 @@ const WORKLOADS = {
   follower,
   outage,
   halfway,
+  'lost-disk': lostDisk,
+  scrub,
   'dead-holder': deadHolder,
   group,
   expiry,
@@ -58,7 +61,7 @@ Columns in µs are the CPU time of all threads per cycle (per lease in expiry).
 A load of 64 × 1 is 64 clients with 1 cycle in flight each. The system fencepost is the TypeScript client.
 A fleet's connections are all TCP connections that the machine opened or tried in a phase, including its start or fault.
 The benchmark's own probes of starting nodes add about a thousand to a start or a rolling restart on slow hosts.
-The workloads group, million and growth measure one build only.`;
+The workloads group, million, growth, lost-disk and scrub measure one build only. In scrub, the runs are windows of one run.`;
 
 const options = optionsOrExit();
 const systems = await findSystems(options).catch((error) => {

@@ -19,7 +19,16 @@ const DEFAULT_WORKLOADS = [
   'growth',
 ];
 export const FLEETS = ['fleet', 'fleet-watch', 'fleet-lifelines'];
-const WORKLOADS = [...DEFAULT_WORKLOADS, 'million-memory', ...FLEETS, 'dead-holder', 'halfway', 'guards'];
+const WORKLOADS = [
+  ...DEFAULT_WORKLOADS,
+  'million-memory',
+  ...FLEETS,
+  'dead-holder',
+  'halfway',
+  'lost-disk',
+  'scrub',
+  'guards',
+];
 
 const HALFWAY_FAULTS = Object.keys(FAULTS);
 const PEERS = ['etcd', 'zookeeper'];
@@ -39,9 +48,9 @@ const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
 
 Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default, and growth includes watchers. These run only when they are named: million-memory, guards,
-dead-holder (with a crash grace), halfway (one node half broken; needs root), and the fleets of idle clients: fleet
-(holders and waiters), fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind
-nginx).
+dead-holder (with a crash grace), halfway (one node half broken; needs root), lost-disk (the repair of a wiped node),
+scrub (latency while the nodes reread their data), and the fleets of idle clients: fleet (holders and waiters),
+fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind nginx).
 
   --systems NAME,…       some of ${DEFAULT_SYSTEMS.join(', ')} (default: all);
                          fencepost is the TypeScript client; go, python and java run in jobs, cycles, contended,

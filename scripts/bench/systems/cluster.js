@@ -22,6 +22,10 @@ export class Server {
   apiEndpoint;
   /** @type {string | undefined} where a Fencepost node listens for its peers */
   peerAddress;
+  /** @type {string | undefined} where a Fencepost node serves its metrics and probes, if it does */
+  httpAddress;
+  /** @type {string | undefined} the data directory of a Fencepost node */
+  dataDir;
   /** @type {Setting['tls']} the credentials of its clients */
   tls;
 

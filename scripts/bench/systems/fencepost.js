@@ -18,12 +18,13 @@ import { Cluster, Server } from './cluster.js';
  * @property {object} [settings] those of each node
  * @property {readonly string[]} [nodeFlags]
  * @property {boolean} [api]
+ * @property {boolean} [monitoring] whether the nodes serve their metrics and probes
  * @property {import('../setting.js').Setting} [setting]
  * @property {readonly string[]} [bearerTokens] each is a principal that may do everything, and other callers are denied
  */
 
 /** Release 0.1.0 has no `apiAddress`. */
-const SETTINGS = { cluster: 'bench', logLevel: 'error', httpAddress: 'none', apiAddress: undefined };
+const SETTINGS = { cluster: 'bench', logLevel: 'error', apiAddress: undefined };
 
 export class Fencepost {
   /**
@@ -38,7 +39,15 @@ export class Fencepost {
   }
 
   /** @param {Setup} setup */
-  async start({ members = 3, settings = {}, nodeFlags = [], api = false, setting = LOCAL, bearerTokens } = {}) {
+  async start({
+    members = 3,
+    settings = {},
+    nodeFlags = [],
+    api = false,
+    monitoring = false,
+    setting = LOCAL,
+    bearerTokens,
+  } = {}) {
     const home = makeDirectory();
     const nodes = await placeNodes(home, members);
     const { connect } = await importClient(this.root);
@@ -50,10 +59,13 @@ export class Fencepost {
     const servers = [];
     for (const node of nodes) {
       const apiAddress = api ? node.apiAddress : undefined;
-      const config = configText(node, routed, { ...SETTINGS, ...security, ...settings, apiAddress });
+      const httpAddress = monitoring ? node.httpAddress : 'none';
+      const config = configText(node, routed, { ...SETTINGS, httpAddress, ...security, ...settings, apiAddress });
       const server = await this.#startNode(node, config, runtime).expose(setting);
       server.apiEndpoint = apiAddress && (await setting.route(apiAddress));
       server.peerAddress = node.peerAddress;
+      server.httpAddress = monitoring ? httpAddress : undefined;
+      server.dataDir = node.dataDir;
       servers.push(server);
     }
     await Promise.all(servers.map((server) => server.untilListening()));

@@ -11,7 +11,7 @@ import { fill } from './fill.js';
  * The default heap depends on the machine, and 4 GiB give a memory quota for 1.4 million leases. All load comes from
  * one address, which is one principal, and its default quota of a million would leave no room for the cycles.
  */
-const SETUP = { nodeFlags: ['--max-old-space-size=4096'], settings: { leasesPerPrincipal: 2_000_000 } };
+export const MILLION_SETUP = { nodeFlags: ['--max-old-space-size=4096'], settings: { leasesPerPrincipal: 2_000_000 } };
 
 /**
  * Measures only the first build, because the fill takes minutes.
@@ -24,7 +24,7 @@ export async function million(session) {
   const subjects = [];
   const { many, few } = size.liveLeases;
   for (const leases of session.options.workloads.includes('million') ? [many, few] : [many]) {
-    const cluster = await build.start(SETUP);
+    const cluster = await build.start(MILLION_SETUP);
     await fill(build, cluster, 0, leases);
     const rig = new Rig(build, cluster);
     await rig.warmUp(size.wideWarmUp);

@@ -75,6 +75,19 @@ if (process.env['FENCEPOST_BENCH_SYSTEMS'] === 'all') {
     expect(countRows(output, 'fencepost'), output).toBe(3);
   });
 
+  test('the benchmark measures the repair of a follower and of a leader, and no lease is lost', async () => {
+    const output = await bench('lost-disk --systems fencepost', {});
+
+    expect(output.match(/\| fencepost +\| 1 +\| [\d.]+ +\| 0 /g), output).toHaveLength(2);
+  });
+
+  test('the benchmark measures acquires during and after a scrub, and its duration', async () => {
+    const output = await bench('scrub --systems fencepost', {});
+
+    for (const row of ['all nodes scrub', 'between scrubs', 'one node'])
+      expect(output).toMatch(new RegExp(`\\| ${row} +\\| fencepost +\\| \\d+ +\\| \\d`));
+  });
+
   test('the benchmark measures a leader and a follower that fail halfway', async (context) => {
     context.skip(process.getuid?.() !== 0, 'needs root');
     const output = await bench('halfway --systems fencepost --settings local --faults mtu-all,64-kbit', {});
