@@ -172,6 +172,21 @@ it("the page's upgrade replaces one node at a time, and a holder keeps its lease
   expect((await client.get('orders')).lease?.token).toBe(lease.token);
 });
 
+it('a node whose volume is deleted as on the page repairs itself, and a holder keeps its lease', async (context) => {
+  const { up, follow, clients } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
+  await up();
+  await using client = connect({ endpoints: clients });
+  const lease = await client.acquire('orders');
+
+  await follow('A lost volume');
+  await up();
+  const health = () => fencepost('health', '--endpoints', clients.join()).catch(() => '');
+  await until('the repair', async () => (await health()).includes('n3: repaired at'));
+  expect(await health()).toMatch(/^healthy/);
+  expect(lease.signal.reason).toBeUndefined();
+  await fencepost('verify', 'orders', String(lease.token), '--endpoints', clients[2] ?? '');
+});
+
 it("the page's restore needs its backup, keeps the saved state, and raises the tokens", async (context) => {
   const kept = ['test/suites/deploy/docker/compose.kept.yaml'];
   const { up, follow, clients } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING), kept);

@@ -188,12 +188,10 @@ it('takes a new storage size without a restart', async () => {
   expect(await ofMembers('.metadata.uid')).toEqual(before);
 });
 
-it('replaces a member that has lost its volume', async () => {
+it('a member that has lost its volume repairs itself', async () => {
   await loseVolumes('locks-1');
-  const command = await untilLogged('locks-1', /member replace locks-1[\w .:-]*/);
-  expect(await field('pod/locks-1', READY)).toBe('False');
+  await untilLogged('locks-1', /data directory repaired/);
   expect(await field('pvc/data-locks-1', '.spec.resources.requests.storage')).toBe('2Gi');
-  await fencepost(...command.split(' '));
   await untilReady();
   await expectProgress();
 });

@@ -48,10 +48,10 @@ export class Checker {
   async whole(): Promise<void> {
     const { operator, members, application } = this.#site;
     await until(
-      'health to report no problem and no warning',
+      'health to report no problem, and no warning but that of a repair',
       async () => {
         const { code, stdout } = await operator.try('fencepost health');
-        return code === 0 && !stdout.includes('warning');
+        return code === 0 && !/^warning: (?!\w+: repaired at)/m.test(stdout);
       },
       POLLING,
     );

@@ -1,6 +1,6 @@
 /** Makes each event happen. The test causes the accidents, and every repair is a task of `init`. */
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { shellWord } from '../../../../src/base/shell-word.js';
 import { until } from '../../../support/until.js';
@@ -162,7 +162,9 @@ export class Year implements Site {
     const successors = await this.#suffer(losses);
     const machines = successors.map((node) => this.#hostOf(node));
     if (machines.length > 0) this.#oldHosts.push({ machines, informants: [...this.members.values()], successors });
-    const emptied = Object.keys(losses).filter((node) => !successors.includes(node));
+    const repaired = this.#repairedAfter(losses);
+    const emptied = Object.keys(losses).filter((node) => !successors.includes(node) && !repaired.includes(node));
+    if (emptied.length + successors.length === 0) return;
     await this.operator.task(...emptied.map((node) => `--replace ${node}`), ...this.#onNewHosts(successors));
   }
 
@@ -177,8 +179,11 @@ export class Year implements Site {
     );
     // The installer and the node are free to reject the folder.
     await operator.try(`ssh root@${machine.address} sh ${node}/install.sh ${archive}`);
-    await this.#checker.idle([machine]);
-    await this.#checker.unhealthy();
+    // With repairs, a folder that is still valid makes the node a member again. The rival watches it in either case.
+    if (!this.#canRepair(1)) {
+      await this.#checker.idle([machine]);
+      await this.#checker.unhealthy();
+    }
     await operator.task(`--replace ${node}`);
   }
 
@@ -285,9 +290,25 @@ export class Year implements Site {
     }
     await Promise.all(exited);
     await Promise.all(remaining.map((machine) => machine.boot()));
-    await this.#checker.idle(remaining);
-    await this.#checker.unhealthy();
+    const repaired = this.#repairedAfter(losses).map((node) => this.#hostOf(node));
+    for (const machine of repaired) await this.#checker.serves(machine);
+    await this.#checker.idle(remaining.filter((machine) => !repaired.includes(machine)));
+    if (repaired.length < Object.keys(losses).length) await this.#checker.unhealthy();
     return Object.keys(losses).filter((node) => losses[node] === 'host lost');
+  }
+
+  /** Returns the nodes that must repair themselves, without a command. */
+  #repairedAfter(losses: Losses): string[] {
+    const nodes = Object.keys(losses);
+    if (!this.#canRepair(nodes.length)) return [];
+    return nodes.filter((node) => losses[node] !== 'host lost' && losses[node] !== 'reinstalled');
+  }
+
+  /** A cluster that the last release has deployed lacks the setting, also after an upgrade. */
+  #canRepair(lost: number): boolean {
+    const [node = ''] = this.members.keys();
+    const hasSetting = readFileSync(`${SHOP}/${node}/node.yaml`, 'utf8').includes('autoRepair: true');
+    return hasSetting && lost < this.members.size / 2;
   }
 
   #seamlessTask(...flags: string[]): Promise<void> {
