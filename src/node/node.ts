@@ -56,6 +56,9 @@ import { yieldingToAccepts } from './schedule-turn.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from '../credentials/tls/node-tls.js';
 
+const UNUSABLE_DIRECTORY =
+  'the data directory cannot be used, so the node waits for a majority of the others to repair it; if there is none, see docs/operations/troubleshooting.md#recovery';
+
 /** The reason why a node ended. */
 export type Ending =
   | { readonly type: 'stopped' }
@@ -233,6 +236,7 @@ export class Node {
     this.#store = opened.store;
     // The issuers write their cache into the directory, which must stay as it is until a leader agrees to its repair.
     if (opened.replacement?.hasOldFiles !== true) this.#issuers?.start(path);
+    else this.#log.error(UNUSABLE_DIRECTORY, { cause: opened.replacement.cause, detail: opened.replacement.detail });
     this.#timers.push(this.#monitor.warnings.keepLogging(this.#log));
     this.#bootstrap = this.#createBootstrapDriver(opened);
     this.#bootstrap.start();

@@ -63,9 +63,21 @@ const IGNORED_NAMES = new Set([
   ...[IDENTITY_FILE, REPAIRS_FILE, SETTING_ASIDE_FILE].map((name) => `${name}.tmp`),
 ]);
 
-/** Whether a name in a data directory goes with the member, when a repair sets that member aside. */
+const MEMBER_NAMES = new Set([
+  IDENTITY_FILE,
+  DATABASE,
+  NEW_DATABASE,
+  OLD_DATABASE,
+  ...[MARK_FILE, RETIRED_FILE, RESTORE_FILE].flatMap((name) => [name, `${name}.tmp`]),
+]);
+
+/** Whether a name in a data directory goes with the member, when a repair sets it aside. An operator's files stay. */
 export function isMemberFile(name: string): boolean {
-  return !IGNORED_NAMES.has(name) && name !== SETTING_ASIDE_FILE;
+  return MEMBER_NAMES.has(name) || isCache(name);
+}
+
+function isCache(name: string): boolean {
+  return name === HISTORY_FOLDER || name.startsWith('KEYS-');
 }
 
 /** Returns the path of a member's database. */
@@ -88,10 +100,13 @@ export async function inspectDirectory(
   expected: ExpectedOwner,
   files: Files = nodeFiles,
 ): Promise<DirectoryState> {
-  const names = ((await files.list(path)) ?? []).filter((name) => !IGNORED_NAMES.has(name));
+  const listed = (await files.list(path)) ?? [];
+  const names = listed.filter((name) => !IGNORED_NAMES.has(name));
   if (names.length === 0) return { type: 'empty' };
   if (names.includes(SETTING_ASIDE_FILE))
     throw new DirectoryRefused(path, 'holds a repair that did not finish', REPLACE_MEMBER);
+  // A repair has set the member aside, and has left the operator's files.
+  if (listed.includes(REPAIRS_FILE) && !names.some((name) => isMemberFile(name))) return { type: 'empty' };
   if (names.includes(UNFINISHED_RESTORE_FILE))
     throw new DirectoryRefused(path, 'holds a restore that did not finish', RESTORE_AGAIN);
   if (names.includes(RESTORE_FILE) && names.every((name) => name === RESTORE_FILE || name === HISTORY_FOLDER))
@@ -164,9 +179,7 @@ async function readIdentity(path: string, names: readonly string[], files: Files
   const file = join(path, IDENTITY_FILE);
   const bytes = await files.read(file);
   if (bytes === undefined) {
-    // A running node creates its history's folder again after the directory was emptied.
-    const hasOnlyCaches = names.every((name) => name === HISTORY_FOLDER || name.startsWith('KEYS-'));
-    if (names.includes(DATABASE) || names.includes(MARK_FILE) || hasOnlyCaches) {
+    if (await holdsRemains(path, names, files)) {
       throw new DirectoryRefused(file, "is missing, but the directory holds a member's data", REPLACE_MEMBER);
     }
     throw new DirectoryRefused(
@@ -181,6 +194,18 @@ async function readIdentity(path: string, names: readonly string[], files: Files
     if (!(error instanceof CorruptBytes)) throw error;
     throw new DirectoryRefused(file, error.message, adviceFor(error), { cause: error });
   }
+}
+
+/** Whether a directory without IDENTITY was a member's. A repair must never move the files of another program. */
+async function holdsRemains(path: string, names: readonly string[], files: Files): Promise<boolean> {
+  const inside = async (folder: string): Promise<readonly string[]> =>
+    names.includes(folder) ? ((await files.list(join(path, folder))) ?? []) : [];
+  // A running node creates its history's folder again after the directory was emptied.
+  if (names.every((name) => isCache(name)))
+    return (await inside(HISTORY_FOLDER)).every((name) => /^(\d+\.block|block\.tmp)$/.test(name));
+  const signs = [names.includes(MARK_FILE), (await inside(DATABASE)).includes('CURRENT')];
+  const hasOtherFiles = names.some((name) => !isMemberFile(name) && !IGNORED_NAMES.has(name));
+  return hasOtherFiles ? signs.every(Boolean) : signs.some(Boolean);
 }
 
 function checkOwner(path: string, identity: Identity, expected: ExpectedOwner): void {

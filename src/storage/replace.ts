@@ -18,6 +18,7 @@ import {
 import { nodeStorage, type StoragePorts } from './ports.js';
 import { DirectoryRefused, REPLACE_DISK } from './refused.js';
 import { readRepairs, REPAIRS_FILE, writeRepairs } from './repairs-file.js';
+import { RETIRED_FILE, retiredError } from './retired.js';
 
 type Ports = Pick<StoragePorts, 'files' | 'newDirectoryId'>;
 
@@ -41,6 +42,10 @@ export async function replacementAfter(
 ): Promise<Replacement> {
   const need = needOf(error);
   if (need === undefined) throw error;
+  // Damage may hide that the member has left for good.
+  const retired =
+    (await files.list(path))?.includes(RETIRED_FILE) === true ? await retiredError(path, files) : undefined;
+  if (retired !== undefined && retired.need === undefined) throw retired;
   const unfinished = (await readRepairs(files, path, SETTING_ASIDE_FILE)).at(-1);
   if (unfinished === undefined && isOneRepairTooMany(await readRepairs(files, path), unixMs))
     throw new DirectoryRefused(path, failingDisk(need.detail), REPLACE_DISK, { cause: error });

@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import type { Repair } from '../../src/base/repair.js';
@@ -204,6 +204,35 @@ describe('a start', () => {
     // A mount point cannot be renamed.
     expect(statSync(path).ino).toBe(ino);
     expect(await readRepairs(nodeFiles, path)).toMatchObject([{ cause: 'damaged', method: 'replace' }]);
+  });
+
+  it("leaves an operator's files where they are", async () => {
+    const path = await stopped();
+    writeFileSync(join(path, 'node.json'), '{}');
+    DAMAGES['IDENTITY']?.(path);
+    await beginReplacement(path, EXPECTED, await replacementAfter(path, await failureOf(path), NOW), NOW);
+    expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'REPAIRS', 'node.json', 'set-aside']);
+  });
+
+  it.each([['database/customers.sqlite'], ['database/CURRENT', 'server.js'], ['MARK', 'notes'], ['history/2026.txt']])(
+    "does not take another program's folder for damage: %s",
+    async (...names) => {
+      const path = await freshPath();
+      for (const name of names) {
+        mkdirSync(dirname(join(path, name)), { recursive: true });
+        writeFileSync(join(path, name), '');
+      }
+      await expect(replacementAfter(path, await failureOf(path), NOW)).rejects.toThrow(
+        'not a Fencepost data directory',
+      );
+    },
+  );
+
+  it('does not repair a replaced member because its directory is also damaged', async () => {
+    const path = await stopped();
+    await retireDirectory(path, { reason: 'this member was replaced' });
+    DAMAGES['IDENTITY']?.(path);
+    await expect(replacementAfter(path, await failureOf(path), NOW)).rejects.toThrow('this member was replaced');
   });
 
   it('takes the cause from a retired directory', async () => {

@@ -75,6 +75,7 @@ export function judgeStop(own: GetStatusAnswer, node: NodeId): Judgement | undef
   const cautions = working.flatMap(({ verdict }) =>
     verdict?.condition === 'slow_disk' || verdict?.condition === 'damaged_disk' ? [`; ${verdict.reason}`] : [],
   );
+  if (target.verdict?.condition === 'damaged_disk') cautions.push('; its disk is damaged, so it may not start again');
   if (up >= needed) return { canStop: true, reason: `${node} can stop: ${count}${cautions.join('')}` };
 
   const steps = [

@@ -267,6 +267,7 @@ describe("the leader's verdicts", () => {
     ['n1', { n3: 'from_a_newer_release' }, 1, 'n3 is from_a_newer_release'],
     ['n3', { n3: 'stuck' }, 0, 'n3 can stop'],
     ['n1', { n3: 'slow_disk' }, 0, 'n3 is slow_disk'],
+    ['n3', { n3: 'damaged_disk' }, 0, 'so it may not start again'],
     ['n1', { n3: 'no_descriptors' }, 1, 'n3 is no_descriptors'],
     ['n1', { n1: 'no_descriptors', n2: 'no_descriptors', n3: 'no_descriptors' }, 0, 'n1 can stop'],
   ])('decide whether %s can stop beside %j', async (node, conditions, exit, reason) => {
