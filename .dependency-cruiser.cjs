@@ -138,8 +138,8 @@ module.exports = {
     ),
     only(
       'files-is-a-leaf',
-      '^src/storage/files[.]ts',
-      '^src/base/',
+      '^src/storage/(files|read-from-disk)[.]ts',
+      '^src/(base/|storage/read-from-disk[.]ts)',
       'A guard imports it, and must not load the store.',
     ),
     only(
