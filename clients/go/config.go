@@ -26,7 +26,7 @@ type Config struct {
 	//
 	// If Endpoints is empty, the client reads FENCEPOST_API_ENDPOINTS, and fills the credentials from
 	// FENCEPOST_CA_FILE, FENCEPOST_CERT_FILE, FENCEPOST_KEY_FILE, FENCEPOST_BEARER_TOKEN and
-	// FENCEPOST_BEARER_TOKEN_FILE. FENCEPOST_CLIENT_DIR names a client's folder from "fencepost init", whose files
+	// FENCEPOST_BEARER_TOKEN_FILE. FENCEPOST_CLIENT_DIR names a client's folder from "fencepost deploy", whose files
 	// stand in for unset variables. With Endpoints, the client reads no variable, so the credentials of one cluster
 	// never reach another.
 	Endpoints []string

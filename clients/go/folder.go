@@ -10,7 +10,7 @@ import (
 
 const folderVariable = "FENCEPOST_CLIENT_DIR"
 
-// fillFromFolder takes the missing settings from a client's folder, as "fencepost init" and "fencepost cert" write it.
+// fillFromFolder takes the missing settings from a client's folder, as "fencepost deploy" and "fencepost cert" write it.
 // With keepsTLS, it adds no TLS file.
 func (c *Config) fillFromFolder(path string, keepsTLS bool) (problems []string) {
 	// Ignoring an empty path could turn TLS off.
@@ -57,7 +57,7 @@ func readEndpoints(folder string) (endpoints []string, problem string) {
 	text := strings.Trim(string(contents), "\uFEFF, \t\r\n")
 	switch {
 	case os.IsNotExist(err):
-		return nil, "has no file \"api-endpoints\": run `fencepost init` again, and copy the new folder"
+		return nil, "has no file \"api-endpoints\": run `fencepost deploy sync`, and copy the new folder"
 	case err != nil:
 		return nil, "cannot be read: " + err.Error()
 	case text == "":

@@ -202,7 +202,7 @@ groups:
           severity: warning
         annotations:
           summary: 'A certificate of the {{ $labels.port }} port of {{ $labels.instance }} expires soon.'
-          description: 'Renew the certificates with fencepost init, or replace the certificate file. The node reloads the file without a restart.'
+          description: 'Renew the certificates with fencepost deploy renew, or replace the certificate file. The node reloads the file without a restart.'
       # A node has a warning, which announces a future problem, such as the expiry of a client's certificate.
       - alert: FencepostWarning
         expr: max by (namespace, job) (fencepost_warnings) > 0

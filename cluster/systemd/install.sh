@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs this folder, which `fencepost init` wrote, under systemd. Run it as root:
+# Installs this folder, which `fencepost deploy` wrote, under systemd. Run it as root:
 #
 #     sh install.sh [fencepost-VERSION-linux-ARCH.tar.gz] [--no-start | --restart] [--empty | --bootstrap=N | -- COMMAND…]
 #     sh install.sh --check
@@ -60,12 +60,12 @@ reject_older_folder() {
   if [ -z "$latest" ] || runs "$here" | grep -qFx "$latest"; then return; fi
   # A directory that shares neither a run nor a CA with this host is no copy. Other checks apply to it.
   runs "$here" | grep -qFf - $config/runs.txt || roots $config/ca.pem | grep -qFf - "$here/ca.pem" || return 0
-  fail "This folder is out of date. It lacks these runs of fencepost init, which this host has:
+  fail "This folder is out of date. It lacks these runs of fencepost deploy, which this host has:
 
 $(runs "$here" | grep -vFf - $config/runs.txt | sed -n 's/^[0-9]/  &/p')
 
 Repeat your command in the copy of the directory that has them. If that copy is lost, make their changes again in yours,
-above all each --revoke, --rotate and --drop-old. Then delete $config/runs.txt on every host, and install the folders.
+above all each revoked or rotated bearer token. Then delete $config/runs.txt on every host, and install the folders.
 See \"An older copy of the directory\" in docs/operations/change.md."
 }
 
@@ -151,7 +151,7 @@ for file in $files; do
   old=$(target "$file")
   [ ! -e "$old" ] || cmp -s "$old" "$here/$file" ||
     grep -qsFx -e "$(hash_line "$old" "$old")" -e "$(sha256sum "$old")" $config/installed.sha256 ||
-    fail "$old was edited on this host. Make the same edit in the folder of fencepost init, and then delete $old."
+    fail "$old was edited on this host. Make the same edit in the folder of fencepost deploy, and then delete $old."
 done
 if [ -e $data.written ] || [ -e $data.placing ]; then
   ! running || fail 'The node is running, but an interrupted run was replacing its data. To go on, run: systemctl stop fencepost.'
@@ -160,7 +160,7 @@ if [ -e $data.written ] || [ -e $data.placing ]; then
   place_new_data
 fi
 if has_written_data; then
-  echo 'This command has already written the data, which is kept. For a new attempt, run fencepost init again.'
+  echo 'This command has already written the data, which is kept. For a new attempt, repeat the task of fencepost deploy.'
   new_data=
 fi
 if [ -n "$new_data" ]; then
@@ -170,7 +170,7 @@ if [ -n "$new_data" ]; then
   done
 else
   [ ! -e $config/peer-ca.pem ] || roots $config/peer-ca.pem | grep -qFf - "$here/peer-ca.pem" ||
-    fail "This host runs a node with another CA. Use the directory of the first fencepost init. If the host has missed a change of the CAs, delete $config/peer-ca.pem."
+    fail "This host runs a node with another CA. Use the directory that deployed it. If the host has missed a change of the CAs, delete $config/peer-ca.pem."
   same nodeId ||
     fail "This host runs another node ($(grep '^nodeId:' $config/node.yaml)). Copy that node's folder. If it has left the cluster, stop it and add --empty."
 fi

@@ -198,6 +198,8 @@ export interface GetStatusCall {
   readonly includeGrantFreeze?: boolean;
   /** Also returns the `verdict` of each member. */
   readonly includeVerdicts?: boolean;
+  /** Also returns `withoutBackupMs`. */
+  readonly includeBackups?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -398,7 +400,7 @@ export interface GetStatusAnswer {
   readonly peers?: readonly PeerStatus[];
   /** A digest of the access rules in use, or `none` without an access file. Absent if the server is older. */
   readonly accessDigest?: string;
-  /** The run of `fencepost init` that wrote the node's folder, or `none`. Absent unless `includeInitRun` was set. */
+  /** The run of `fencepost deploy` that wrote the node's folder, or `none`. Absent unless `includeInitRun` was set. */
   readonly initRun?: string | undefined;
   /** True while the node is shutting down, if `includeStopping` was set. Absent if the server is older. */
   readonly stopping?: boolean;
@@ -407,6 +409,8 @@ export interface GetStatusAnswer {
    * freeze, and if the server is older.
    */
   readonly grantFreezeLeftMs?: number;
+  /** The time for which this node has sent no backup, if it has missed two scheduled ones and `includeBackups` was set. */
+  readonly withoutBackupMs?: number;
   /** The sender of the call. Absent within `peers`, without an access file, and if the server is older. */
   readonly caller?: {
     readonly principal: string;

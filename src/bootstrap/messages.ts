@@ -71,7 +71,7 @@ export function restoredWithoutForm(): string {
 
 /** Explains why an empty directory does not bootstrap a cluster that has existed before. */
 export function freezeRequired(): string {
-  return 'the data directory is empty and no member with data responds, but requireHold says that the cluster has existed, so its holders may still run. If all disks are lost, restore a backup, or start all members with --form and with --hold-ms (FENCEPOST_HOLD_MS) set to the longest TTL in use. For the folders of fencepost init, its flags --restore and --bootstrap print the steps';
+  return 'the data directory is empty and no member with data responds, but requireHold says that the cluster has existed, so its holders may still run. If all disks are lost, restore a backup, or start all members with --form and with --hold-ms (FENCEPOST_HOLD_MS) set to the longest TTL in use. With a directory of fencepost deploy, use its task restore or bootstrap';
 }
 
 /**

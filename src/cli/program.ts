@@ -71,7 +71,11 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     },
   ],
   'Set up a cluster': [
-    { name: 'init', about: 'deploy a secure cluster, or change it', load: () => import('./init/init.js') },
+    {
+      name: 'deploy',
+      about: 'deploy a secure cluster through ssh, or change it',
+      load: () => import('./deploy/deploy.js'),
+    },
     { name: 'cert', about: 'create or renew TLS certificates', load: () => import('./cert/cert.js') },
     {
       name: 'token',
@@ -120,6 +124,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
       about: 'print a completion script for bash, zsh or fish',
       load: () => Promise.resolve({ spec: completionSpec(listWords) }),
     },
+    { name: 'init', about: 'the earlier form of deploy', load: () => import('./deploy/legacy-init.js') },
     { name: 'version', about: 'print the version and the commit', load: () => import('./version.js') },
   ],
 };

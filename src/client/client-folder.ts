@@ -1,4 +1,4 @@
-/** Reads a client's folder, as `fencepost init` and `fencepost cert` write it. */
+/** Reads a client's folder, as `fencepost deploy` and `fencepost cert` write it. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ENDPOINT_FORM, parseEndpoints } from '../base/endpoints.js';
@@ -60,7 +60,7 @@ function readFolder(folder: string, given: Given): ClientFolder {
 
 function readEndpoints(folder: string, names: readonly string[]): ClientFolder {
   if (!names.includes('endpoints'))
-    return { problems: ['has no file "endpoints": run `fencepost init` again, and copy the new folder'] };
+    return { problems: ['has no file "endpoints": run `fencepost deploy sync`, and copy the new folder'] };
   // The parser trims each item, which also removes a byte order mark.
   const endpoints = readFileSync(join(folder, 'endpoints'), 'utf8').replaceAll('\n', ',');
   const { addresses, invalid } = parseEndpoints(endpoints);

@@ -41,7 +41,7 @@ export interface ConnectOptions extends BearerOptions {
    *
    * Default: `FENCEPOST_ENDPOINTS`, or else the local cluster of `fencepost dev`. Only then do `tls` and the bearer token
    * default to `FENCEPOST_CA_FILE`, `FENCEPOST_CERT_FILE`, `FENCEPOST_KEY_FILE` and `FENCEPOST_BEARER_TOKEN[_FILE]`.
-   * `FENCEPOST_CLIENT_DIR` names a client's folder from `fencepost init`, whose files stand in for unset variables.
+   * `FENCEPOST_CLIENT_DIR` names a client's folder from `fencepost deploy`, whose files stand in for unset variables.
    */
   readonly endpoints?: readonly string[] | string | undefined;
   /** Gets a line when a lease is acquired, in jeopardy, lost or released. Default: a loss is a process warning. */

@@ -1,5 +1,5 @@
 /**
- * The file that lists the runs of `fencepost init` behind a folder, oldest first. Each line starts with the id of a run:
+ * The file that lists the runs of `fencepost deploy` behind a folder, oldest first. Each line starts with the id of a run:
  * its time and a random suffix. `cluster/systemd/install.sh` reads the file too.
  */
 export const RUNS_FILE = 'runs.txt';

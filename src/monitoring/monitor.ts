@@ -46,6 +46,8 @@ export interface NodeView {
   readonly accessDigest?: string | undefined;
   /** Undefined without a configuration file. */
   readonly initRun?: string | undefined;
+  /** Undefined unless scheduled backups are missing. */
+  readonly withoutBackupMs?: number | undefined;
 }
 
 /** The parts that exist once the replica's state is loaded. */
@@ -207,7 +209,7 @@ export class Monitor {
 
   /** Adds what `call` asks for, and the state of the node, its files and the comparison, to the replica's status. */
   completeStatus(status: GetStatusAnswer, call = WHOLE_STATUS): GetStatusAnswer {
-    const { alarms = [], accessDigest = 'none', initRun, stopping } = this.#view();
+    const { alarms = [], accessDigest = 'none', initRun, stopping, withoutBackupMs } = this.#view();
     const context = this.#attached?.context;
     const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
     return {
@@ -217,6 +219,7 @@ export class Monitor {
       ...(call.includeLimitChecks === true && { limitChecks: this.#attached?.domains.checks() ?? [] }),
       accessDigest,
       ...(initRun !== undefined && { initRun }),
+      ...(withoutBackupMs !== undefined && { withoutBackupMs }),
       ...(stopping && { stopping }),
       // The count may run out before the entry that ends the freeze is applied.
       ...(context?.lease.grantsFrozen === true && { grantFreezeLeftMs: Math.max(1, Math.ceil(freezeLeftMs(context))) }),

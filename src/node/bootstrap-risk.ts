@@ -7,7 +7,7 @@ import { UsageError } from '../config/usage-error.js';
 import type { Log } from '../log/log.js';
 
 const FIX =
-  'run "fencepost init --dir FOLDER --started" and follow its steps, or without init set requireHold and remove holdMs';
+  'run "fencepost deploy mark-started --dir FOLDER", or without that directory set requireHold and remove holdMs';
 
 /** The node's configuration file. */
 export interface SettingsFile {

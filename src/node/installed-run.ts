@@ -10,7 +10,7 @@ import {
 } from '../config/polled-files.js';
 import type { Log } from '../log/log.js';
 
-/** The run of `fencepost init` that wrote the folder of this node's configuration file. `health` compares the nodes. */
+/** The run of `fencepost deploy` that wrote the folder of this node's configuration file. `health` compares the nodes. */
 export class InstalledRun implements PolledFiles {
   readonly alarm = undefined;
   id: string;

@@ -33,6 +33,7 @@ import { checkForwarded } from '../credentials/access/forwarded.js';
 import type { Issuers } from '../credentials/jwt/issuers.js';
 import { loadAccess } from '../credentials/access/node-access.js';
 import { backupSource } from '../backup/source.js';
+import { BackupWatch } from './backup-watch.js';
 import { BootstrapRisk, type SettingsFile } from './bootstrap-risk.js';
 import { BootstrapDriver } from './bootstrap.js';
 import type { PolledFiles } from '../config/polled-files.js';
@@ -138,7 +139,8 @@ export class Node {
     this.#issuers = access.file?.issuers;
     this.#risk = new BootstrapRisk(config, settingsFile);
     const run = settingsFile && new InstalledRun(settingsFile.path);
-    this.#files = [...tls.certificates, access.file, this.#risk, run].filter((each) => each !== undefined);
+    const backups = settingsFile && new BackupWatch(settingsFile.path);
+    this.#files = [...tls.certificates, access.file, this.#risk, run, backups].filter((each) => each !== undefined);
     const connections = new Connections(log);
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
       waitingFor: this.#waitingFor,
@@ -146,6 +148,7 @@ export class Node {
       alarms: this.#files.flatMap(({ alarm }) => alarm ?? []),
       accessDigest: access.file?.digest,
       initRun: run?.id,
+      withoutBackupMs: backups?.withoutBackupMs,
     }));
     this.#server = createClientServer(
       config.clientAddress,
@@ -172,7 +175,8 @@ export class Node {
       },
       tls.client,
     );
-    this.#server.serveBackups(backupSource(log, () => ({ store: this.#store, context: this.#replica?.context })));
+    const source = backupSource(log, () => ({ store: this.#store, context: this.#replica?.context }));
+    this.#server.serveBackups(backups?.observe(source) ?? source);
     this.#api = serveApi(this.#server, config, () => startDashboard(this.#monitor, log, this.#timers));
     addCertificateGauges(this.#monitor.registry, tls.certificates);
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
@@ -180,7 +184,7 @@ export class Node {
     this.#monitor.warnings.add(tls.warnings);
     this.#monitor.warnings.add(() => this.#risk.warnings);
     this.#timers.push(this.#risk.watch(log));
-    if (run !== undefined) this.#timers.push(run.watch(log));
+    for (const file of [run, backups]) if (file !== undefined) this.#timers.push(file.watch(log));
     const dispatchIfAllowed = checkForwarded(access.control, {
       leadership: () => this.#replica?.context.leadership,
       peers: () => this.#transport,

@@ -40,7 +40,9 @@ it('a command reads the folder, reports all its problems, and needs no file that
   writeFileSync(join(app, 'token'), 'bad');
   const { code, err, connects } = await get();
   expect([code, connects]).toEqual([2, []]);
-  expect(err).toMatch(/run `fencepost init` again.*DIR\/client-key.pem .* cannot be read.*DIR\/token .* must contain/s);
+  expect(err).toMatch(
+    /run `fencepost deploy sync`.*DIR\/client-key.pem .* cannot be read.*DIR\/token .* must contain/s,
+  );
   rmSync(join(app, 'client.pem'));
   expect((await get('--endpoints 127.0.0.1:4', { FENCEPOST_BEARER_TOKEN: token })).connects).toHaveLength(1);
 });

@@ -36,6 +36,8 @@ const HABITS: Readonly<Record<string, readonly [flag: string, hint: string]>> = 
 export class Input {
   /** Whether the command line has `--`, even with nothing after it. */
   readonly hasDashes: boolean;
+  /** All operands, as they were typed. */
+  readonly typedOperands: readonly string[];
   readonly #command: string;
   readonly #operands: string[] = [];
   /** How many of the last operands follow `--`. */
@@ -53,6 +55,7 @@ export class Input {
       if (at < flags && word.startsWith('-') && word !== '-') this.#problems.push(this.#unknownFlag(word));
       else this.#operands.push(word);
     });
+    this.typedOperands = [...this.#operands];
   }
 
   /** The problems so far. `start` reports them together with those of the configuration. */

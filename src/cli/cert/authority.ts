@@ -1,4 +1,4 @@
-/** The certificate authority (CA) of `cert` and `init`. It uses ECDSA on P-256, which every gRPC library supports. */
+/** The certificate authority (CA) of `cert` and `deploy`. It uses ECDSA on P-256, which every gRPC library supports. */
 // The X.509 library requires this module to be loaded first.
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';

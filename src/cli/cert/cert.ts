@@ -29,7 +29,7 @@ connections between nodes. Each node and client gets a directory with its certif
 and issues new certificates for the given names. Certificates are valid for ${VALID_DAYS} days. New keys are
 readable only by their owner. The CA keys are stored unencrypted.
 
-To write the configuration and the access rules of a cluster as well, use fencepost init instead.`,
+To write the configuration and the access rules of a cluster as well, use fencepost deploy instead.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the directory cannot be used.',
   async run(input, io) {
     const dir = readDirectory(input);

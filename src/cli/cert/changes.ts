@@ -1,4 +1,4 @@
-/** Collects the files that `cert` and `init` write, so that a problem leaves the directory unchanged. */
+/** Collects the files that `cert` and `deploy` write, so that a problem leaves the directory unchanged. */
 import { randomUUID } from 'node:crypto';
 import {
   chmodSync,
@@ -50,6 +50,11 @@ export class Changes {
       )
         rmdirSync(at);
     }
+  }
+
+  /** Returns a view of `dir` without its lock. The caller must commit nothing. */
+  static forReading(dir: string): Changes {
+    return new Changes(dir);
   }
 
   /** Whether no file is to be written or deleted so far. */

@@ -1,4 +1,4 @@
-/** The certificates in the directory of `cert` or `init`: one folder for the CAs, and one for each node and client. */
+/** The certificates in the directory of `cert` or `deploy`: one folder for the CAs, and one for each node and client. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { nodeUri } from '../../base/ids.js';
@@ -63,7 +63,7 @@ export async function certifyClient(changes: Changes, { ca }: Authorities, name:
   await certify(changes, ca, 'ca', 'client', { commonName: name, altNames: [], usages: ['clientAuth'] });
 }
 
-/** Whether a CA of `cert` or `init` issued the certificate. */
+/** Whether a CA of `cert` or `deploy` issued the certificate. */
 export function isOurs({ issuer }: X509Certificate): boolean {
   return issuer.startsWith('CN=Fencepost ');
 }

@@ -1,4 +1,4 @@
-/** The arguments that `cert` and `init` share. */
+/** The arguments that `cert` and `deploy` share. */
 import { isIP } from 'node:net';
 import { isNodeId } from '../../base/ids.js';
 import type { Input } from '../arguments/input.js';
@@ -30,16 +30,18 @@ export function readDirectory(input: Input): string {
 /** Parses the value of a `--node`. */
 export function readNode(input: Input, text: string): NodeHosts {
   const [, name = text, list] = /^(.*?)=(.*)$/.exec(text) ?? [];
-  if (list === undefined) input.addProblem(`--node must be ID=HOST,…, not ${JSON.stringify(text)}`);
+  if (list === undefined) input.addProblem(`a node must be ID=HOST,…, not ${JSON.stringify(text)}`);
   const hosts = list?.split(',').map((host) => host.trim()) ?? [];
   for (const host of hosts)
     if (!isHost(host))
-      input.addProblem(`--node ${name}: ${JSON.stringify(host)} must be a host name or an IP address, without a port`);
+      input.addProblem(
+        `the node ${name}: ${JSON.stringify(host)} must be a host name or an IP address, without a port`,
+      );
   return { name, hosts };
 }
 
 /** Checks that every name can be used as a directory of its own. */
-export function checkNames(input: Input, names: readonly string[]): void {
+export function checkNames(input: Pick<Input, 'addProblem'>, names: readonly string[]): void {
   for (const [at, name] of names.entries()) {
     if (name === CA_DIRECTORY)
       input.addProblem(`${name} is reserved for the directory of the CAs: choose another name`);

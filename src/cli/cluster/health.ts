@@ -7,6 +7,7 @@ import { CLUSTER_OPTIONS, readEndpoints, withCluster } from '../connection/optio
 import { EXIT } from '../io.js';
 import { printableJson } from '../output/printable.js';
 import { API_ENDPOINTS_OPTION, apiPortWarnings, readApiEndpoints } from './api-ports.js';
+import { backupWarnings } from './backups.js';
 import { initRunWarnings } from './init-runs.js';
 import { missedWorkField, printMissedWork } from './missed-work.js';
 import { ownCertificateWarnings } from './own-certificates.js';
@@ -57,6 +58,7 @@ the call.`,
       ...ownCertificateWarnings(connection.tls),
       ...warningsOf(status),
       ...initRunWarnings(status, connection.tls),
+      ...backupWarnings(status),
       ...(await apiPortWarnings(apiEndpoints)),
     ];
     const healthy = problems.length === 0;

@@ -29,6 +29,7 @@ const WHOLE_STATUS: GetStatusCall = {
   includeLimitChecks: true,
   includeStopping: true,
   includeVerdicts: true,
+  includeBackups: true,
 };
 
 /** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */

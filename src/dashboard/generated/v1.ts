@@ -70,6 +70,7 @@ export interface GetStatusRequest {
   readonly includeStopping?: boolean;
   readonly includeGrantFreeze?: boolean;
   readonly includeVerdicts?: boolean;
+  readonly includeBackups?: boolean;
 }
 
 export interface GetStatusResponse {
@@ -98,6 +99,7 @@ export interface GetStatusResponse {
   readonly limitChecks?: readonly LimitCheck[];
   readonly stopping?: boolean;
   readonly grantFreezeLeftMs?: string;
+  readonly withoutBackupMs?: string;
 }
 
 export interface LimitCheck {

@@ -33,17 +33,21 @@ export function statusFor(policy: Policy, principal: string, status: GetStatusAn
 
 /** Removes the parts that `call` did not ask for, because a strict JSON client of an earlier release rejects them. */
 export function requestedParts(status: GetStatusAnswer, call: GetStatusCall): GetStatusAnswer {
-  return changeEachNode(status, ({ warnings, initRun, limitChecks, stopping, grantFreezeLeftMs, ...rest }) => ({
-    ...rest,
-    ...(call.includeVerdicts !== true && {
-      members: rest.members.map((member) => ({ ...member, verdict: undefined })),
+  return changeEachNode(
+    status,
+    ({ warnings, initRun, limitChecks, stopping, grantFreezeLeftMs, withoutBackupMs, ...rest }) => ({
+      ...rest,
+      ...(call.includeVerdicts !== true && {
+        members: rest.members.map((member) => ({ ...member, verdict: undefined })),
+      }),
+      ...(call.includeWarnings === true && warnings && { warnings }),
+      ...(call.includeInitRun === true && initRun !== undefined && { initRun }),
+      ...(call.includeLimitChecks === true && limitChecks && { limitChecks }),
+      ...(call.includeStopping === true && stopping !== undefined && { stopping }),
+      ...(call.includeGrantFreeze === true && grantFreezeLeftMs !== undefined && { grantFreezeLeftMs }),
+      ...(call.includeBackups === true && withoutBackupMs !== undefined && { withoutBackupMs }),
     }),
-    ...(call.includeWarnings === true && warnings && { warnings }),
-    ...(call.includeInitRun === true && initRun !== undefined && { initRun }),
-    ...(call.includeLimitChecks === true && limitChecks && { limitChecks }),
-    ...(call.includeStopping === true && stopping !== undefined && { stopping }),
-    ...(call.includeGrantFreeze === true && grantFreezeLeftMs !== undefined && { grantFreezeLeftMs }),
-  }));
+  );
 }
 
 /** Applies `change` to `status`, and to the status of each peer in it. */

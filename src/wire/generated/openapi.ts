@@ -429,6 +429,7 @@ export const OPENAPI: object = {
             description: 'Also returns the condition and the reason of each member.',
             type: 'boolean',
           },
+          includeBackups: { description: 'Also returns without_backup_ms.', type: 'boolean' },
         },
         additionalProperties: false,
       },
@@ -523,7 +524,7 @@ export const OPENAPI: object = {
           },
           initRun: {
             description:
-              'The id of the run of `fencepost init` that wrote the folder of the node\'s configuration file, or "none". Empty unless\ninclude_init_run was set, and if the node has no such file or is older than this field.',
+              'The id of the run of `fencepost deploy` that wrote the folder of the node\'s configuration file, or "none". Empty unless\ninclude_init_run was set, and if the node has no such file or is older than this field.',
             type: 'string',
           },
           limitChecks: {
@@ -540,6 +541,12 @@ export const OPENAPI: object = {
           grantFreezeLeftMs: {
             description:
               "The remaining time of the grant freeze by this node's count, and at least 1 until the freeze has ended. Only the\nleader's count decides the end. 0 unless include_grant_freeze was set, and if the node is older than this field.",
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+          withoutBackupMs: {
+            description:
+              'The time for which this node has sent no backup, once it has missed two that `fencepost deploy` has scheduled. Another\nnode may have sent them. 0 unless include_backups was set, and if the node is older than this field.',
             type: 'string',
             pattern: '^-?[0-9]+$',
           },

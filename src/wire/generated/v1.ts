@@ -194,6 +194,7 @@ export interface GetStatusRequest {
   readonly includeStopping: boolean;
   readonly includeGrantFreeze: boolean;
   readonly includeVerdicts: boolean;
+  readonly includeBackups: boolean;
 }
 
 export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
@@ -206,6 +207,7 @@ export const GetStatusRequest: runtime.MessageType<GetStatusRequest> = {
     { id: 5, name: 'includeStopping', protoName: 'include_stopping', kind: 'bool', omitDefault: true },
     { id: 6, name: 'includeGrantFreeze', protoName: 'include_grant_freeze', kind: 'bool', omitDefault: true },
     { id: 7, name: 'includeVerdicts', protoName: 'include_verdicts', kind: 'bool', omitDefault: true },
+    { id: 8, name: 'includeBackups', protoName: 'include_backups', kind: 'bool', omitDefault: true },
   ],
   read: readGetStatusRequest,
   write: writeGetStatusRequest,
@@ -219,6 +221,7 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
   let $includeStopping: boolean = false;
   let $includeGrantFreeze: boolean = false;
   let $includeVerdicts: boolean = false;
+  let $includeBackups: boolean = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -243,6 +246,9 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
       case 7:
         $includeVerdicts = from.bool();
         break;
+      case 8:
+        $includeBackups = from.bool();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -256,6 +262,7 @@ function readGetStatusRequest(from: FieldReader, outer: number): GetStatusReques
     includeStopping: $includeStopping,
     includeGrantFreeze: $includeGrantFreeze,
     includeVerdicts: $includeVerdicts,
+    includeBackups: $includeBackups,
   };
 }
 
@@ -269,6 +276,7 @@ function writeGetStatusRequest(to: FieldWriter, message: runtime.Init<GetStatusR
   if (message.includeGrantFreeze !== undefined && message.includeGrantFreeze !== false)
     to.bool(6, message.includeGrantFreeze);
   if (message.includeVerdicts !== undefined && message.includeVerdicts !== false) to.bool(7, message.includeVerdicts);
+  if (message.includeBackups !== undefined && message.includeBackups !== false) to.bool(8, message.includeBackups);
 }
 
 export interface GetStatusResponse {
@@ -297,6 +305,7 @@ export interface GetStatusResponse {
   readonly limitChecks: readonly LimitCheck[];
   readonly stopping: boolean;
   readonly grantFreezeLeftMs: runtime.Int64;
+  readonly withoutBackupMs: runtime.Int64;
 }
 
 export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
@@ -343,6 +352,7 @@ export const GetStatusResponse: runtime.MessageType<GetStatusResponse> = {
     },
     { id: 24, name: 'stopping', protoName: 'stopping', kind: 'bool', omitDefault: true },
     { id: 25, name: 'grantFreezeLeftMs', protoName: 'grant_freeze_left_ms', kind: 'int64', omitDefault: true },
+    { id: 26, name: 'withoutBackupMs', protoName: 'without_backup_ms', kind: 'int64', omitDefault: true },
   ],
   read: readGetStatusResponse,
   write: writeGetStatusResponse,
@@ -374,6 +384,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
   let $limitChecks: LimitCheck[] | undefined;
   let $stopping: boolean = false;
   let $grantFreezeLeftMs: runtime.Int64 = 0;
+  let $withoutBackupMs: runtime.Int64 = 0;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -452,6 +463,9 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
       case 25:
         $grantFreezeLeftMs = from.exactInteger();
         break;
+      case 26:
+        $withoutBackupMs = from.exactInteger();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -483,6 +497,7 @@ function readGetStatusResponse(from: FieldReader, outer: number): GetStatusRespo
     limitChecks: $limitChecks ?? runtime.EMPTY,
     stopping: $stopping,
     grantFreezeLeftMs: $grantFreezeLeftMs,
+    withoutBackupMs: $withoutBackupMs,
   };
 }
 
@@ -543,6 +558,8 @@ function writeGetStatusResponse(to: FieldWriter, message: runtime.Init<GetStatus
   if (message.stopping !== undefined && message.stopping !== false) to.bool(24, message.stopping);
   if (message.grantFreezeLeftMs !== undefined && message.grantFreezeLeftMs !== 0)
     to.int64(25, message.grantFreezeLeftMs, 'grantFreezeLeftMs');
+  if (message.withoutBackupMs !== undefined && message.withoutBackupMs !== 0)
+    to.int64(26, message.withoutBackupMs, 'withoutBackupMs');
 }
 
 export interface LimitCheck {

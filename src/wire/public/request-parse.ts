@@ -132,6 +132,7 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
         ...(request.message.includeStopping && { includeStopping: true }),
         ...(request.message.includeGrantFreeze && { includeGrantFreeze: true }),
         ...(request.message.includeVerdicts && { includeVerdicts: true }),
+        ...(request.message.includeBackups && { includeBackups: true }),
       };
     case 'getHistory':
       return parseHistory(request.message, problems);

@@ -264,6 +264,7 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
   const appliedRevision = revision('appliedRevision', message.appliedRevision);
   const of = node('nodeId', message.nodeId);
   const grantFreezeLeftMs = integer('grantFreezeLeftMs', message.grantFreezeLeftMs);
+  const withoutBackupMs = integer('withoutBackupMs', message.withoutBackupMs);
   return {
     header: {
       cluster: message.cluster,
@@ -295,6 +296,7 @@ export function readStatus(message: v1.GetStatusResponse): PublicResponse & { re
       ...(message.initRun !== '' && { initRun: message.initRun }),
       ...(message.stopping && { stopping: true }),
       ...(grantFreezeLeftMs > 0 && { grantFreezeLeftMs }),
+      ...(withoutBackupMs > 0 && { withoutBackupMs }),
       ...(message.caller !== undefined && { caller: message.caller }),
       ...(message.peers.length > 0 && { peers: message.peers.map(readPeer) }),
     },

@@ -201,7 +201,15 @@ it('health warns of nodes from different runs of init, and exits with 0', async 
     run('health --endpoints a:1', through([up('n2', { initRun }), up('n3')], status('n1', { initRun: 'a' })));
   expect((await against('a')).out).not.toContain('warning');
   const { code, out } = await against('none');
-  expect([code, out]).toEqual([0, expect.stringContaining('runs of fencepost init (n1 has a, n2 has none)')]);
+  expect([code, out]).toEqual([0, expect.stringContaining('runs of fencepost deploy (n1 has a, n2 has none)')]);
+});
+
+it('health warns of stopped backups only if no member can have sent one', async () => {
+  const late = { withoutBackupMs: 3 * 3_600_000 };
+  const beside = async (third: ReturnType<typeof up>) =>
+    (await run('health --endpoints a:1', through([up('n2', late), third], status('n1', late)))).out;
+  expect(await beside(up('n3', late))).toMatch(/^healthy.*warning: the scheduled backups have stopped.* 3h0m/s);
+  for (const third of [up('n3'), DOWN]) expect(await beside(third)).not.toContain('backups');
 });
 
 it('health counts a stopping node as down, and status shows it', async () => {

@@ -431,11 +431,11 @@ tests:
           - exp_labels: { severity: warning, job: fencepost, instance: a, port: peer }
             exp_annotations:
               summary: 'A certificate of the peer port of a expires soon.'
-              description: 'Renew the certificates with fencepost init, or replace the certificate file. The node reloads the file without a restart.'
+              description: 'Renew the certificates with fencepost deploy renew, or replace the certificate file. The node reloads the file without a restart.'
           - exp_labels: { severity: warning, job: fencepost, instance: b, port: peer }
             exp_annotations:
               summary: 'A certificate of the peer port of b expires soon.'
-              description: 'Renew the certificates with fencepost init, or replace the certificate file. The node reloads the file without a restart.'
+              description: 'Renew the certificates with fencepost deploy renew, or replace the certificate file. The node reloads the file without a restart.'
   - name: FencepostWarning
     interval: 1m
     input_series:

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, type TestContext } from 'vitest';
-import { deployed } from '../../cli/init/kit.js';
+import { deployed } from '../../cli/deploy/kit.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { Child, execute, type Result } from '../../support/processes/child.js';
 import { requireRelease } from '../compat/history.js';

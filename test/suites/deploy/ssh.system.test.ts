@@ -1,18 +1,32 @@
 /**
- * Tests the decisions of `init --ssh`. Scripts stand in for ssh, systemd and the server, and a list records the calls to the
+ * Tests the decisions of `deploy` and `init --ssh`. Scripts stand in for ssh, systemd and the server, and a list records the calls to the
  * cluster. `year` runs the real programs.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, type TestContext } from 'vitest';
-import { archiveName } from '../../../src/cli/init/steps/on-host.js';
+import { archiveName } from '../../../src/cli/deploy/steps/on-host.js';
 import { NOTHING, run } from '../../cli/kit.js';
 import { temporaryFolder } from '../../support/cleanup.js';
+import { loopbackNetwork } from '../../support/loopback.js';
 import { Child, execute } from '../../support/processes/child.js';
 import { Host, installStandIns } from './host.js';
 
 const SERVER = `#!/bin/sh
+[ -z "$FENCEPOST_BEARER_TOKEN" ] || echo "$FENCEPOST_ENDPOINTS $*" >>/var/lib/calls
 [ "$1" = start ] || exit 0
 echo started
 touch /var/lib/fencepost/MARK
@@ -22,7 +36,7 @@ exec sleep 600`;
 const FIRST = '--cluster shop --node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
 const ARCHIVE = archiveName(process.arch);
 
-async function site(context: TestContext) {
+async function emptySite(context: TestContext) {
   context.skip(spawnSync('unshare', ['--mount', 'true']).status !== 0, 'needs root and unshare');
   const folder = temporaryFolder();
   const environment = { PATH: `${installStandIns(folder)}:/usr/sbin:/usr/bin:/bin`, HOSTS: folder };
@@ -31,9 +45,9 @@ async function site(context: TestContext) {
   onTestFinished(() => {
     for (const host of Object.values(hosts)) host.powerOff();
   });
-  mkdirSync(join(folder, 'release/bin'), { recursive: true });
-  writeFileSync(join(folder, 'release/bin/fencepost'), SERVER, { mode: 0o755 });
-  await execute('tar', ['-czf', ARCHIVE, 'release'], { cwd: folder });
+  mkdirSync(join(folder, 'fencepost-0.0.1-linux-x64/bin'), { recursive: true });
+  writeFileSync(join(folder, 'fencepost-0.0.1-linux-x64/bin/fencepost'), SERVER, { mode: 0o755 });
+  await execute('tar', ['-czf', ARCHIVE, 'fencepost-0.0.1-linux-x64'], { cwd: folder });
 
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
   /** `answers` are typed at the terminal, and `exitCode` gives the result of each call to the cluster. */
@@ -50,12 +64,53 @@ async function site(context: TestContext) {
     const io = { folder, environment, runCommand, ask: answers && ask };
     return { ...(await run(`init --dir shop ${flags}`, NOTHING, io)), commands, questions };
   };
-  const deployment = await init(`${FIRST} --ssh`);
-  expect(deployment.code, deployment.out + deployment.err).toBe(0);
+  const deploy = (words: string) =>
+    run(`deploy ${words.replace(/( -- |$)/, ' --dir shop$1')}`, NOTHING, { folder, environment });
   const starts = (): number[] => Object.values(hosts).map(({ log }) => log.split('started').length - 1);
   const running = (): boolean[] => Object.values(hosts).map(({ runsNode }) => runsNode);
-  return { folder, environment, hosts, read, init, deployment, starts, running };
+  return { folder, environment, hosts, read, init, deploy, starts, running };
 }
+
+async function site(context: TestContext) {
+  const empty = await emptySite(context);
+  const deployment = await empty.init(`${FIRST} --ssh`);
+  expect(deployment.code, deployment.out + deployment.err).toBe(0);
+  return { ...empty, deployment };
+}
+
+test('deploy checks all hosts first, keeps three addresses apart, and removes what it has installed', async (context) => {
+  const { folder, hosts, read, deploy, running } = await emptySite(context);
+  const network = loopbackNetwork();
+  const create = (third: string): string =>
+    `create --cluster shop --client billing=billing/ --node n1=n1.test --node n2=n2.test --node n3=${third} ` +
+    '--ssh-host n1=a.test --ssh-host n2=b.test --ssh-host n3=c.test --client-host n1=locks.test';
+  const squatter = createServer().listen(7201, `${network}2`);
+  await once(squatter, 'listening');
+  for (const host of Object.values(hosts)) {
+    writeFileSync(host.path('etc/nsswitch.conf'), 'hosts: files\n');
+    writeFileSync(host.path('etc/hosts'), [1, 2, 3].map((at) => `${network}${at} n${at}.test\n`).join(''));
+  }
+  const refused = await deploy(create('unknown.test'));
+  squatter.close();
+  expect(refused.code).toBe(3);
+  expect(refused.err).toMatch(/a.test cannot resolve unknown.test.*port 7201 is already in use on b.test/s);
+  expect((await deploy(`${create('n3.test')} --dry-run`)).out).toMatch(/The plan:.*changed nothing/s);
+  expect([existsSync(join(folder, 'shop/cluster.json')), readdirSync(hosts.a.path('opt'))]).toEqual([false, []]);
+
+  const created = await deploy(create('n3.test'));
+  expect([created.code, created.out]).toEqual([0, expect.stringContaining('has no backups yet')]);
+  expect(read('shop/billing/endpoints')).toBe('locks.test:7101\nn2.test:7101\nn3.test:7101\n');
+  expect(read('b.test/etc/fencepost/node.yaml')).toContain('n1=n1.test:7201');
+  expect(await deploy('exec -- get a')).toMatchObject({ code: 0 });
+  expect(read('a.test/var/lib/calls')).toMatch(/^n1.test:7101,.* health.* get a\n$/s);
+
+  expect(await deploy('remove-node n3 --yes')).toMatchObject({ code: 0 });
+  expect(readdirSync(hosts.c.path('etc/fencepost')).filter((name) => name.includes('key'))).toEqual([]);
+  expect([(await deploy('destroy')).code, running()]).toEqual([1, [true, true, false, false]]);
+  expect([(await deploy('destroy --yes')).code, running()]).toEqual([0, [false, false, false, false]]);
+  const traces = ['etc/fencepost', 'var/lib/fencepost', 'etc/systemd/system/fencepost.service'];
+  expect([...traces.filter((path) => existsSync(hosts.a.path(path))), ...readdirSync(hosts.a.path('opt'))]).toEqual([]);
+});
 
 test('one command deploys and records the start, and a task that cannot work changes nothing', async (context) => {
   const { folder, hosts, read, init, deployment, starts } = await site(context);
@@ -80,14 +135,14 @@ test('one command deploys and records the start, and a task that cannot work cha
   await refuses('--upgrade', /archive fencepost-\S+ is missing/);
 
   writeFileSync(join(folder, 'shop/.fencepost-lock'), '');
-  await refuses('', /another run of fencepost init is using it/);
+  await refuses('', /another task is using it/);
   rmSync(join(folder, 'shop/.fencepost-lock'));
 
   cpSync(join(folder, 'shop'), join(folder, 'older'), { recursive: true });
   expect(await init('--revoke billing --ssh')).toMatchObject({ code: 0 });
   expect(read('c.test/etc/fencepost/access.yaml')).not.toContain('billing');
   hosts.c.powerOff();
-  await refuses('--rotate-ca', /c.test, the host of n3, cannot be asked.*replace it first with --node n3=HOST/);
+  await refuses('--rotate-ca', /c.test, the host of n3, cannot be asked.*first run deploy replace-host n3=HOST/);
   rmSync(join(folder, 'shop'), { recursive: true });
   renameSync(join(folder, 'older'), join(folder, 'shop'));
   await refuses('', /this directory is out of date/);
@@ -192,7 +247,7 @@ test('a bearer token is revoked while a host is down, and that host catches up l
   );
   expect(code).toBe(0);
   expect(out).toMatch(
-    /Left for you:.*still accepts the revoked bearer tokens of billing.*run: fencepost init --dir shop --ssh/s,
+    /Left for you:.*still accepts the revoked bearer tokens of billing.*run: fencepost deploy sync --dir shop/s,
   );
   const knowsBilling = (): boolean[] =>
     ['a', 'b', 'c'].map((host) => read(`${host}.test/etc/fencepost/access.yaml`).includes('billing'));

@@ -59,7 +59,7 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   );
   expect(await sh(`curl -fsS --cacert shop/admin/ca.pem https://${NETWORK}1:7401/`)).toContain('<title>');
 
-  await sh('fencepost init --ssh --dir shop; fencepost init --ssh --dir shop --client orders=orders/');
+  await sh('fencepost deploy renew --dir shop; fencepost deploy add-client orders=orders/ --dir shop');
   await untilLogged('certificates reloaded', 1);
   await untilLogged('access file loaded', 2);
   await sh('export FENCEPOST_CLIENT_DIR=shop/orders; fencepost acquire orders/eu --ttl 1h --holder survivor');

@@ -1,4 +1,4 @@
-"""Reads a client's folder, as `fencepost init` and `fencepost cert` write it."""
+"""Reads a client's folder, as `fencepost deploy` and `fencepost cert` write it."""
 
 from pathlib import Path
 
@@ -31,7 +31,7 @@ class ClientFolder:
             text = self.endpoints_file.read_text("utf-8-sig", "replace")
         except FileNotFoundError:
             raise self._invalid(
-                'has no file "endpoints": run `fencepost init` again, and copy the new folder'
+                'has no file "endpoints": run `fencepost deploy sync`, and copy the new folder'
             ) from None
         except OSError as error:
             raise self._invalid(f"cannot be read: {error}") from None

@@ -195,7 +195,7 @@ export async function silentAddress(cluster: ProcessCluster, { command, port }: 
   }
 }
 
-/** A client has no other settings than the folder from `fencepost init`, which has been moved and edited on Windows. */
+/** A client has no other settings than the folder from `fencepost deploy`, which has been moved and edited on Windows. */
 export async function initFolder(cluster: ProcessCluster, { command }: Subject): Promise<void> {
   const [dir, moved] = [folderIn(cluster), join(folderIn(cluster), 'my app')];
   await fencepost(['init', '--dir', dir, '--node', `n1=${loopbackNetwork()}1`, '--client', 'app=app/']).success();
@@ -233,7 +233,7 @@ export async function incompleteFolder(cluster: ProcessCluster, { command }: Sub
   for (const [folder, problem] of [
     ['', 'FENCEPOST_CLIENT_DIR is empty'],
     [join(complete, 'typo'), 'typo) cannot be read'],
-    [edited(ENDPOINT_FILES), 'run `fencepost init` again'],
+    [edited(ENDPOINT_FILES), 'run `fencepost deploy sync`'],
     [edited(ENDPOINT_FILES, '\r\n'), 'lists no node'],
     [edited(['ca.pem']), '/ca.pem'],
     [edited(['token']), 'has neither "token" nor "client.pem"'],

@@ -47,7 +47,7 @@ public final class ClientBuilder {
   }
 
   /**
-   * Names a client's folder from {@code fencepost init}. It supplies the endpoints, the CAs and the credentials that no
+   * Names a client's folder from {@code fencepost deploy}. It supplies the endpoints, the CAs and the credentials that no
    * other setting gives. Default: FENCEPOST_CLIENT_DIR.
    */
   public ClientBuilder clientDir(Path folder) {

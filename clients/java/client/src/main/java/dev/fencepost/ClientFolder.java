@@ -8,7 +8,7 @@ import java.util.function.Supplier;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.TrustManager;
 
-/** A client's folder, as {@code fencepost init} and {@code fencepost cert} write it. */
+/** A client's folder, as {@code fencepost deploy} and {@code fencepost cert} write it. */
 final class ClientFolder {
   static final String VARIABLE = "FENCEPOST_CLIENT_DIR";
 
@@ -32,7 +32,7 @@ final class ClientFolder {
   /** Returns the endpoints, separated by commas. */
   String endpoints() {
     Checks.require(names.contains("endpoints"),
-        "%s has no file \"endpoints\": run `fencepost init` again, and copy the new folder.", label);
+        "%s has no file \"endpoints\": run `fencepost deploy sync`, and copy the new folder.", label);
     try {
       String text = Files.readString(path.resolve("endpoints")).replace("\uFEFF", "").replaceAll("\\R", ",");
       Checks.require(!text.replace(",", "").isBlank(),

@@ -1,0 +1,90 @@
+/** The subcommands of `deploy`. The other files test the tasks themselves, through the flags of `init`. */
+import { expect, it } from 'vitest';
+import { NOTHING, run } from '../kit.js';
+import { deployed } from './kit.js';
+
+const titleIn = (out: string): string => out.split('\n')[0] ?? '';
+
+it.each([
+  ['add-node n4=d.test', '--node n4=d.test'],
+  ['remove-node n3', '--remove n3'],
+  ['replace-host n3=d.test', '--node n3=d.test'],
+  ['reinstall n3', '--replace n3'],
+  ['add-client a=a/,b/', '--client a=a/,b/'],
+  ['add-operator ann', '--operator ann'],
+  ['rotate-token billing', '--rotate billing'],
+  ['rotate-token billing --leaked', '--rotate billing --drop-old billing'],
+  ['revoke billing', '--revoke billing'],
+  ['renew', ''],
+  ['upgrade', '--upgrade'],
+  ['rotate-ca', '--rotate-ca'],
+  ['schedule-backups d.test --every 5m --keep 2', '--backup d.test --backup-every 5m --backup-keep 2'],
+  ['recover n1 --grant-freeze 1m --without n3', '--recover n1 --grant-freeze 1m --remove n3'],
+  ['bootstrap --grant-freeze 1m --node n3=d.test', '--bootstrap --grant-freeze 1m --node n3=d.test'],
+  ['move n1=d.test', '--move --node n1=d.test'],
+  ['readdress n1=d.test', '--readdress --node n1=d.test'],
+  ['mark-started', '--started'],
+])('deploy %s is the task of init %s, and names only new commands', async (words, flags) => {
+  const [later, earlier] = [await (await deployed()).deploy(words), await (await deployed()).init(flags)];
+  expect([later.code, later.err, titleIn(later.out)]).toEqual([0, earlier.err, titleIn(earlier.out)]);
+  expect(later.changed).toEqual(earlier.changed);
+  expect(later.out).not.toContain('fencepost init');
+});
+
+it('a task rejects what belongs to another task, and changes nothing', async () => {
+  const { deploy } = await deployed();
+  await deploy('mark-started');
+  for (const [words, problem] of Object.entries({
+    'add-node n3=d.test': 'n3 is already a node',
+    'replace-host n4=d.test': 'must be one of n1, n2, n3',
+    'create --node n1=d.test': 'already has the cluster',
+    'renew --leaked': 'rotate-token',
+    'remove-node': 'the node is missing',
+    'renew n1': 'n1',
+    'set-addresses': 'nothing is to change',
+    'set-addresses --ssh-host n9=web': 'must be one of n1, n2, n3',
+    'set-addresses --ssh-host n1=-oProxyCommand': '--ssh-host must be ID=HOST',
+    'renew --dry-run': 'give one of them',
+  })) {
+    const { code, err, changed } = await deploy(words);
+    expect([code, err, changed], words).toEqual([2, expect.stringContaining(problem), []]);
+  }
+});
+
+it('the help of a task has only its own flags', async () => {
+  const { out } = await run('deploy rotate-token --help', NOTHING);
+  expect(out).toContain('--leaked');
+  expect(out).not.toMatch(/--node|--floor|--keep/);
+});
+
+it('printed steps use the remembered ssh address and user', async () => {
+  const { deploy } = await deployed();
+  await deploy('set-addresses --ssh-host n1=web1 --ssh-user ubuntu');
+  const { out } = await deploy('apply');
+  expect(out).toMatch(/ssh -n ubuntu@web1 sudo sh n1\/install\.sh --restart/);
+  expect(out).not.toMatch(/root@|@a\.test|\.tar\.gz/);
+});
+
+it('a repetition is found by its task, however it is spelled', async () => {
+  const { init, deploy } = await deployed();
+  await init('--remove n3');
+  const { code, out } = await deploy('remove-node n3');
+  expect([code, titleIn(out)]).toEqual([0, expect.stringContaining('remove n3')]);
+});
+
+it('a new node repairs itself if the others were edited to do so, and not otherwise', async () => {
+  const { deploy, edit, read } = await deployed();
+  await deploy('add-node n4=d.test');
+  expect(read('n4/node.yaml')).toContain('autoRepair: true');
+  for (const node of ['n1', 'n2', 'n3', 'n4']) edit(`${node}/node.yaml`, 'autoRepair: true\n', '');
+  await deploy('add-node n5=e.test');
+  expect(read('n5/node.yaml')).not.toContain('autoRepair');
+});
+
+it('the nodes learn the interval of the backups, and its end', async () => {
+  const { deploy, read } = await deployed();
+  await deploy('schedule-backups d.test --every 5m');
+  expect(read('n2/backup-interval-ms')).toBe('300000\n');
+  await deploy('revoke backup');
+  expect(read('n2/backup-interval-ms')).toBe('0\n');
+});
