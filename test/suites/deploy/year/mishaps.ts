@@ -13,16 +13,16 @@ const REPLACE_TOKEN = '--rotate billing --drop-old billing';
 export async function useOlderCopy({ operator, members }: Site, checker: Checker, newerIsLost: boolean): Promise<void> {
   cpSync(SHOP, 'older', { recursive: true });
   checker.dropped.push({ token: credentialsIn(`${SHOP}/billing`).token });
-  await operator.run(`fencepost init --dir ${SHOP} ${REPLACE_TOKEN}`);
+  await operator.run(operator.command(SHOP, REPLACE_TOKEN));
   await untilWarning(operator, 'no node has the latest run');
   await operator.task(REPLACE_TOKEN);
 
   if (operator.usesSsh) await operator.expectRefusal('older', '', 'out of date');
-  const installs = commandsWith('install.sh', await operator.run('fencepost init --dir older'));
+  const installs = commandsWith('install.sh', await operator.run(operator.command('older', '')));
   assert.equal(installs.length, members.size);
   for (const install of installs) {
     const { code, stdout } = await operator.try(`${install} 2>&1`);
-    assert.ok(code !== 0 && stdout.includes(REPLACE_TOKEN), `a host did not reject an older folder: ${stdout}`);
+    assert.ok(code !== 0 && /rotate(-token)? billing/.test(stdout), `a host did not reject an older folder: ${stdout}`);
   }
   if (!newerIsLost) return;
 
@@ -38,7 +38,7 @@ export async function useOlderCopy({ operator, members }: Site, checker: Checker
 export async function ageCertificates({ operator, members }: Site, checker: Checker, expired: boolean): Promise<void> {
   cpSync(SHOP, 'last-year', { recursive: true });
   writeFileSync('last-year.cjs', `const now = Date.now; Date.now = () => now() - ${(expired ? 366 : 364) * DAY_MS};`);
-  await operator.run("NODE_OPTIONS='--require ./last-year.cjs' fencepost init --dir last-year");
+  await operator.run(`NODE_OPTIONS='--require ./last-year.cjs' ${operator.command('last-year', '')}`);
   for (const [node, machine] of members) {
     // The installer would reject expired certificates, so the files are placed as it did a year ago.
     await operator.run(`scp last-year/${node}/*.pem root@${machine.address}:/etc/fencepost`);
@@ -62,7 +62,7 @@ export async function replaceWrongNode({ operator, members }: Site, checker: Che
   if (operator.usesSsh)
     await operator.expectRefusal(SHOP, `--replace ${node}`, others.length > 1 ? 'cannot spare' : 'majority');
   else {
-    const printed = await operator.run(`fencepost init --dir ${SHOP} --replace ${node}`);
+    const printed = await operator.run(operator.command(SHOP, `--replace ${node}`));
     await Promise.all(commandsWith(`root@${sound.address} `, printed).map((command) => operator.try(command)));
   }
   assert.equal(sound.exits, exits, `a step has stopped ${node}, which the majority needs`);

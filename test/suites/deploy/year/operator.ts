@@ -1,14 +1,15 @@
-/** A person who gives `fencepost init` its `--ssh`, or types the commands that it prints, and knows nothing else. */
+/** A person who lets `fencepost deploy` or `init` use ssh, or types the commands that it prints, and knows nothing else. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Child, type Result } from '../../../support/processes/child.js';
+import { deployWords } from './commands.js';
 import { note } from './note.js';
 import type { Outages } from './outages.js';
 import type { Interruption, Outage } from './plan.js';
 import { REAL_SSH } from './sshd.js';
 
-/** The directory of `init`. */
+/** The directory of the deployment. */
 export const SHOP = 'shop';
 
 /** A release of the server. */
@@ -17,7 +18,7 @@ export interface Program {
   /** The folder of the command `fencepost`. */
   readonly bin: string;
   readonly archive: string;
-  /** Whether its `init` has `--ssh`, and can correct an address. */
+  /** Whether it has `deploy`. The last release is used only with the printed steps of `init`. */
   readonly isCurrent: boolean;
 }
 
@@ -34,6 +35,7 @@ export interface Typo {
 const COMMAND_LIMIT_MS = 400_000;
 /** The exit code of ssh and scp. */
 const HOST_IS_DOWN = 255;
+const TASK = /^fencepost (init|deploy) /;
 const NEW_ADDRESS = /(?<=^--node \w+=).*/;
 
 export class Operator {
@@ -41,14 +43,18 @@ export class Operator {
   /** What happens during the next task. */
   interruption: Interruption | undefined;
   typo: Typo | undefined;
-  /** What strikes the attempts at the next task with `--ssh`. */
+  /** Whether the nodes of the next task are new. */
+  addsNodes = false;
+  /** Whether the operator stays with `init`, as a script of an earlier release does. */
+  usesInit = false;
+  /** What strikes the attempts at the next task through ssh. */
   plannedOutages: readonly Outage[] = [];
-  /** A copy of the directory from after each run of `init`, oldest first. */
+  /** A copy of the directory from after each run, oldest first. */
   readonly #copies: string[] = [];
   readonly #giveFolders: (restart: boolean) => Promise<void>;
   readonly #outages: Outages | undefined;
 
-  /** With `outages`, the operator uses `--ssh`. */
+  /** With `outages`, the tasks use ssh. */
   constructor(program: Program, giveFolders: (restart: boolean) => Promise<void>, outages: Outages | undefined) {
     this.program = program;
     this.#giveFolders = giveFolders;
@@ -57,6 +63,13 @@ export class Operator {
 
   get usesSsh(): boolean {
     return this.#outages !== undefined && this.program.isCurrent;
+  }
+
+  /** Returns the command for a task, which is given in the flags of `init`. */
+  command(dir: string, flags: string, way: 'ssh' | 'printed' = 'printed'): string {
+    if (this.usesInit || !this.program.isCurrent)
+      return `fencepost init --dir ${dir} ${flags}${way === 'ssh' ? ' --ssh' : ''}`;
+    return `fencepost deploy ${deployWords(flags, this.addsNodes)} --dir ${dir}${way === 'ssh' ? '' : ' --print-steps'}`;
   }
 
   /** Does a whole task. */
@@ -70,21 +83,19 @@ export class Operator {
       if (this.usesSsh) await this.expectRefusal(SHOP, mistyped.join(' '), typo.address);
       else corrections.push(...(await this.#mistype(mistyped, typo)));
     }
-    const init = ['fencepost init --dir', SHOP, ...flags, ...corrections].join(' ');
-    if (this.usesSsh) note(`TASK ${await this.#throughSsh(`${init} --ssh`)} commands: init ${flags.join(' ')} --ssh`);
-    else note(`TASK ${await this.#byPrintedSteps(init)} printed commands: init ${flags.join(' ')}`);
+    const command = this.command(SHOP, [...flags, ...corrections].join(' '), this.usesSsh ? 'ssh' : 'printed');
+    if (this.usesSsh) note(`TASK ${await this.#throughSsh(command)} commands: ${command}`);
+    else note(`TASK ${await this.#byPrintedSteps(command)} printed commands: ${command}`);
   }
 
-  /** Checks that `--ssh` refuses a task with `reason` in its error, and records nothing. */
+  /** Checks that a task through ssh is refused with `reason` in its error, and records nothing. */
   async expectRefusal(dir: string, flags: string, reason: string): Promise<void> {
     const record = (): string | false =>
       existsSync(`${dir}/cluster.json`) && readFileSync(`${dir}/cluster.json`, 'utf8');
     const before = record();
-    const { code, stdout } = await this.try(
-      `PATH=${REAL_SSH}:$PATH fencepost init --dir ${dir} ${flags} --ssh --yes 2>&1`,
-    );
+    const { code, stdout } = await this.try(`PATH=${REAL_SSH}:$PATH ${this.command(dir, flags, 'ssh')} --yes 2>&1`);
     const [, error = ''] = stdout.split('This run has changed nothing');
-    assert.ok(code !== 0 && error.includes(reason), `init did not refuse the task because of ${reason}`);
+    assert.ok(code !== 0 && error.includes(reason), `the task was not refused because of ${reason}`);
     assert.equal(record(), before);
   }
 
@@ -110,7 +121,7 @@ export class Operator {
   /** Returns the flags that the corrected command needs besides the right address. */
   async #mistype(flags: readonly string[], { address, isPasted, isDropped }: Typo): Promise<string[]> {
     await using shell = this.#shell();
-    const printed = await this.#init(shell, ['fencepost init --dir', SHOP, ...flags].join(' '));
+    const printed = await this.#init(shell, this.command(SHOP, flags.join(' ')));
     for (const { title, command } of isPasted ? actionsIn(printed) : []) {
       const { code } = await type(shell, command || ':');
       if (code !== 0 && !mayFail(title, code)) break;
@@ -120,7 +131,7 @@ export class Operator {
     return isDropped || deploysOneNode || flags.includes('--move') ? [`--drop-old ${address}`] : [];
   }
 
-  /** Runs `init` in a new shell, and follows its steps. Returns their number. */
+  /** Runs a task's command in a new shell, and follows its steps. Returns their number. */
   async #byPrintedSteps(init: string): Promise<number> {
     await using shell = this.#shell();
     let printed = await this.#init(shell, init);
@@ -170,9 +181,9 @@ export class Operator {
     this.#copies.push(copy);
   }
 
-  /** Stops before a later run of `init`, which is another task. */
+  /** Stops before a later run, which is another task. */
   async #followPart(printed: string, share: number): Promise<void> {
-    const own = actionsIn(printed).filter(({ command }) => !command.startsWith('fencepost init '));
+    const own = actionsIn(printed).filter(({ command }) => !TASK.test(command));
     await using shell = this.#shell();
     await this.#follow(shell, own.slice(0, Math.round(share * own.length)));
     note('the terminal is lost');
@@ -187,8 +198,7 @@ export class Operator {
         continue;
       }
       count++;
-      if (command.startsWith('fencepost init '))
-        count += await this.#follow(shell, actionsIn(await this.#init(shell, command)));
+      if (TASK.test(command)) count += await this.#follow(shell, actionsIn(await this.#init(shell, command)));
       else {
         const result = await type(shell, command);
         if (!mayFail(title, result.code)) outputOf(command, result);

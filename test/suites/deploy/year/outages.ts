@@ -1,4 +1,4 @@
-/** Strikes a running `init --ssh` during one of its connections. */
+/** Strikes a running task during one of its connections. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Machine, Network } from './network.js';

@@ -32,7 +32,7 @@ Host *
     mkdirSync(REAL_SSH);
     // ssh ignores $HOME, so only a flag keeps it from the configuration of the user who runs the tests.
     const launcher = `#!/bin/bash
-echo "$$ $PPID \${*: -2:1}" >>'${resolve(CONNECTIONS)}'
+[ "$1" = -O ] || echo "$$ $PPID \${*: -2:1}" >>'${resolve(CONNECTIONS)}'
 exec '${openssh}/bin/ssh' -F '${resolve('ssh-config')}' "$@"
 `;
     writeFileSync(join(REAL_SSH, 'ssh'), launcher, { mode: 0o755 });
@@ -42,7 +42,7 @@ exec '${openssh}/bin/ssh' -F '${resolve('ssh-config')}' "$@"
   startOn(machine: Host & { readonly address: string }): void {
     const path = `/usr/local/bin:${process.env['PATH'] ?? ''}`;
     if (!readFileSync(machine.path('etc/passwd'), 'utf8').includes('sshd')) addUsers(machine, path);
-    // The stand-in for systemctl needs HOST. A banner must not confuse `init`.
+    // The stand-in for systemctl needs HOST. A banner must not confuse a task.
     const configuration = `HostKey ${resolve('host-key')}
 AuthorizedKeysFile ${resolve('user-key.pub')}
 SshdSessionPath ${this.#openssh}/libexec/sshd-session

@@ -15,18 +15,17 @@ import { installStandIns } from '../host.js';
 import { writePrograms } from './programs.js';
 import type { Programs } from './year.js';
 
-/** The default seeds have most events between them. Seeds for one way turn off the default of the other. */
-const isChosen = ['FENCEPOST_YEAR_SEEDS', 'FENCEPOST_YEAR_SSH_SEEDS'].some((name) => name in process.env);
-const yearsOf = (variable: string, otherwise: string, way: string) =>
-  (isChosen && !(variable in process.env) ? [] : seedsFrom(variable, otherwise)).map((seed) => ({
-    seed,
-    way,
-    variable,
-  }));
-const YEARS = [
-  ...yearsOf('FENCEPOST_YEAR_SEEDS', '137,339', 'printed'),
-  ...yearsOf('FENCEPOST_YEAR_SSH_SEEDS', '137,339', 'ssh'),
+const WAYS = [
+  { way: 'printed', command: 'deploy', variable: 'FENCEPOST_YEAR_SEEDS', otherwise: '137' },
+  { way: 'ssh', command: 'deploy', variable: 'FENCEPOST_YEAR_SSH_SEEDS', otherwise: '339' },
+  { way: 'printed', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SEEDS', otherwise: '339' },
+  { way: 'ssh', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SSH_SEEDS', otherwise: '137' },
 ];
+/** The default seeds have most events between them. Seeds for one way turn off the defaults of the others. */
+const chosen = WAYS.filter(({ variable }) => variable in process.env);
+const YEARS = (chosen.length > 0 ? chosen : WAYS).flatMap((way) =>
+  seedsFrom(way.variable, way.otherwise).map((seed) => ({ seed, ...way })),
+);
 const OPENSSH_BIN = process.env['FENCEPOST_OPENSSH_BIN'];
 /** No packet leaves these namespaces, and every process in them ends with the first. */
 const ISOLATION = ['--net', '--pid', '--mount-proc', '--kill-child'];
@@ -43,10 +42,11 @@ afterAll(async () => {
 });
 
 test.concurrent.for(YEARS)(
-  'a cluster from init survives the year of seed $seed with $way steps',
+  'a cluster from $command survives the year of seed $seed with $way steps',
   { timeout: 1_800_000 },
-  async ({ seed, way, variable }, context) => {
-    const cwd = join(folder, `${way}-${seed}`);
+  async ({ seed, way, command, variable }, context) => {
+    const name = `${command}-${way}-${seed}`;
+    const cwd = join(folder, name);
     const env = { PATH: `${standIns}:/usr/sbin:/usr/bin:/sbin:/bin`, HOSTS: cwd };
     const tools = spawnSync('unshare', [...ISOLATION, 'ip', 'link', 'add', 'type', 'veth'], { env });
     context.skip(tools.status !== 0, 'needs root, unshare and iproute2');
@@ -62,7 +62,7 @@ test.concurrent.for(YEARS)(
     const openssh = way === 'ssh' ? join(cwd, 'openssh') : null;
     if (openssh !== null) cpSync(dirname(OPENSSH_BIN ?? ''), openssh, { recursive: true, verbatimSymlinks: true });
 
-    const transcript = join(TRANSCRIPTS, `${way}-${seed}.log`);
+    const transcript = join(TRANSCRIPTS, `${name}.log`);
     // The shell is process 1, which must reap the orphans.
     const script = '"$@" >"$0"; code=$?; { tail -n +1 host*/log; times; } >"${0%.log}.hosts.log"; exit $code';
     const year = [
@@ -72,6 +72,7 @@ test.concurrent.for(YEARS)(
       String(seed),
       JSON.stringify(programs),
       JSON.stringify(openssh),
+      JSON.stringify(command),
     ];
     const child = new Child('unshare', [...ISOLATION, 'sh', '-c', script, transcript, ...year], { cwd, env });
     context.onTestFinished(async () => {

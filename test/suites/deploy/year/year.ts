@@ -1,4 +1,4 @@
-/** Makes each event happen. The test causes the accidents, and every repair is a task of `init`. */
+/** Makes each event happen. The test causes the accidents, and the operator does the tasks. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -46,7 +46,7 @@ export class Year implements Site {
   #sizeBeforeEvent = 0;
   #backups: { readonly machine: Machine; readonly files: string[] } | undefined;
 
-  /** With `sshd`, the operator uses `--ssh`. */
+  /** With `sshd`, the tasks use ssh. */
   constructor(programs: Programs, sshd: Sshd | undefined) {
     this.#programs = programs;
     this.network = new Network(sshd);
@@ -59,6 +59,7 @@ export class Year implements Site {
     this.#sizeBeforeEvent = this.members.size;
     operator.interruption = event.interruption;
     operator.plannedOutages = outages;
+    operator.addsNodes = event.type === 'grow';
     const [member] = this.members.values();
     // A member's address is wrong only while that member keeps it, and only for another node.
     const hitsMember =
