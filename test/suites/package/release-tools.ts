@@ -47,6 +47,12 @@ export async function serverArchive(): Promise<string> {
   return join(folder, ...readdirSync(folder));
 }
 
+/** Writes the server archive of another built commit into the new `folder`, and returns its path. */
+export async function archiveOfBuild(root: string, folder: string): Promise<string> {
+  await execute(process.execPath, ['--input-type=module', '--eval', BUILD_ARCHIVE, RUNTIME, folder], { cwd: root });
+  return join(folder, ...readdirSync(folder));
+}
+
 /** Returns the folder of a real release of the checkout. Test files share it, so do not change it. */
 export function releaseFolder(): Promise<string> {
   return builtOnce('release', [...LIST_SOURCES, ':!test'], ['scripts/release.js', '--runtime', RUNTIME]);
