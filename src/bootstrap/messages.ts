@@ -20,7 +20,7 @@ export function waitsForRepair(waiting: WaitingNode, { cause, detail }: RepairNe
   const finding = detail === '' ? describeCause(cause) : `${describeCause(cause)} (${detail})`;
   return (
     `the data directory ${finding}, so this node waits for the leader to repair it. That needs a working majority of the other nodes, autoRepair on all nodes, and this node at its recorded peer address. ` +
-    `Without the last two, run "${replaceCommand(waiting)}" against any running member. Without a majority, see docs/operations/troubleshooting.md#recovery`
+    `If fencepost health warns that a node lacks autoRepair, or if this node has a new address, run "${replaceCommand(waiting)}" against any running member. Without a majority, see docs/operations/troubleshooting.md#recovery`
   );
 }
 
@@ -134,8 +134,8 @@ function fewHolders(
   if (responses.length < members.length - 1 || holders >= majority) return undefined;
   const restore = stateDigest === '' ? '' : ', restore the backup into each,';
   return (
-    `Only ${holders} of ${members.length} members hold its bootstrap record. If the others never did, bootstrap was interrupted and nothing was granted: ` +
-    `empty the data directories of all members${restore} and bootstrap again. If they lost it, leases may still be live: keep the surviving directory, and put the old disks back or run fencepost recover on it`
+    `Only ${holders} of ${members.length} members hold its bootstrap record. If the cluster has ever run, leases may still be live: keep the surviving directory, and put the old disks back or run fencepost recover on it. ` +
+    `Only if its first bootstrap was interrupted, so that nothing was granted, empty the data directories of all members${restore} and bootstrap again`
   );
 }
 

@@ -7,13 +7,23 @@ import { isLeader } from '../raft/view.js';
 import { nodesWithoutRepairs } from '../replica/repair/peers.js';
 import { hasBadDisk, repairView } from '../replica/repair/state.js';
 import type { Context } from '../replica/state.js';
+import { notVotingReasons } from './readiness.js';
 
 /** Returns one warning for each repair of the last day, and one if only some nodes have the setting. */
 export function repairWarnings(context: Readonly<Context>): NodeWarning[] {
-  const warnings = recent(context).map(warningOf);
+  const repairs = recent(context);
+  const unfinished =
+    notVotingReasons(context).length > 0 ? repairs.findLast(({ method }) => method === 'replace') : undefined;
+  const warnings = repairs.map((repair) => (repair === unfinished ? progressOf(repair) : warningOf(repair)));
   const unable = context.options.autoRepair === true && isLeader(context.raft) ? nodesWithoutRepairs(context) : [];
   if (unable.length === 0) return warnings;
   return [...warnings, { message: `no node can replace itself, because autoRepair is not on at ${unable.join(', ')}` }];
+}
+
+function progressOf({ cause }: Repair): NodeWarning {
+  return {
+    message: `a repair is under way: the data directory ${describeCause(cause)}, and the node does not vote until it has its data again`,
+  };
 }
 
 function warningOf({ atUnixMs, cause, method, detail }: Repair): NodeWarning {

@@ -200,7 +200,7 @@ describe('bootstrap', () => {
     fixture.start('n3');
     fixture.run(3_000);
     expect(fixture.member('n2').logs.join()).toMatch(
-      /Only 1 of 3 members hold its bootstrap record. If the others never did, .* nothing was granted/,
+      /Only 1 of 3 members hold its bootstrap record. If the cluster has ever run, .* nothing was granted/,
     );
   });
 

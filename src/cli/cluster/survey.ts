@@ -51,7 +51,15 @@ export async function queryCluster(cluster: Cluster): Promise<ClusterStatus> {
   const all = await queryStatus(cluster, relay.endpoint, { ...WHOLE_STATUS, allMembers: true });
   if ('error' in all) return { nodes: nodes.map((node) => (node === relay ? all : node)), relayed: [] };
   const peers = (all.answered.answer.peers ?? []).filter(({ node }) => !responding.has(node));
-  return { nodes, relayed: peers.map((peer) => ({ ...peer, via: best.node })) };
+  // A frozen leader delays the first round for seconds, in which the others elect its successor.
+  const isOutdated = all.answered.answer.leader !== best.leader;
+  const current = isOutdated ? await queryAgain(cluster, nodes) : nodes;
+  return { nodes: current, relayed: peers.map((peer) => ({ ...peer, via: best.node })) };
+}
+
+/** Queries only the endpoints that have responded. */
+function queryAgain(cluster: Cluster, nodes: readonly NodeStatus[]): Promise<NodeStatus[]> {
+  return Promise.all(nodes.map(async (node) => ('error' in node ? node : await queryStatus(cluster, node.endpoint))));
 }
 
 /** Queries every endpoint at once. */

@@ -212,6 +212,14 @@ it('health warns of stopped backups only if no member can have sent one', async 
   for (const third of [up('n3'), DOWN]) expect(await beside(third)).not.toContain('backups');
 });
 
+it('health names a leader that was elected while it waited for a frozen member', async () => {
+  let calls = 0;
+  const replies: Replies = (...call) =>
+    calls++ === 0 ? status('n1', { leader: undefined }) : through([up('n2'), DOWN])(...call);
+  const { code, out } = await run('health --endpoints a:1', replies);
+  expect([code, out]).toEqual([1, expect.not.stringContaining('no leader')]);
+});
+
 it('health counts a stopping node as down, and status shows it', async () => {
   const replies = through([up('n2'), up('n3', { stopping: true })]);
   const health = await run('health --endpoints a:1', replies);
