@@ -14,7 +14,7 @@ export function initRunWarnings(status: ClusterStatus, { caFile }: TlsOptions = 
   if (others.length > 0) {
     const each = [...runOfNode].map(([node, id]) => `${node} has ${id}`).sort();
     return [
-      `the nodes have folders from different runs of fencepost deploy (${each.join(', ')}); repeat the latest task, or after --print-steps finish the last steps in steps.log of its directory`,
+      `the nodes have folders from different runs of fencepost deploy (${each.join(', ')}); run fencepost deploy sync, or after --print-steps finish the last steps in steps.log of its directory`,
     ];
   }
   if (run === NO_RUN || caFile === undefined) return [];

@@ -12,10 +12,16 @@ export interface Caller {
   readonly agreed: boolean;
   /** Whether names, ports, clocks and free space are checked before an installation. */
   readonly checksHosts: boolean;
+  /** Whether a renewal may leave out a host that is down. An unattended script would not notice that. */
+  readonly postponesRenewal: boolean;
   /** Whether the cluster is called from a host, with the remembered user. Otherwise this machine calls it. */
   readonly needsOnlySsh: boolean;
   /** The words after `fencepost` that describe the task. They are shown to people, and never compared. */
   readonly command: string;
+  /** Returns the same words for a later run of the task. */
+  readonly commandOf: (later: Request) => string;
+  /** Returns the form of `command` that the directory records, and by which 0.7.0 finds a repetition. */
+  readonly recorded?: (command: string) => string;
   /** Returns the request. `recorded` is the directory's record, if it has one. */
   readonly requestOf: (recorded: Recorded | undefined) => Request;
   /** Returns the command line with which this caller asks for a later run of its task. */

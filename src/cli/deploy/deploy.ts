@@ -69,8 +69,13 @@ the cluster is not ready for the task, or a step failed. exec has the exit code 
       user,
       agreed: input.has('yes'),
       checksHosts: !input.has('skip-checks'),
+      postponesRenewal: true,
       needsOnlySsh: true,
       command: commandOf(input, task),
+      commandOf: (later) =>
+        tasksOf(later)
+          .map((words) => `deploy ${words.join(' ')}`)
+          .join(' && '),
       requestOf: () => request,
       spell: (later) => spell(pathIn(dir), later, way === 'printed'),
     };
@@ -102,11 +107,16 @@ function commandOf(input: Input, task: Subcommand | undefined): string {
 }
 
 /** Returns the commands for a later run of a task. */
-function spell(path: Path, { task, droppedTokens = [], started }: Request, isPrinted: boolean): string {
-  const tasks = [
+function spell(path: Path, later: Request, isPrinted: boolean): string {
+  return tasksOf(later)
+    .map((words) => deployLine(path, ...words) + (isPrinted ? ' --print-steps' : ''))
+    .join(' && ');
+}
+
+function tasksOf({ task, droppedTokens = [], started }: Request): string[][] {
+  return [
     ...(droppedTokens.length > 0 ? [['drop-old-token', ...droppedTokens]] : []),
     ...(task === undefined ? [] : [[task.type]]),
     ...(started === true ? [['mark-started']] : []),
   ];
-  return tasks.map((words) => deployLine(path, ...words) + (isPrinted ? ' --print-steps' : '')).join(' && ');
 }

@@ -7,7 +7,7 @@ import type { CommandSpec, OptionSpec } from '../arguments/command.js';
 import { Input } from '../arguments/input.js';
 import { CA_DIRECTORY, readDirectory, readNode } from '../cert/names.js';
 import type { Caller } from './caller.js';
-import type { Recorded } from './deployment.js';
+import type { Deployment, Recorded } from './deployment.js';
 import { readPlan } from './plan.js';
 import { readClient, readRebuildTerms, readSchedule, readSshUser } from './read.js';
 import type { ClusterTask, Request } from './request.js';
@@ -82,8 +82,11 @@ the cluster is not ready for the task, or a step failed. Only --ssh exits with 1
       user,
       agreed: input.has('yes'),
       checksHosts: false,
+      postponesRenewal: false,
       needsOnlySsh: false,
       command: `init ${flags}`.trimEnd(),
+      commandOf: (later) => ['init', ...flagsFor(later)].join(' '),
+      recorded: (command) => command.replace(/^init ?/, ''),
       requestOf: (recorded) => (request ??= requestOf(input, recorded)),
       // A script may look for this command among the printed steps.
       spell: (later) => ['fencepost init --dir', pathIn(dir)('.'), ...flagsFor(later), ...login].join(' '),
@@ -95,7 +98,7 @@ the cluster is not ready for the task, or a step failed. Only --ssh exits with 1
 
 function requestOf(input: Input, recorded: Recorded | undefined): Request {
   const dropped = input.texts('drop-old').filter((text) => text !== CA_DIRECTORY);
-  const droppedNames = dropped.filter((text) => isAddress(text, recorded));
+  const droppedNames = dropped.filter((text) => isAddress(text, stateBefore(input, recorded)));
   const hasSchedule = ['backup', 'backup-every-ms', 'backup-keep'].some((flag) => input.has(flag));
   return {
     cluster: input.text('cluster'),
@@ -117,11 +120,16 @@ function requestOf(input: Input, recorded: Recorded | undefined): Request {
   };
 }
 
-/** A client of the same name comes first. A repeated command finds the address only in the state before the latest run. */
-function isAddress(text: string, recorded: Recorded | undefined): boolean {
-  const states = [recorded, recorded?.latest?.before].filter((state) => state !== undefined);
-  if (states.some(({ clients }) => clients.some(({ name }) => name === text))) return false;
-  return states.some(({ nodes }) => nodes.some(({ hosts }) => hosts.includes(text)));
+/** A repeated command is planned from the state before the latest run. */
+function stateBefore(input: Input, recorded: Recorded | undefined): Deployment | undefined {
+  const repeats = recorded?.latest?.flags === flagsOf(input);
+  return repeats ? recorded.latest?.before : recorded;
+}
+
+/** A client of the same name comes first. */
+function isAddress(text: string, state: Deployment | undefined): boolean {
+  if (state === undefined || state.clients.some(({ name }) => name === text)) return false;
+  return state.nodes.some(({ hosts }) => hosts.includes(text));
 }
 
 function taskOf(input: Input): ClusterTask | undefined {

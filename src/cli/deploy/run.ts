@@ -18,6 +18,8 @@ const RUNS_HEADER = '# The runs of fencepost deploy, oldest first. A host reject
 export interface Run {
   /** The words after `fencepost` that describe the task. */
   readonly command: string;
+  /** Those words as the directory records them. */
+  readonly recorded: string;
   /** The ssh user to remember. */
   readonly sshUser: string | undefined;
   /** Whether the previous run had the same request. */
@@ -48,7 +50,12 @@ export async function readRun(caller: Caller, request: Request, problems: Proble
   const planFrom = (before: Deployment | undefined): Promise<Plan> =>
     readPlan(request, problems, before && { before, ...place });
   const recorded = recordFor(caller, place.changes);
-  const common = { command: caller.command, sshUser: caller.user ?? recorded?.sshUser };
+  const { command } = caller;
+  const common = {
+    command,
+    recorded: caller.recorded?.(command) ?? command,
+    sshUser: caller.user ?? recorded?.sshUser,
+  };
   const newRun = (plan: Plan): Run => ({ ...common, repeats: false, stamp: timeStamp(), plan, remaining: plan });
   if (recorded === undefined) return newRun(await planFrom(undefined));
   const { latest, sshUser: _, ...current } = recorded;
@@ -77,7 +84,15 @@ export async function replanLatest(
   const task = isRebuild(fresh.task) ? { ...fresh.task, floor: current.floor ?? fresh.task.floor } : fresh.task;
   const plan = { ...fresh, task };
   const repeats = progress?.repeats === true;
-  return { command, sshUser, repeats, stamp, plan, remaining: repeats ? remainingOf(plan, current) : plan };
+  return {
+    command,
+    recorded: command,
+    sshUser,
+    repeats,
+    stamp,
+    plan,
+    remaining: repeats ? remainingOf(plan, current) : plan,
+  };
 }
 
 /** A repeated rotation still makes a new token, because the previous one may have leaked too. */

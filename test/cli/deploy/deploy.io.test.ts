@@ -72,6 +72,13 @@ it('a repetition is found by its task, however it is spelled', async () => {
   expect([code, titleIn(out)]).toEqual([0, expect.stringContaining('remove n3')]);
 });
 
+it('init records its flags as 0.7.0 does, and tells a revoked client from an address of the same name', async () => {
+  const { init, read } = await deployed('--node n1=a.test,lb --client lb=x/');
+  await init('--revoke lb');
+  expect(JSON.parse(read('cluster.json'))).toHaveProperty('latest.flags', '--revoke lb');
+  expect([(await init('--drop-old lb')).code, (await init('--drop-old lb')).code]).toEqual([0, 0]);
+});
+
 it('a new node repairs itself if the others were edited to do so, and not otherwise', async () => {
   const { deploy, edit, read } = await deployed();
   await deploy('add-node n4=d.test');

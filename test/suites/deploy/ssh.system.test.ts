@@ -241,7 +241,10 @@ test('a host that responds is never taken for dead, and a later release is never
 test('a bearer token is revoked while a host is down, and that host catches up later', async (context) => {
   const { hosts, read, init } = await site(context);
   hosts.c.powerOff();
+  expect(await init('--ssh --yes'), 'a renewal of an unattended script').toMatchObject({ code: 3 });
   expect(await init('--revoke billing --ssh')).toMatchObject({ code: 1 });
+  const leaderless = await init('--revoke billing --ssh --yes', undefined, () => 3);
+  expect([leaderless.code, leaderless.err]).toEqual([3, expect.stringContaining('has no leader')]);
   const { code, out } = await init('--revoke billing --ssh --yes', undefined, (command) =>
     Number(command.startsWith('health')),
   );

@@ -36,7 +36,7 @@ export async function carryOut(problems: Problems, context: Context): Promise<nu
     const line = caller.spell(next.request);
     io.out(`\nThe task goes on by itself, as if you had typed: ${line}\n`);
     const { command, request } = attempt.progress;
-    const later: Caller = { ...caller, command: line.replace(/^fencepost /, '') };
+    const later: Caller = { ...caller, command: caller.commandOf(next.request) };
     attempt = await newAttempt(next.request, { command, request, chores: pauses ? [] : ending.chores }, problems, {
       ...context,
       caller: later,

@@ -68,6 +68,7 @@ export function callFromHost(surroundings: Surroundings, survey: Survey): Cluste
     const fetched = await fetch(remote, host, saves, resolve(io.folder, saves));
     await remote.run(host, `rm -f ${shellWord(`./${saves}`)}`);
     if (fetched.code !== 0) output.err(`${saves} cannot be fetched from ${host}: ${fetched.errors}`);
+    else output.err(`${saves} was moved from ${host} to the working directory.`);
     return fetched.code;
   };
 }

@@ -35,10 +35,16 @@ export async function execOnHost(problems: Problems, io: Io, { dir, user, comman
     },
   };
   try {
-    return await callFromHost({ io, changes, remote, deployment }, new Map())(command, output);
+    return await callFromHost({ io, changes, remote, deployment }, new Map())(command, output, savedBy(command));
   } finally {
     remote.close();
   }
+}
+
+/** A backup must not stay on a node's host. A path, or a series with `--keep`, can only mean a place there. */
+function savedBy([group, action, file = '', ...flags]: Command): string | undefined {
+  const isSave = group === 'snapshot' && action === 'save' && !flags.some((flag) => flag.startsWith('--keep'));
+  return isSave && /^[^-/][^/]*$/.test(file) ? file : undefined;
 }
 
 function requiredDeployment(changes: Changes, dir: string): Recorded {

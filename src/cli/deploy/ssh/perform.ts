@@ -75,9 +75,8 @@ export function describeAction(action: Exclude<Action, LaterRun>): string {
 /** Throws {@link StepFailure}. Every action can be repeated after a failure. */
 export async function perform(action: Exclude<Action, LaterRun>, stage: Stage): Promise<void> {
   if (action.type === 'fencepost') {
-    // A cluster with a dead host cannot become healthy, and the operator knows why.
     if (action.command[0] === 'health' && stage.skipped.some(({ target }) => target.name !== BACKUP))
-      await callCluster(['health'], stage, { warns: false });
+      await requireLeader(stage);
     else if (action.otherwise === undefined) await requireSuccess(action.command, stage, undefined, action.saves);
     else if ((await callCluster(action.command, stage)) !== EXIT.ok) await requireSuccess(action.otherwise, stage);
     return;
@@ -104,6 +103,13 @@ export async function perform(action: Exclude<Action, LaterRun>, stage: Stage): 
     case 'fetch':
       check(host, await fetch(stage.remote, host, action.file, resolve(stage.io.folder, action.file)));
   }
+}
+
+/** A cluster with a dead host cannot become healthy. It must still run, because a later run may record that it does. */
+async function requireLeader(stage: Stage): Promise<void> {
+  const code = await callCluster(['health', '--wait', '5s'], stage, { warns: false });
+  if (code !== EXIT.ok && code !== EXIT.no)
+    throw new StepFailure('the hosts that respond have their new files, but the cluster has no leader');
 }
 
 async function install(action: Install, stage: Stage): Promise<void> {
@@ -150,11 +156,13 @@ async function installFrom(incoming: string, action: Install, stage: Stage): Pro
     `${incoming}/folder/install.sh`,
     ...(archive === undefined ? [] : [`${incoming}/archive.tar.gz`]),
   ];
+  // A backup is not encrypted, so it does not stay on the host.
+  const copies = file === undefined ? [] : [shellWord(`./${basename(file)}`)];
   const script = [
-    ...(file === undefined ? [] : [`mv ${incoming}/file ${shellWord(`./${basename(file)}`)}`]),
+    ...copies.map((copy) => `mv ${incoming}/file ${copy}`),
     [...installer, ...words].map(shellWord).join(' '),
   ].join(' && ');
-  await runLocked(target.host, `${script}; status=$?; rm -rf ${incoming}; exit $status`, stage);
+  await runLocked(target.host, `${script}; status=$?; rm -rf ${[incoming, ...copies].join(' ')}; exit $status`, stage);
 }
 
 async function stop(action: Stop, stage: Stage): Promise<void> {

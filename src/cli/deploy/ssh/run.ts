@@ -26,6 +26,7 @@ import {
   planProblems,
   postponed,
   surveyHosts,
+  unstopped,
 } from './survey.js';
 
 export interface Context {
@@ -67,7 +68,14 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   const survey = await surveyHosts(remote, remaining, (host, facts) => {
     io.out(printable(`  ${host} ${describeHost(facts)}`));
   });
-  const findings: Findings = { plan, actions: remaining, survey, changes, cwd: io.folder };
+  const findings: Findings = {
+    plan,
+    actions: remaining,
+    survey,
+    changes,
+    cwd: io.folder,
+    postponesRenewal: caller.postponesRenewal,
+  };
   const skipped = postponed(findings);
   const reminders = skipped.map((action) => describePostponed(action, findings, path));
   const operator = operatorOf(changes, plan.after);
@@ -121,7 +129,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path)]);
   return {
     type: 'done',
-    chores: [...new Set([...attempt.progress.chores, ...reminders, ...chores, ...welcome])],
+    chores: [...new Set([...attempt.progress.chores, ...reminders, ...unstopped(findings), ...chores, ...welcome])],
     next,
   };
 }

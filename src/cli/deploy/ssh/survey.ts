@@ -25,6 +25,7 @@ export interface Findings {
   /** The directory, with the run's pending changes. */
   readonly changes: Changes;
   readonly cwd: string;
+  readonly postponesRenewal: boolean;
 }
 
 const LOGIN_ADVICE =
@@ -81,8 +82,9 @@ function isOptional(action: HostAction): boolean {
  * Whether an installation may wait until its host is back, so that a dead host blocks no revocation. A node must not miss a
  * task that involves every node, such as a stage of a change of the CAs.
  */
-function mayWait(action: HostAction, { plan, survey, actions }: Findings): action is Install {
+function mayWait(action: HostAction, { plan, survey, actions, postponesRenewal }: Findings): action is Install {
   if (action.type !== 'install' || action.effect !== 'none' || plan.before === undefined) return false;
+  if (plan.renews && !postponesRenewal) return false;
   // If no host responds, the fault is more likely on this machine.
   if (!actions.some(({ target }) => survey.get(target.host)?.type === 'known')) return false;
   if (action.target.name === BACKUP && !isNode(action, plan)) return !plan.schedules;
@@ -119,6 +121,16 @@ export function describePostponed(action: Install, { plan }: Findings, path: Pat
   ].join(' ');
 }
 
+/** Returns a reminder for each node that the task could not stop. No later task knows its host. */
+export function unstopped({ actions, survey }: Findings): string[] {
+  return actions
+    .filter(({ type, target }) => type === 'stop' && survey.get(target.host)?.type === 'unknown')
+    .map(
+      ({ target: { name, host } }) =>
+        `${host} was down, and may still have ${name} with its keys. If it returns, run there as root: systemctl disable --now fencepost && rm -r ${CONFIG}`,
+    );
+}
+
 /** Returns the reasons why the task must not begin. */
 export function hostProblems(findings: Findings): string[] {
   const problems = findings.actions.flatMap((action) => {
@@ -142,7 +154,7 @@ function unknownProblem(action: HostAction, { isDown }: Unknown, findings: Findi
   const isOldHost = plan.before?.nodes.some((node) => node.name === name && sshHostOf(node) === host) === true;
   const next = isOldHost
     ? `This task needs every node. If the host is lost, first run deploy replace-host ${name}=HOST`
-    : 'Check the address, and that ssh can log in there';
+    : 'Check the address, and that ssh can log in there. If ssh needs another address or an alias, give it in --ssh-host';
   return `${cannotAsk}. ${next}`;
 }
 

@@ -48,7 +48,7 @@ export function clientSteps(plan: Plan, path: Path): Step[] {
 /** Returns the steps that follow the removal of all nodes. */
 export function removalSteps({ backup }: Deployment, path: Path): Step[] {
   const last = chore(
-    `Delete ${path('.')} and the clients' folders, whose keys and bearer tokens no node accepts any more.`,
+    `Delete ${path('.')} and the clients' folders. A host whose node was replaced or removed earlier still has the program and its old data.`,
   );
   if (backup === undefined) return [last];
   if (isHere(backup)) return [...stopBackups(backup), last];

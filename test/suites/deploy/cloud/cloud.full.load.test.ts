@@ -100,6 +100,10 @@ test(
     await deploy('apply --yes');
     await isWhole();
 
+    await deploy('exec -- snapshot save shop.backup');
+    await deploy('restore shop.backup --grant-freeze 1s --yes');
+    for (const host of webs) expect(await host.root('ls /root')).toBe('');
+
     await deploy('destroy --yes');
     const traces =
       'find /opt /etc /usr/local /var/lib /root -name "*fencepost*" -prune; grep fencepost /etc/passwd || :';
