@@ -92,7 +92,7 @@ describe('the other exports', () => {
     const graph = graphOf(`guard/${guard}.js`);
     // The fence file shares the node's atomic replacement of a file.
     const others = graph.files.filter((file) => !/^(base|guard)\//.test(file));
-    expect(others).toEqual(guard === 'memory' ? ['storage/files.js'] : []);
+    expect(others.sort()).toEqual(guard === 'memory' ? ['storage/files.js', 'storage/read-from-disk.js'] : []);
     expect(graph.packages.filter((name) => !name.startsWith('node:'))).toEqual([]);
   });
 

@@ -20,14 +20,13 @@ import { patchedPackage } from '../../../support/processes/package.js';
  * monotonic clock that all processes of the machine share.
  */
 const HANGING_DISK = {
-  file: 'storage/queue.js',
-  text: 'await performLogWrite(disk, job.write);',
-  replacement: `
+  file: 'storage/write-log.js',
+  text: 'export async function performLogWrite(disk, write) {',
+  replacement: `export async function performLogWrite(disk, write) {
     const { existsSync, writeFileSync } = await import('node:fs');
     const hang = process.env.HANG;
     if (existsSync(hang)) writeFileSync(hang + '.since', String(process.hrtime.bigint()), { flag: 'wx' });
-    while (existsSync(hang)) await new Promise((resolve) => setTimeout(resolve, 10));
-    await performLogWrite(disk, job.write);`,
+    while (existsSync(hang)) await new Promise((resolve) => setTimeout(resolve, 10));`,
 };
 
 /** A renewal that got a response. */
