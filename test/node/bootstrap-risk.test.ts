@@ -7,9 +7,9 @@ import { configOf } from '../config/kit.js';
 const DEPLOYED = { ...configOf('n1' as NodeId, 'data', 'a:1', 'a:2'), peerCertFile: 'peer.pem', formDelayMs: 3_000 };
 
 it.each([
-  [{}, ['n1', 'n2', 'n3'], /members lacks n2, n3.*--started/],
+  [{}, ['n1', 'n2', 'n3'], /members lacks n2, n3.*mark-started/],
   [{ requireHold: true, holdMs: 1 }, ['n1', 'n2'], /members lacks n2/],
-  [{}, ['n1'], /without requireHold.*--started/],
+  [{}, ['n1'], /without requireHold.*mark-started/],
   [{ requireHold: true, holdMs: 1, floor: 1 as Revision }, ['n1'], /same floor/],
   [{}, [], /^$/],
   [{ requireHold: true }, ['n1', 'n2'], /^$/],
