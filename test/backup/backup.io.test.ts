@@ -232,14 +232,14 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   expect(await recovered[1].outcome(inLogOnly)).toMatchObject(ENDED);
   expect(await recovered[1].token(acquire('last'))).toBeGreaterThan(last);
 
-  await truncate(join(home, 'copy/MARK'), 3);
-  expect(await failure('recover --from copy --save c.backup --data-dir c')).toMatch(
-    /MARK.*Recover from another member/,
-  );
   // LevelDB fails in the same way on a read-only volume snapshot.
   await rm(join(home, 'copy/database/LOCK'));
   await mkdir(join(home, 'copy/database/LOCK'));
   expect(await failure('recover --from copy --save c.backup --data-dir c')).toContain('recover from a writable copy');
+  await truncate(join(home, 'copy/MARK'), 3);
+  expect(await failure('recover --from copy --save c.backup --data-dir c')).toMatch(
+    /MARK.*Recover from another member/,
+  );
 });
 
 /** Returns a stopped single node on which `job` has run once. */
