@@ -2,6 +2,8 @@
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { isFree } from '../../src/cli/dev/local-cluster.js';
+import { connect } from '../../src/client/index.js';
+import { SILENT_LOGGER } from '../../src/client/lease/events.js';
 import { Child } from '../support/processes/child.js';
 import { fencepost, ROOT } from '../support/processes/package.js';
 import { temporaryFolder } from '../support/cleanup.js';
@@ -44,6 +46,27 @@ it('responds to each line in order, survives bad ones, and stops at the end of i
   expect(await child.result()).toMatchObject({ code: 0, stderr: '' });
   expect(child.lines.slice(1).map((line): unknown => JSON.parse(line))).toMatchObject(exchanges.map(([, to]) => to));
   expect(readdirSync(child.folder)).toEqual([]);
+});
+
+it('ends leases, slots, readers, successors and minimum holds at a reset', async () => {
+  await using child = await controlled();
+  await using client = connect({ endpoints: [child.endpoint], logger: SILENT_LOGGER });
+  const domains = async (): Promise<string[]> => {
+    const names = [];
+    for await (const { domain } of client.list()) names.push(domain);
+    return names;
+  };
+  await (await client.acquire('job', { minHoldMs: 300_000 })).release();
+  await client.acquire('held', { minHoldMs: 300_000, coolDownMs: 300_000 });
+  await client.acquire('read', { shared: true });
+  await client.acquire('superseded');
+  await client.slots('gpu', 2).acquire();
+  child.process.stdin?.write('{"op":"supersede","domain":"superseded"}\n');
+  await child.untilLines(2);
+  expect(await domains()).toEqual(['gpu#0', 'held', 'job', 'read', 'read#0', 'superseded']);
+  child.process.stdin?.write('{"op":"reset"}\n');
+  expect((await child.untilLines(3))[2]).toBe('{"ok":true}');
+  expect(await domains()).toEqual([]);
 });
 
 it.each(['stop', 'SIGTERM', 'SIGKILL'] as const)('leaves no paused node and no folder after %s', async (end) => {

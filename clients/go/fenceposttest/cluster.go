@@ -5,6 +5,7 @@
 package fenceposttest
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 
@@ -26,15 +27,50 @@ type Cluster struct {
 // is killed. Guards store the issuer "fencepost:testing", so use a database that is only for tests.
 func Start(t testing.TB, nodes int) *Cluster {
 	t.Helper()
+	cluster, err := start(nodes)
+	must(t, err)
+	t.Cleanup(cluster.Stop)
+	return cluster
+}
+
+// StartShared starts nodes like [Start], for all tests of a package. Call it in TestMain, and call [Cluster.Stop] after
+// m.Run. Leases and minimum holds outlive the test that took them, so give each test its own domains, or call
+// [Cluster.Reset] between tests.
+func StartShared(nodes int) (*Cluster, error) {
+	cluster, err := start(nodes)
+	if err != nil {
+		return nil, fmt.Errorf("fenceposttest: %w", err)
+	}
+	return cluster, nil
+}
+
+func start(nodes int) (*Cluster, error) {
 	if nodes != 1 && nodes != 3 && nodes != 5 {
-		t.Fatalf("fenceposttest: nodes is %d, but must be 1, 3 or 5", nodes)
+		return nil, fmt.Errorf("nodes is %d, but must be 1, 3 or 5", nodes)
 	}
 	control, err := startControl("dev", "--control", "--nodes", strconv.Itoa(nodes))
-	must(t, err)
-	t.Cleanup(control.stop)
+	if err != nil {
+		return nil, err
+	}
 	ready, err := control.receive()
-	must(t, err)
-	return &Cluster{IDs: ready.IDs, Endpoints: ready.APIEndpoints, control: control}
+	if err != nil {
+		control.stop()
+		return nil, err
+	}
+	return &Cluster{IDs: ready.IDs, Endpoints: ready.APIEndpoints, control: control}, nil
+}
+
+// Stop kills the nodes, and deletes their data. A second call has no effect.
+func (c *Cluster) Stop() {
+	c.control.stop()
+}
+
+// Reset ends every lease, minimum hold and cool-down, so that the next test can use the same domains. That includes the
+// leases of [Cluster.Supersede], and those of tests that run in parallel. A client that still waits gets its domain.
+// Tokens keep rising, semaphores keep their counts, and faults of nodes remain.
+func (c *Cluster) Reset(t testing.TB) {
+	t.Helper()
+	c.send(t, command{Op: "reset"})
 }
 
 // Client returns a new client of the cluster, which is closed when the test ends.

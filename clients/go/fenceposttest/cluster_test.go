@@ -69,6 +69,32 @@ func TestEveryFault(t *testing.T) {
 	}
 }
 
+func TestASharedNodeOutlivesItsTests(t *testing.T) {
+	if os.Getenv(commandVariable) == "" {
+		t.Skip("needs the command: npm test -- test/suites/clients/go")
+	}
+	_, err := StartShared(2)
+	failsWith(t, err, "fenceposttest: nodes is 2")
+	cluster, err := StartShared(1)
+	must(t, err)
+	defer cluster.Stop()
+	for _, name := range []string{"first", "second"} {
+		t.Run(name, func(t *testing.T) {
+			defer cluster.Reset(t)
+			client, ctx := cluster.Client(t), context.Background()
+			job, err := client.Acquire(ctx, "job", fencepost.Options{MinHold: time.Hour})
+			must(t, err)
+			must(t, job.Release(ctx))
+			_, err = client.Acquire(ctx, "account", fencepost.Options{})
+			must(t, err)
+			cluster.Supersede(t, "account")
+		})
+	}
+	cluster.Stop()
+	_, err = net.Dial("tcp", cluster.Endpoints[0])
+	failsWith(t, err, "refused")
+}
+
 func TestTheCommandIsFoundAndItsFailureIsShown(t *testing.T) {
 	root := t.TempDir()
 	before, err := os.Getwd()

@@ -22,6 +22,44 @@ print(cluster.endpoints[0], flush=True)
 os.kill(os.getpid(), 9)
 """
 
+SHARED_NODE = """
+import os, pytest, fencepost
+pytest_plugins = ["fencepost.testing"]
+seen = []
+
+@pytest.fixture(scope="session", autouse=True)
+def restores_the_variables():
+    yield
+    assert (os.environ["FENCEPOST_ENDPOINTS"], os.environ["FENCEPOST_CA_FILE"]) == ("unused", "other.pem")
+
+def test_leaves_a_successor_and_a_minimum_hold(fencepost_node):
+    with fencepost.Client() as client:
+        client.acquire("job", min_hold=300).release()
+        client.acquire("account")
+        seen.append(fencepost_node.supersede("account"))
+
+def test_has_its_own_cluster(fencepost_cluster, fencepost_node):
+    with fencepost.Client() as client:
+        assert client.acquire("job").incarnation != seen[0].incarnation
+
+def test_is_back_on_the_shared_node(fencepost_node):
+    assert fencepost_node.ids == ["n1"]
+    with fencepost.Client() as client:
+        assert client.try_acquire("job") is None and client.try_acquire("account") is None
+        fencepost_node.reset()
+        assert client.acquire("job").incarnation == seen[0].incarnation
+        assert client.acquire("account").token > seen[0].token
+"""
+
+
+def test_a_session_shares_one_node(tmp_path):
+    (tmp_path / "test_shared.py").write_text(SHARED_NODE)
+    others = {"FENCEPOST_ENDPOINTS": "unused", "FENCEPOST_CA_FILE": "other.pem"}
+    environment = {**os.environ, **others, "FENCEPOST_TEST_COMMAND": SERVERS["cli"][-1]}
+    command = [sys.executable, "-m", "pytest", "-q"]
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=LIMIT)
+    assert done.returncode == 0 and "3 passed" in done.stdout, done.stdout + done.stderr
+
 
 def test_other_pytest_runs_load_nothing_of_the_package():
     assert not importlib.metadata.distribution("fencepost").entry_points

@@ -10,6 +10,7 @@ import { FaultyCluster } from '../../testing/processes/faulty-cluster.js';
 import type { ProcessNode } from '../../testing/processes/nodes.js';
 import { forceEnd, SUCCESSOR, supersede } from '../../testing/supersede.js';
 import { EXIT, type Io } from '../io.js';
+import { reset } from './reset.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -26,8 +27,11 @@ const ARGUMENT = {
   expire: 'domain',
   supersede: 'domain',
   release: 'domain',
+  reset: undefined,
   stop: undefined,
 } as const;
+
+const RESET_CALL_TIMEOUT_MS = 30_000;
 
 type Op = keyof typeof ARGUMENT;
 
@@ -36,7 +40,7 @@ export async function runControlled(count: number, io: Io, stop: AbortSignal): P
   let session: Session | undefined;
   try {
     const cluster = new FaultyCluster(stop);
-    session = new Session(cluster);
+    session = new Session(cluster, io);
     await cluster.bootstrap(count);
     const ids = cluster.nodes.map(({ name }) => name);
     const apiEndpoints = cluster.nodes.map(({ apiAddress }) => apiAddress);
@@ -59,12 +63,14 @@ export async function runControlled(count: number, io: Io, stop: AbortSignal): P
 class Session {
   stopped = false;
   readonly #cluster: FaultyCluster;
+  readonly #io: Io;
   /** The leases that `supersede` has acquired, by domain. */
   readonly #successors = new Map<string, Lease>();
   #client: Client | undefined;
 
-  constructor(cluster: FaultyCluster) {
+  constructor(cluster: FaultyCluster, io: Io) {
     this.#cluster = cluster;
+    this.#io = io;
   }
 
   /** Runs one command. An invalid one changes nothing, and the session goes on. */
@@ -109,6 +115,9 @@ class Session {
         break;
       case 'release':
         await this.#release(domainOf(argument));
+        break;
+      case 'reset':
+        await this.#reset();
         break;
       case 'kill':
       case 'restart':
@@ -156,6 +165,19 @@ class Session {
     if (lease === undefined) throw new Error(`${domain} was not superseded. Release other leases with your client.`);
     await this.#cluster.untilLeader();
     await lease.release();
+  }
+
+  async #reset(): Promise<void> {
+    await this.#cluster.untilLeader();
+    await Promise.all([...this.#successors.values()].map((lease) => lease.release()));
+    this.#successors.clear();
+    // The client has no method that ends a cool-down.
+    const connection = await this.#io.connect(this.#cluster.endpoints, RESET_CALL_TIMEOUT_MS);
+    try {
+      await reset(connection);
+    } finally {
+      connection.close();
+    }
   }
 
   #node(id: unknown): ProcessNode {

@@ -103,6 +103,14 @@ class Cluster:
         """Releases the lease of `supersede`."""
         self._call("release", domain=domain)
 
+    def reset(self) -> None:
+        """Ends every lease, minimum hold and cool-down, so that the next test can use the same domains.
+
+        That includes the leases of `supersede`. A client that still waits gets its domain. Tokens keep rising,
+        semaphores keep their counts, and faults of nodes remain.
+        """
+        self._call("reset")
+
     def kill(self, node: str) -> None:
         """Kills a node with SIGKILL."""
         self._call("kill", node=node)
@@ -187,10 +195,26 @@ class Cluster:
 def fencepost_cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
     """Three new nodes for one test. A client that the test creates without endpoints connects to them."""
     with Cluster() as cluster:
-        monkeypatch.setenv("FENCEPOST_ENDPOINTS", ",".join(cluster.endpoints))
-        for name in _CREDENTIALS:
-            monkeypatch.delenv(f"FENCEPOST_{name}", raising=False)
+        _direct_clients_to(cluster, monkeypatch)
         yield cluster
+
+
+@pytest.fixture(scope="session")
+def fencepost_node() -> Iterator[Cluster]:
+    """One node for all tests of the session. A client that is created later without endpoints connects to it.
+
+    Leases and minimum holds outlive the test that took them. `Cluster.reset` ends them. During a test that also uses
+    `fencepost_cluster`, new clients connect to that cluster instead.
+    """
+    with Cluster(nodes=1) as cluster, pytest.MonkeyPatch.context() as monkeypatch:
+        _direct_clients_to(cluster, monkeypatch)
+        yield cluster
+
+
+def _direct_clients_to(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FENCEPOST_ENDPOINTS", ",".join(cluster.endpoints))
+    for name in _CREDENTIALS:
+        monkeypatch.delenv(f"FENCEPOST_{name}", raising=False)
 
 
 def _find_command() -> str | None:

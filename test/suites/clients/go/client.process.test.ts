@@ -14,6 +14,7 @@ import { DRIVER_TESTS, goMissing, goTest, MODULE, run, TELEMETRY } from './toolc
 
 const MANY_WAITERS = 'TestClusterQueuesManyWaitersThroughAProxy';
 const EVERY_FAULT = 'TestEveryFault';
+const SHARED_NODE = 'TestASharedNodeOutlivesItsTests';
 
 let home: string;
 let plain: ProcessNode;
@@ -55,7 +56,7 @@ describe('the Go client', () => {
     const passed = await goTest(
       MODULE,
       { FENCEPOST_TEST_NODES: JSON.stringify(nodes) },
-      `-skip=${MANY_WAITERS}|${EVERY_FAULT}`,
+      `-skip=${MANY_WAITERS}|${EVERY_FAULT}|${SHARED_NODE}`,
     );
     expect(passed).toContain('TestClusterChecksBearerTokensOverTLS');
   });
@@ -65,9 +66,11 @@ describe('the Go client', () => {
     expect(await goTest(MODULE, variables, `-run=${MANY_WAITERS}`)).toContain(MANY_WAITERS);
   });
 
-  it('injects every fault with fenceposttest', { tags: ['full'] }, async () => {
+  it('injects every fault, and shares a node, with fenceposttest', { tags: ['full'] }, async () => {
     const variables = { FENCEPOST_TEST_COMMAND: await executableIn(home) };
-    expect(await goTest(join(MODULE, 'fenceposttest'), variables)).toContain(EVERY_FAULT);
+    expect(await goTest(join(MODULE, 'fenceposttest'), variables)).toEqual(
+      expect.arrayContaining([EVERY_FAULT, SHARED_NODE]),
+    );
   });
 
   it('works with a node of release 0.2.0', { tags: ['full'] }, async (context) => {
