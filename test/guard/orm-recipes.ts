@@ -19,3 +19,11 @@ export function recipesOf(
   }
   return [...versionByRecipe].map(([recipe, version]) => ({ version, recipe }));
 }
+
+/** Returns code that names the transaction type of `guard` `Tx`, and compiles only if that type is exactly `expected`. */
+export function declareTx(expected: string): string {
+  return `type Tx = Parameters<Parameters<typeof guard.fenced>[1]>[0];
+type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
+true satisfies Same<Tx, ${expected}>;
+false satisfies Same<Tx, any>;`;
+}

@@ -74,7 +74,7 @@ export interface TransactionFence<Tx> {
   advance(tx: Tx, lease: LeaseInput | readonly LeaseInput[]): Promise<void>;
 }
 
-/** The page with an adapter for each library and database. */
+/** The page with a recipe for each library and database. */
 export const RECIPES = 'docs/guards/orms.md in the fencepost package';
 
 /** Reports a library's error that follows a commit. Throwing it would make the caller believe that the write failed. */
@@ -82,20 +82,23 @@ export function warnAfterCommit(error: unknown): void {
   process.emitWarning(`a fenced transaction was committed, but its library then failed: ${errorMessage(error)}`);
 }
 
-/** For each library, a method that identifies its main object. */
-const LIBRARY_METHODS = {
-  Prisma: '$transaction',
-  Kysely: 'selectFrom',
-  Drizzle: '$with',
-  TypeORM: 'getRepository',
-  Sequelize: 'getQueryInterface',
-  Knex: 'queryBuilder',
-  'postgres.js': 'unsafe',
-};
+/** For each library, the methods that identify its main object and its transactions. Only in Sequelize do they differ. */
+const LIBRARY_METHODS = [
+  ['Prisma', ['$queryRawUnsafe', '$executeRaw']],
+  ['Kysely', ['selectFrom', 'withoutPlugins', 'executeQuery']],
+  ['Drizzle', ['$with', 'selectDistinct']],
+  ['TypeORM', ['getRepository', 'createQueryBuilder']],
+  ['Sequelize', ['getQueryInterface', 'getDialect']],
+  ['Sequelize', ['afterCommit', 'commit', 'rollback']],
+  ['Knex', ['queryBuilder', 'raw']],
+  ['postgres.js', ['unsafe', 'typed']],
+] as const;
 
-/** Returns the name of the library whose main object `value` is, or undefined if it is none of the known ones. */
-export function libraryOf(value: unknown): string | undefined {
-  return Object.entries(LIBRARY_METHODS).find(([, method]) => hasMethod(value, method))?.[0];
+export type LibraryName = (typeof LIBRARY_METHODS)[number][0];
+
+/** Returns the name of the library whose main object or transaction `value` is, or undefined if it is no known one. */
+export function libraryOf(value: unknown): LibraryName | undefined {
+  return LIBRARY_METHODS.find(([, methods]) => methods.every((method) => hasMethod(value, method)))?.[0];
 }
 
 /** Returns the pointer to the recipe for the library of `value`, for an error message. */

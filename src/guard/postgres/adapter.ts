@@ -1,8 +1,8 @@
 /** The PostgreSQL guard for the transactions of another library, such as an ORM. */
 import { codesOf } from '../../base/error-codes.js';
 import {
-  checkAdapter,
   checkExecuted,
+  libraryOf,
   RECIPES,
   REPORT_PREFIX,
   reportIn,
@@ -21,7 +21,9 @@ import { type Attempt, withRetries } from '../core/retry.js';
 import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
 import { openHandle, RUN } from '../core/open.js';
+import { adapterFor, drizzleClientOf, isAdapter, type Orm, type OrmTransaction } from '../core/orm.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
+import { isPgClient, surviveLostConnections } from './borrow.js';
 import {
   checkFound,
   earlierIncarnationOf,
@@ -54,6 +56,12 @@ export interface PostgresTransactionsOptions extends ObserverOptions {
    * transaction of the same pool and domain.
    */
   readonly allowPostgresJs3?: boolean;
+  /**
+   * The `pg.Pool` or `pg.Client` under Kysely or under an adapter. The guard listens for its errors, which would
+   * otherwise end the process when the server closes a connection. Kysely's main object requires this option, because
+   * Kysely neither listens nor exposes its pool. The main objects of the other libraries do not need it.
+   */
+  readonly pool?: object;
 }
 
 /** The result of the guard's first statement in a transaction. */
@@ -66,23 +74,42 @@ interface Entry {
   readonly xid: string;
 }
 
+// The second type parameter keeps a call with one type argument, even `any`, from choosing this overload.
 /**
- * Creates a guard for the transactions of your own library, such as Kysely, Drizzle or Prisma. It uses the same fences
- * as {@link postgresFence}. `docs/guards/orms.md` has an adapter for each library. Throws a TypeError if the adapter or
- * an option is invalid.
+ * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize, Prisma or postgres.js. The work
+ * gets the library's own transaction. The guard uses the same fences as {@link postgresFence}. Kysely also needs the
+ * option `pool`. Prisma's transaction timeout does not apply, because the guard has its own limit.
+ *
+ * Throws a TypeError if an option is invalid, or if `db` is a transaction, is for another database or has a driver
+ * without transactions.
+ */
+export function postgresTransactions<Db extends Orm, Tx extends OrmTransaction<Db>>(
+  db: Db,
+  options?: PostgresTransactionsOptions,
+): TransactionFence<Tx>;
+// This overload must stay last, where `Parameters` and `ReturnType` look.
+/**
+ * Creates a guard from an adapter, for any other library or to choose an isolation level. `docs/guards/orms.md` has an
+ * example. If the library uses `pg`, also pass the option `pool`. Throws a TypeError if the adapter or an option is
+ * invalid.
  *
  * At `repeatable read` and `serializable`, the fence must be raised before the transaction takes its snapshot. `run`
  * does that in a separate transaction. `advance` cannot, and throws unless `open` was called with the lease.
  */
 export function postgresTransactions<Tx>(
   adapter: TransactionAdapter<Tx>,
+  options?: PostgresTransactionsOptions,
+): TransactionFence<Tx>;
+export function postgresTransactions<Tx>(
+  source: Orm | TransactionAdapter<Tx>,
   options: PostgresTransactionsOptions = {},
 ): TransactionFence<Tx> {
-  checkAdapter('postgresTransactions', adapter);
+  const adapter = adapterFor('PostgreSQL', source);
   const { limitMs = DEFAULT_LIMIT_MS, allowPostgresJs3 = false } = options;
   checkOptions(limitMs, 'read committed', MIN_LIMIT_MS);
   if (typeof allowPostgresJs3 !== 'boolean') throw new TypeError('allowPostgresJs3 must be true or false');
   const observe = observerOf(options);
+  listenToPool(source, options.pool);
   const transactions = new Transactions(adapter, limitMs, allowPostgresJs3);
 
   const run = async <T>(
@@ -105,6 +132,18 @@ export function postgresTransactions<Tx>(
       if (outcome.status !== 'applied') throw new FenceError(outcome);
     },
   };
+}
+
+/** The server closes a connection at the guard's limit. Only Drizzle and Kysely leave that error event unhandled. */
+function listenToPool(source: object, given: unknown): void {
+  const pool = [drizzleClientOf(source), given].find(isPgClient);
+  if (pool !== undefined) surviveLostConnections(pool);
+  else if (!isAdapter(source) && libraryOf(source) === 'Kysely') {
+    throw new TypeError(
+      'with Kysely, pass its pg.Pool too, so that a lost connection cannot end the process: ' +
+        `postgresTransactions(db, { pool }). For another driver, pass an adapter: see ${RECIPES}`,
+    );
+  }
 }
 
 /** The progress of one attempt. The library may wrap or replace an error, so the attempt keeps its own record. */

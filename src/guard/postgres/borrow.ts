@@ -1,6 +1,7 @@
 /** Takes a connection for a transaction of the guard. PostgreSQL ignores a second BEGIN, but not the COMMIT after it. */
 import { EventEmitter } from 'node:events';
-import type { PostgresConnection, PostgresPool } from './transaction.js';
+import { hasMethod } from '../core/has-method.js';
+import { type PostgresConnection, type PostgresPool, warnOfLostConnections } from './transaction.js';
 
 /** Returns a row in a transaction with writes or locks. The two times are equal only in a transaction's first query. */
 const HOLDS_ANYTHING = `select where statement_timestamp() <> transaction_timestamp() and (
@@ -19,9 +20,25 @@ function ignoreErrorsOf(connection: unknown): void {
  * and the same packet can already hold the server's shutdown message. The connection's next statement then fails.
  */
 export function takeConnection(pool: PostgresPool): Promise<PostgresConnection> {
+  ignoreErrorsOfLent(pool);
+  return pool.connect();
+}
+
+/** Unlike `connect`, the event `acquire` also reaches the connections that the pool has opened earlier. */
+function ignoreErrorsOfLent(pool: object): void {
   if (pool instanceof EventEmitter && !pool.listeners('acquire').includes(ignoreErrorsOf))
     pool.on('acquire', ignoreErrorsOf);
-  return pool.connect();
+}
+
+/** Whether `value` is a pool or a single client of `pg`. */
+export function isPgClient(value: unknown): value is EventEmitter {
+  return value instanceof EventEmitter && hasMethod(value, 'connect') && hasMethod(value, 'query');
+}
+
+/** Keeps the loss of a connection from ending the process, for a pool or a single client that another library uses. */
+export function surviveLostConnections(client: EventEmitter): void {
+  warnOfLostConnections(client);
+  ignoreErrorsOfLent(client);
 }
 
 /** Throws a TypeError if the connection is in a transaction with writes or locks, and leaves that transaction open. */

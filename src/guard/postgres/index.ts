@@ -44,6 +44,7 @@ export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
+export type { Orm, OrmTransaction } from '../core/orm.js';
 export { postgresTransactions } from './adapter.js';
 export type { PostgresTransactionsOptions } from './adapter.js';
 export type { Fence } from '../core/fence.js';

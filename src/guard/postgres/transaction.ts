@@ -57,7 +57,7 @@ export function checkPool(guard: string, pool: unknown, methods: readonly (keyof
 }
 
 /** Keeps the loss of an idle connection from ending the process, as it does if a `pg` pool has no listener. */
-export function warnOfLostConnections(pool: PostgresPool): void {
+export function warnOfLostConnections(pool: PostgresPool | EventEmitter): void {
   if (!(pool instanceof EventEmitter) || pool.listenerCount('error') > 0) return;
   pool.on('error', ({ message }: Error) => {
     if (pool.listenerCount('error') === 1) process.emitWarning(`an idle PostgreSQL connection was lost: ${message}`);

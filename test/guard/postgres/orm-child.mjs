@@ -49,7 +49,7 @@ const steps = {
     }),
   forgetExecute: (lease, qty) => guard.run(lease, (tx) => tx.updateTable('stock').set({ qty })),
   misusePool: () => postgresFence(db),
-  misuseAdapter: () => postgresTransactions(db),
+  misuseTransaction: () => begin(async (tx) => void postgresTransactions(tx)),
 };
 
 async function perform({ step, token, qty }) {

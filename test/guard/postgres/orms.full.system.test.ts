@@ -15,7 +15,7 @@ import { NEWER_POSTGRES, type Pool, PostgresServer } from '../../support/third-p
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { until } from '../../support/until.js';
 import { editionsOf } from '../../suites/compat/editions.js';
-import { recipesOf } from '../orm-recipes.js';
+import { declareTx, recipesOf } from '../orm-recipes.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['pg', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres', 'postgres3', '@prisma'];
@@ -29,7 +29,11 @@ function blockAfter(marker: string, language = 'ts'): string {
   return code;
 }
 
-const POOL = blockAfter('## 2.');
+/** The pool that the released recipes for Drizzle, Kysely and Prisma assume. */
+const RELEASED_POOL = `import pg from 'pg';
+const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
+pool.on('error', () => {});
+pool.on('connect', (client) => client.on('error', () => {}));\n`;
 const DRIZZLE_TABLE = `import { integer, pgTable, text } from 'drizzle-orm/pg-core';
 const stock = pgTable('stock', { sku: text(), qty: integer() });\n`;
 const PRISMA_SCHEMA = `generator client {
@@ -48,21 +52,31 @@ model stock {
 const LIBRARIES = [
   {
     name: 'Drizzle',
-    given: POOL + DRIZZLE_TABLE,
+    type: 'Parameters<Parameters<typeof db.transaction>[0]>[0]',
+    given: DRIZZLE_TABLE,
     begin: 'db.transaction(work)',
     write: 'tx.update(stock).set({ qty })',
     raw: 'tx.execute(text)',
   },
   {
     name: 'Kysely',
-    given: `${POOL}interface Database { stock: { qty: number } }\n`,
+    type: "import('kysely').Transaction<Database>",
+    given: "import { sql as rawSql } from 'kysely';\ninterface Database { stock: { qty: number } }\n",
     begin: 'db.transaction().execute(work)',
     write: "tx.updateTable('stock').set({ qty }).execute()",
-    raw: 'sql.raw(text).execute(tx)',
+    raw: 'rawSql.raw(text).execute(tx)',
   },
-  { name: 'Knex', given: '', begin: 'db.transaction(work)', write: "tx('stock').update({ qty })", raw: 'tx.raw(text)' },
+  {
+    name: 'Knex',
+    type: "import('knex').Knex.Transaction",
+    given: '',
+    begin: 'db.transaction(work)',
+    write: "tx('stock').update({ qty })",
+    raw: 'tx.raw(text)',
+  },
   {
     name: 'TypeORM',
+    type: "import('typeorm').EntityManager",
     given: '',
     begin: 'db.transaction(work)',
     write: "tx.createQueryBuilder().update('stock').set({ qty }).execute()",
@@ -70,6 +84,7 @@ const LIBRARIES = [
   },
   {
     name: 'Sequelize',
+    type: "import('sequelize').Transaction",
     given: '',
     begin: 'db.transaction(work)',
     write: "db.getQueryInterface().bulkUpdate('stock', { qty }, {}, { transaction: tx })",
@@ -77,22 +92,48 @@ const LIBRARIES = [
   },
   {
     name: 'Prisma',
-    given: POOL,
+    type: "import('./generated/client.js').Prisma.TransactionClient",
+    given: '',
     begin: 'db.$transaction(work)',
     write: 'tx.stock.updateMany({ data: { qty } })',
     raw: 'tx.$queryRawUnsafe(text)',
   },
   {
     name: 'postgres.js',
+    type: "import('postgres').TransactionSql",
     given: '',
     begin: 'db.begin(work)',
     write: 'tx`update stock set qty = ${qty}`',
     raw: 'tx.unsafe(text)',
   },
 ];
-const RECIPES = LIBRARIES.flatMap(({ name, given, begin, write, raw }) =>
-  recipesOf(EDITIONS, name, 'postgres').map(({ version, recipe }) => {
-    const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
+const DRIZZLE_RECIPE = blockAfter('### Drizzle\n');
+
+/** Returns the recipe for Drizzle with a client that the application has made itself. */
+function drizzleOn(driver: string, client: string): string {
+  return client + DRIZZLE_RECIPE.replace('node-postgres', driver).replace(/drizzle\(.*\)/, 'drizzle(client)');
+}
+
+const postgresJs = (name: string): string =>
+  `import postgres from '${name}';\nconst client = postgres(String(process.env.DATABASE_URL), { prepare: false });\n`;
+
+/** Setups that the page allows without showing them. */
+const MORE_DRIZZLE = [
+  { version: 'today, on postgres.js', recipe: drizzleOn('postgres-js', postgresJs('postgres')) },
+  {
+    version: 'today, on a pool in use',
+    recipe: drizzleOn(
+      'node-postgres',
+      `import pg from 'pg';\nconst client = new pg.Pool({ connectionString: process.env.DATABASE_URL });
+      await Promise.all([client.query('select'), client.query('select')]);\n`,
+    ),
+  },
+];
+
+const RECIPES = LIBRARIES.flatMap(({ name, type, given, begin, write, raw }) =>
+  [...recipesOf(EDITIONS, name, 'postgres'), ...(name === 'Drizzle' ? MORE_DRIZZLE : [])].map(({ version, recipe }) => {
+    const pool = /\bpool\b/.test(recipe) && !recipe.includes('const pool') ? RELEASED_POOL : '';
+    const code = `${pool}${given}${recipe}${declareTx(type)}
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
@@ -101,7 +142,7 @@ export const raw = (tx: Tx, text: string) => ${raw};\n`;
   }),
 );
 
-const DRIZZLE = POOL + DRIZZLE_TABLE + blockAfter('### Drizzle\n');
+const DRIZZLE = DRIZZLE_TABLE + DRIZZLE_RECIPE;
 const WITH_LEASE = DRIZZLE + blockAfter('## 3.');
 const WITH_ADVANCE = `${DRIZZLE}const lease = { domain: 'orders/eu', token: 1n, cluster: 'testing', incarnation: 'a' };
 ${blockAfter('If your code or framework')}`;
@@ -154,7 +195,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
     it('cover every PostgreSQL block of the page, and compile', { timeout: 300_000 }, async () => {
       // The ORM test in `test/guard/mysql` covers the other blocks.
       const blocks = blocksIn(PAGE, 'ts').filter((code) => !code.includes('mysqlTransactions'));
-      expect(blocks).toHaveLength(LIBRARIES.length + 3);
+      expect(blocks).toHaveLength(LIBRARIES.length + 2);
       const codes = [...RECIPES.map(({ code }) => code), WITH_LEASE, WITH_ADVANCE];
       expect(await project.typeErrors(codes)).toEqual(codes.map(() => []));
     });
@@ -164,7 +205,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       const run = (code: string) =>
         project.run({
           language: 'ts',
-          code: `process.env.DATABASE_URL = '${pooler.url('app')}';\n${code}await pool.end();`,
+          code: `process.env.DATABASE_URL = '${pooler.url('app')}';\n${code}await db.$client.end();`,
         });
       expect(await command(`${/migrate --grant .*/.exec(PAGE)?.[0]} --at ${pooler.url()}`)).toMatchObject({ code: 0 });
       expect(await run(WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('');
@@ -186,18 +227,13 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
 
     const ON_VERSION_3 = [
       ['directly', blockAfter('### postgres.js\n').replace("'postgres'", "'postgres3'"), 'db'],
-      [
-        'under Drizzle',
-        `import postgres from 'postgres3';\nconst pool = postgres(process.env.DATABASE_URL, { prepare: false });
-        ${blockAfter('### Drizzle\n').replace('node-postgres', 'postgres-js')}`,
-        'pool',
-      ],
+      ['under Drizzle', drizzleOn('postgres-js', postgresJs('postgres3')), 'client'],
     ] as const;
 
     it.each(ON_VERSION_3)('fence postgres.js 3 %s with allowPostgresJs3', async (_, recipe, driver) => {
       const update = "'update stock set qty = ' + token";
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
-        ${recipe.replace(/\}\);\s*$/, '}, { allowPostgresJs3: true });')}
+        ${recipe.replace('Transactions(db)', 'Transactions(db, { allowPostgresJs3: true })')}
         for (const token of [2n, 1n]) {
           const lease = { domain: 'orders/eu', token, cluster: 'prod', incarnation: 'a' };
           console.log((await guard.run(lease, (tx) => tx.${driver === 'db' ? 'unsafe' : 'execute'}(${update}))).status);
@@ -279,9 +315,14 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         });
       }
 
-      it("names the recipe when a guard gets the library's own object", async () => {
-        for (const misuse of ['misusePool', 'misuseAdapter'])
-          expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
+      it("names the recipe when postgresFence gets the library's own object", async () => {
+        expect((await step('misusePool')).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
+      });
+
+      it("rejects the library's transaction in place of its main object", async () => {
+        expect((await step('misuseTransaction')).message).toContain(
+          `takes the main object of ${name}, not a transaction`,
+        );
       });
     });
   },

@@ -1,0 +1,275 @@
+/**
+ * Makes an adapter from the main object of a known database library. The guards load no library, so they recognise each
+ * by its methods, and describe it with structural types.
+ */
+import { type LibraryName, libraryOf, recipeFor, RECIPES, type TransactionAdapter } from './adapter.js';
+import { hasMethod } from './has-method.js';
+import { sharedWeakMap } from './shared-state.js';
+
+/** The main object of Drizzle, Kysely, Knex, TypeORM, Sequelize, Prisma or postgres.js, described by a few of its members. */
+export type Orm =
+  | Readonly<Record<'$with' | 'selectDistinct' | 'transaction', unknown>>
+  | Readonly<Record<'selectFrom' | 'executeQuery' | 'transaction', unknown>>
+  | Readonly<Record<'queryBuilder' | 'transactionProvider' | 'transaction', unknown>>
+  | Readonly<Record<'getRepository' | 'manager' | 'transaction', unknown>>
+  | Readonly<Record<'getQueryInterface' | 'getDialect' | 'transaction', unknown>>
+  | Readonly<Record<'$transaction' | '$queryRawUnsafe' | '$connect', unknown>>
+  | Readonly<Record<'unsafe' | 'begin' | 'end', unknown>>;
+
+// The compiler infers from a method's last overload, so each pattern has the form of that overload. In order, they
+// match Prisma, postgres.js, TypeORM, Sequelize, Kysely, and then Drizzle and Knex.
+/** The type of a transaction of the {@link Orm} `Db`. */
+export type OrmTransaction<Db> = Db extends { $transaction(work: (tx: infer Tx) => never): unknown }
+  ? Tx
+  : Db extends { unsafe: unknown; begin(options: string, work: (tx: infer Tx) => never): unknown }
+    ? Tx
+    : Db extends { getRepository: unknown; manager: infer Tx }
+      ? Tx
+      : Db extends { getQueryInterface: unknown; transaction(): PromiseLike<infer Tx> }
+        ? Tx
+        : Db extends { selectFrom: unknown; transaction(): { execute(work: (tx: infer Tx) => never): unknown } }
+          ? Tx
+          : Db extends { transaction(work: (tx: infer Tx) => never): unknown }
+            ? Tx
+            : unknown;
+
+type Database = 'PostgreSQL' | 'MySQL';
+type Work<Tx> = (tx: Tx) => Promise<void>;
+type Result = PromiseLike<unknown>;
+
+/** What the guards know about a library whose main object is a `Db`. */
+interface Library<Db> {
+  /** Whether `db` belongs to a transaction. Its own transactions would be savepoints, whose release commits nothing. */
+  isTransaction(db: Db): boolean;
+  /** Returns the database of `db`, or undefined if the library's public interface does not tell. */
+  databaseOf(db: Db): Database | 'other' | undefined;
+  /** Returns the reason why the guard cannot use this version or driver of the library, if there is one. */
+  obstacleOf?(db: Db): string | undefined;
+  adapterOf(db: Db, database: Database): TransactionAdapter<never>;
+}
+
+/** Hides a library's transaction type, which only its own adapter needs. */
+function adapter<Tx>(functions: TransactionAdapter<Tx>): TransactionAdapter<never> {
+  return functions as unknown as TransactionAdapter<never>;
+}
+
+/** Translates a library's name for a database. */
+function databaseNamed(name: string): Database | 'other' {
+  if (/postgres/i.test(name)) return 'PostgreSQL';
+  return /mysql|mariadb/i.test(name) ? 'MySQL' : 'other';
+}
+
+interface Drizzle {
+  readonly $client?: unknown;
+  /** Set by `withReplicas`, whose result is a plain object. */
+  readonly $primary?: Drizzle;
+  transaction(work: Work<Drizzle>): Result;
+  execute(text: string): Result;
+}
+
+/** Drizzle's export `entityKind`. Each class has its name under this key, where a minifier leaves it alone. */
+const ENTITY_KIND = Symbol.for('drizzle:entityKind');
+
+/** Returns the names of the classes of a Drizzle database, from its driver's class to its dialect's. */
+function kindsOf(db: Drizzle): string[] {
+  const kinds: string[] = [];
+  for (
+    let type: unknown = (db.$primary ?? db).constructor;
+    typeof type === 'function';
+    type = Object.getPrototypeOf(type)
+  )
+    if (ENTITY_KIND in type) kinds.push(String(type[ENTITY_KIND]));
+  return kinds;
+}
+
+/** Returns the driver's pool or connection if `db` is Drizzle's main object. */
+export function drizzleClientOf(db: unknown): unknown {
+  if (!isDrizzle(db)) return undefined;
+  return (db.$primary ?? db).$client;
+}
+
+function isDrizzle(value: unknown): value is Drizzle {
+  return hasMethod(value, '$with') && kindsOf(value as Drizzle).length > 0;
+}
+
+const drizzle: Library<Drizzle> = {
+  // Drizzle can also be made from a transaction of postgres.js.
+  isTransaction: (db) => hasMethod(db, 'rollback') || hasMethod(drizzleClientOf(db), 'savepoint'),
+  databaseOf(db) {
+    const dialect = kindsOf(db).at(-1) ?? '';
+    return dialect.startsWith('Pg') ? 'PostgreSQL' : databaseNamed(dialect);
+  },
+  obstacleOf(db) {
+    const kind = kindsOf(db).find((name) => /Http|Remote|^Prisma/.test(name));
+    if (kind !== undefined) return `its driver (${kind}) has no transactions. Use a driver that keeps a connection`;
+    // `$client` came in the same version as an `execute` that takes a string.
+    if (drizzleClientOf(db) === undefined) return 'it has no $client. Use Drizzle 0.34 or later, or pass an adapter';
+    return undefined;
+  },
+  adapterOf: (db) =>
+    adapter<Drizzle>({ transaction: (work) => db.transaction(work), execute: (tx, text) => tx.execute(text) }),
+};
+
+interface Kysely {
+  readonly isTransaction: boolean;
+  withoutPlugins(): Kysely;
+  deleteFrom(table: string): { where(column: string, is: '=', value: number): { compile(): { readonly sql: string } } };
+  transaction(): { execute(work: Work<Kysely>): Result };
+  executeQuery(query: object): Result;
+}
+
+const kysely: Library<Kysely> = {
+  isTransaction: (db) => db.isTransaction,
+  databaseOf(db) {
+    // Kysely does not name its dialect, but the quotes and placeholders of a query show it. The query is never sent.
+    const { sql } = db.withoutPlugins().deleteFrom('t').where('c', '=', 1).compile();
+    if (sql.includes('$1')) return 'PostgreSQL';
+    return sql.includes('`') ? 'MySQL' : 'other';
+  },
+  adapterOf: (db) =>
+    adapter<Kysely>({
+      transaction: (work) => db.transaction().execute(work),
+      // The argument is a `CompiledQuery`, as `CompiledQuery.raw` would make it.
+      execute: (tx, sql) =>
+        tx.executeQuery({
+          sql,
+          parameters: [],
+          query: { kind: 'RawNode', sqlFragments: [sql], parameters: [] },
+          queryId: { queryId: 'fencepost' },
+        }),
+    }),
+};
+
+interface Knex {
+  readonly isTransaction?: boolean;
+  readonly client: { readonly dialect: string };
+  transaction(work: Work<Knex>): Result;
+  raw(text: string): Result;
+}
+
+const knex: Library<Knex> = {
+  isTransaction: (db) => db.isTransaction === true,
+  databaseOf: (db) => databaseNamed(db.client.dialect),
+  adapterOf: (db) =>
+    adapter<Knex>({ transaction: (work) => db.transaction(work), execute: (tx, text) => tx.raw(text) }),
+};
+
+interface TypeOrm {
+  readonly options: { readonly type: string };
+  transaction(work: Work<TypeOrm>): Result;
+  query(text: string): Result;
+}
+
+const typeOrm: Library<TypeOrm> = {
+  // Only a `DataSource` has this method. An `EntityManager` may be in a transaction now or later.
+  isTransaction: (db) => !hasMethod(db, 'createQueryRunner'),
+  databaseOf: (db) => databaseNamed(db.options.type),
+  adapterOf: (db) =>
+    adapter<TypeOrm>({ transaction: (work) => db.transaction(work), execute: (tx, text) => tx.query(text) }),
+};
+
+interface Sequelize {
+  getDialect(): string;
+  transaction(work: Work<unknown>): Result;
+  query(text: string, options: object): Result;
+}
+
+const sequelize: Library<Sequelize> = {
+  isTransaction: (db) => hasMethod(db, 'afterCommit'),
+  databaseOf: (db) => databaseNamed(db.getDialect()),
+  adapterOf: (db, database) =>
+    adapter<unknown>({
+      transaction: (work) => db.transaction(work),
+      // Without the type, Sequelize takes the first row of a `call`, and the guard's procedures return none.
+      execute: (transaction, text) =>
+        db.query(text, database === 'MySQL' ? { transaction, type: 'RAW' } : { transaction }),
+    }),
+};
+
+interface Prisma {
+  $transaction(work: Work<Prisma>, options: { readonly timeout: number }): Result;
+  $queryRawUnsafe(text: string): Result;
+}
+
+/**
+ * The longest delay of a timer. Prisma's own timeout, 5 s by default, cannot be turned off. It would count the wait for
+ * the fence as well as the work, and the guard already has the server limit both.
+ */
+const PRISMA_TIMEOUT_MS = 2 ** 31 - 1;
+
+const prisma: Library<Prisma> = {
+  isTransaction: (db) => !hasMethod(db, '$connect'),
+  databaseOf: () => undefined,
+  adapterOf: (db) =>
+    adapter<Prisma>({
+      transaction: (work) => db.$transaction(work, { timeout: PRISMA_TIMEOUT_MS }),
+      execute: (tx, text) => tx.$queryRawUnsafe(text),
+    }),
+};
+
+interface PostgresJs {
+  begin(work: Work<PostgresJs>): Result;
+  unsafe(text: string): Result;
+}
+
+const postgresJs: Library<PostgresJs> = {
+  // A reserved connection lacks `end` too. Its owner may have begun a transaction on it.
+  isTransaction: (db) => !hasMethod(db, 'end'),
+  databaseOf: () => 'PostgreSQL',
+  adapterOf: (db) =>
+    adapter<PostgresJs>({ transaction: (work) => db.begin(work), execute: (tx, text) => tx.unsafe(text) }),
+};
+
+const LIBRARIES: Readonly<Record<LibraryName, Library<unknown>>> = {
+  Drizzle: drizzle,
+  Kysely: kysely,
+  Knex: knex,
+  TypeORM: typeOrm,
+  Sequelize: sequelize,
+  Prisma: prisma,
+  'postgres.js': postgresJs,
+};
+
+const GUARDS: Readonly<Record<Database, string>> = { PostgreSQL: 'postgresTransactions', MySQL: 'mysqlTransactions' };
+
+/** Whether `value` is an adapter, whatever other methods it has. Drizzle's objects have both, with other meanings. */
+export function isAdapter(value: unknown): boolean {
+  return hasMethod(value, 'transaction') && hasMethod(value, 'execute') && !isDrizzle(value);
+}
+
+/** Returns `source` if it is an adapter, or the adapter for a library's main object. Throws a TypeError otherwise. */
+export function adapterFor<Tx>(database: Database, source: Orm | TransactionAdapter<Tx>): TransactionAdapter<Tx> {
+  if (isAdapter(source)) return source as TransactionAdapter<Tx>;
+  const library = checkedLibraryOf(source, database);
+  // All guards of one object share an adapter, by which `fenced` recognises a call inside another call's work.
+  const adapters = sharedWeakMap<TransactionAdapter<never>>(`adapters.${database}`);
+  const made = adapters.get(source) ?? library.adapterOf(source, database);
+  adapters.set(source, made);
+  return made as unknown as TransactionAdapter<Tx>;
+}
+
+function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
+  const guard = GUARDS[database];
+  const name = libraryOf(db);
+  if (name === undefined) {
+    throw new TypeError(
+      `${guard} takes the main object of ${Object.keys(LIBRARIES).join(', ')}, or an adapter with the functions ` +
+        `transaction and execute: see ${RECIPES}`,
+    );
+  }
+  const library = LIBRARIES[name];
+  if (library.isTransaction(db)) {
+    throw new TypeError(
+      `${guard} takes the main object of ${name}, not a transaction or an object that can be in one, because the ` +
+        `guard must commit its own transaction: ${recipeFor(db)}`,
+    );
+  }
+  const found = library.databaseOf(db) ?? database;
+  if (found === 'other')
+    throw new TypeError(`${guard} is for ${database}, but this ${name} object is for another database`);
+  if (found !== database)
+    throw new TypeError(`${guard} is for ${database}, but this ${name} object is for ${found}: use ${GUARDS[found]}`);
+  const obstacle = library.obstacleOf?.(db);
+  if (obstacle !== undefined) throw new TypeError(`${guard} cannot use this ${name} object: ${obstacle}`);
+  return library;
+}
