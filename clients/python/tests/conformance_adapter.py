@@ -40,7 +40,9 @@ def fetch_token():
     return text
 
 
-CALLBACK = fetch_token if "TOKEN_PORT" in os.environ else None
+SETTINGS = {"bearer_token_callback": fetch_token if "TOKEN_PORT" in os.environ else None}
+if "CALL_TIMEOUT_MS" in os.environ:
+    SETTINGS["call_timeout"] = int(os.environ["CALL_TIMEOUT_MS"]) / 1000
 
 
 def write(**message):
@@ -209,7 +211,7 @@ def run_threads():
         except Exception as error:
             on_error(command, error)
 
-    with fencepost.Client(bearer_token_callback=CALLBACK) as client:
+    with fencepost.Client(**SETTINGS) as client:
         signal.signal(signal.SIGTERM, terminate)
         write(event="ready", complete=True)
         for command in map(json.loads, sys.stdin):
@@ -314,7 +316,7 @@ async def run_tasks():
         except (Exception, asyncio.CancelledError) as error:
             on_error(command, error)
 
-    async with fencepost.AsyncClient(bearer_token_callback=CALLBACK) as client:
+    async with fencepost.AsyncClient(**SETTINGS) as client:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, lambda: asyncio.create_task(terminate()))
         write(event="ready", complete=True)
         while line := await asyncio.to_thread(sys.stdin.readline):

@@ -66,7 +66,9 @@ type adapter struct {
 }
 
 func main() {
-	client, err := fencepost.NewClient(fencepost.Config{BearerTokenCallback: tokenCallback()})
+	// Without the variable, the result is 0, which selects the default.
+	callTimeout, _ := time.ParseDuration(os.Getenv("CALL_TIMEOUT_MS") + "ms")
+	client, err := fencepost.NewClient(fencepost.Config{BearerTokenCallback: tokenCallback(), CallTimeout: callTimeout})
 	if err != nil {
 		log.Fatal(err)
 	}

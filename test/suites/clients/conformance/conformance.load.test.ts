@@ -24,6 +24,7 @@ import { cutOffAddress, keepsLeaseThroughPicks, manyWaiters } from './one-addres
 import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
+import { shortTimeout } from './short-timeout.js';
 import { Stage, type Subject } from './stage.js';
 import { STOPPING } from './stopping.js';
 import { nodeRestart, oldCluster, secureSuccessor, TAKEOVER } from './takeover.js';
@@ -264,6 +265,15 @@ describe.concurrent('a renewal does not return to a node that has failed', () =>
     await failedLeader(stage);
   });
 });
+
+it(
+  'a short call timeout ends calls, but costs no client a lease or its place in a queue',
+  { tags: [FULL_TAG] },
+  async (context) => {
+    context.skip(OTHERS.length > 0, 'the scenario needs a call timeout');
+    await withEveryClient(context, subjects, shortTimeout);
+  },
+);
 
 describe.concurrent('a release carries the outcome of its work', () => {
   it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {

@@ -18,6 +18,7 @@ export interface Subject {
 interface Setting {
   /** The client knows one address, which sends each new connection to the next node. */
   readonly balanced?: boolean | undefined;
+  readonly callTimeoutMs?: number;
   /** The credentials for a cluster with TLS and an access file. */
   readonly secure?:
     | { readonly caFile: string; readonly bearerToken: string; readonly observerToken: string }
@@ -44,14 +45,18 @@ export class Stage implements AsyncDisposable {
   static async start(
     cluster: ProcessCluster,
     { command, port }: Subject,
-    { balanced, secure }: Setting = {},
+    { balanced, callTimeoutMs, secure }: Setting = {},
   ): Promise<Stage> {
     const links = await Promise.all(cluster.nodes.map((node) => TcpProxy.start(Number(node[port].split(':')[1]))));
     let turn = 0;
     const next = () => ({ host: '127.0.0.1', port: links[turn++ % links.length]?.port ?? 0 });
     const balancer = balanced ? await TcpProxy.start(next) : undefined;
     const endpoints = (balancer === undefined ? links : [balancer]).map(({ address }) => address);
-    const variables = { FENCEPOST_CA_FILE: secure?.caFile, FENCEPOST_BEARER_TOKEN: secure?.bearerToken };
+    const variables = {
+      FENCEPOST_CA_FILE: secure?.caFile,
+      FENCEPOST_BEARER_TOKEN: secure?.bearerToken,
+      CALL_TIMEOUT_MS: callTimeoutMs?.toString(),
+    };
     const adapter = await Adapter.start(command, endpoints, variables);
     const credentials = secure && { tls: { caFile: secure.caFile }, bearerToken: secure.observerToken };
     return new Stage(connect({ endpoints: cluster.endpoints, ...credentials }), adapter, links, balancer);

@@ -22,7 +22,10 @@ async function fetchToken() {
   return result;
 }
 
-const client = connect({ bearerTokenCallback: process.env.TOKEN_PORT && fetchToken });
+const client = connect({
+  bearerTokenCallback: process.env.TOKEN_PORT && fetchToken,
+  ...(process.env.CALL_TIMEOUT_MS && { callTimeoutMs: Number(process.env.CALL_TIMEOUT_MS) }),
+});
 const leases = new Map();
 const cancels = new Map();
 const write = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);

@@ -200,6 +200,8 @@ final class Adapter {
   }
 
   private static FencepostClient connect() {
+    String timeoutMs = System.getenv("CALL_TIMEOUT_MS");
+    if (timeoutMs != null) return FencepostClient.builder().callTimeout(Duration.ofMillis(Long.parseLong(timeoutMs))).connect();
     String port = System.getenv("TOKEN_PORT");
     if (port == null) return FencepostClient.connect();
     return FencepostClient.builder().bearerTokenCallback(() -> {
