@@ -26,7 +26,8 @@ describe('the source', () => {
   const BENCH = '../../scripts/bench/load';
   const DRILL = '../../test/cli/drill/mistakes';
   const ORMS = '../../test/suites/compat/orms';
-  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', '../../examples/python', BENCH, DRILL, ORMS];
+  const EXAMPLES = ['../../examples/python', '../../examples/fastapi'];
+  const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', ...EXAMPLES, BENCH, DRILL, ORMS];
 
   it.for([
     { tool: 'ruff check', args: ALL, says: 'All checks passed' },

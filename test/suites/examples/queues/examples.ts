@@ -1,9 +1,9 @@
 /** The queue workers of `examples`, with the commands that their READMEs give. */
-import { POSTGRES } from '../../../support/third-party/postgres.js';
 import { REDIS_MISSING } from '../../../support/third-party/redis.js';
 import { goMissing } from '../../clients/go/toolchain.js';
 import { pythonMissing } from '../../clients/python/environment.js';
-import { commandsIn, installed } from '../examples.js';
+import { commandsIn } from '../examples.js';
+import { postgresMissing } from '../postgres.js';
 
 export interface QueueExample {
   /** The example's folder. */
@@ -28,9 +28,6 @@ export const BULLMQ = example('bullmq', 'bull:payments:', ['wait', 'active', 'de
 export const CELERY = example('celery', '', ['celery', 'unacked', 'unpaid']);
 const ASYNQ = example('asynq', 'asynq:{default}:', ['pending', 'active', 'retry', 'archived']);
 export const QUEUE_EXAMPLES = [BULLMQ, CELERY, ASYNQ];
-
-export const postgres = installed('psql') ? POSTGRES.find(({ bin }) => bin !== undefined) : undefined;
-const postgresMissing = postgres === undefined ? 'no PostgreSQL with psql: apt-get install postgresql' : undefined;
 
 /** Why the tests must be skipped, or undefined if they can run. */
 export const toolsMissing = postgresMissing ?? REDIS_MISSING ?? pythonMissing ?? goMissing;

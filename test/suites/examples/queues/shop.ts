@@ -5,9 +5,10 @@ import { Child } from '../../../support/processes/child.js';
 import { IOREDIS, RedisServer } from '../../../support/third-party/redis.js';
 import { type Condition, until } from '../../../support/until.js';
 import { FOLDER, shell } from '../examples.js';
+import { postgres } from '../postgres.js';
 import { Worker } from '../worker.js';
 import { Database } from './database.js';
-import { postgres, type QueueExample } from './examples.js';
+import type { QueueExample } from './examples.js';
 
 /** Celery and asynq take minutes to redeliver the jobs of a dead worker. */
 const LIMIT_MS = 480_000;

@@ -1,0 +1,95 @@
+"""A service that takes deposits, and regularly reports their total. Run any number of replicas."""
+
+import asyncio
+import logging
+import os
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from typing import Annotated
+
+from apscheduler.schedulers.asyncio import AsyncIOScheduler
+from fastapi import Depends, FastAPI, HTTPException, Path, Request
+from models import Account, Report, engine, new_session
+from pydantic import BaseModel, Field
+from sqlalchemy import func, select
+from sqlalchemy.ext.asyncio import AsyncSession
+
+import fencepost
+
+REPORT_SECONDS = int(os.environ.get("REPORT_SECONDS", "10"))
+
+
+async def report(client: fencepost.AsyncClient) -> None:
+    if lease := await client.try_acquire("jobs/report", min_hold=0.9 * REPORT_SECONDS):
+        async with lease, new_session() as session, fencepost.fenced(session, lease):
+            session.add(Report(total=await session.scalar(select(func.sum(Account.balance)))))
+
+
+@asynccontextmanager
+async def lifespan(app: FastAPI) -> AsyncIterator[None]:
+    async with fencepost.AsyncClient(call_timeout=2) as client:
+        app.state.fencepost = client
+        scheduler = AsyncIOScheduler()
+        scheduler.add_job(report, "interval", [client], seconds=REPORT_SECONDS)
+        scheduler.start()
+        yield
+        scheduler.shutdown()
+    await engine.dispose()
+
+
+async def get_session() -> AsyncIterator[AsyncSession]:
+    async with new_session() as session:
+        yield session
+
+
+app = FastAPI(lifespan=lifespan)
+Session = Annotated[AsyncSession, Depends(get_session)]
+AccountId = Annotated[int, Path(ge=1, lt=2**31)]
+
+
+class Deposit(BaseModel):
+    amount: int = Field(ge=1, le=60_000)
+
+
+class Balance(BaseModel):
+    balance: int
+
+
+async def lock(request: Request, domain: str) -> fencepost.AsyncLease:
+    client: fencepost.AsyncClient = request.app.state.fencepost
+    try:
+        return await client.acquire(domain)
+    except fencepost.NotGrantedError:
+        raise HTTPException(409, "The account is busy.") from None
+    except fencepost.FencepostError as error:
+        logging.warning("No lease on %s: %s", domain, error)
+        raise HTTPException(503, "Try again later.") from None
+
+
+@app.post("/accounts/{id}/deposits")
+async def deposit(id: AccountId, deposit: Deposit, request: Request, session: Session) -> Balance:
+    async with await lock(request, f"account/{id}") as lease:
+        async with fencepost.fenced(session, lease):
+            account = await find_account(session, id)
+        balance = await review(account.balance, deposit.amount)
+        async with fencepost.fenced(session, lease):
+            account.balance = balance
+    return Balance(balance=balance)
+
+
+@app.get("/accounts/{id}")
+async def show(id: AccountId, session: Session) -> Balance:
+    return Balance(balance=(await find_account(session, id)).balance)
+
+
+async def find_account(session: AsyncSession, id: int) -> Account:
+    account = await session.get(Account, id)
+    if account is None:
+        raise HTTPException(404, "There is no such account.")
+    return account
+
+
+async def review(balance: int, amount: int) -> int:
+    """Stands for a slow call to another service, and returns the new balance. Each unit takes a millisecond."""
+    await asyncio.sleep(amount / 1000)
+    return balance + amount

@@ -1,0 +1,156 @@
+/** Runs each web example as two replicas, on real nodes and PostgreSQL. A deposit's review takes a millisecond per unit. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { PostgresServer } from '../../../support/third-party/postgres.js';
+import { until } from '../../../support/until.js';
+import { goMissing } from '../../clients/go/toolchain.js';
+import { pythonMissing, pythonWith } from '../../clients/python/environment.js';
+import { commandsIn, shell } from '../examples.js';
+import { postgres, postgresMissing } from '../postgres.js';
+import { Service, TOOL_SETTINGS, variablesOf, WEB_EXAMPLES } from './service.js';
+
+const missing = postgresMissing ?? pythonMissing ?? goMissing;
+
+/** The examples set 2 s. With the default, a release would wait for 15 s and an acquire for 30 s. */
+const OUTAGE_LIMIT_MS = 10_000;
+/** More than the connections of any example's pool. */
+const CROWD = 40;
+
+let server: PostgresServer;
+
+beforeAll(async () => {
+  if (missing !== undefined || postgres === undefined) return;
+  server = await PostgresServer.start(postgres);
+  const [createDatabases = ''] = commandsIn('web');
+  await shell(createDatabases, variablesOf(server));
+  await Promise.all(WEB_EXAMPLES.map(({ build }) => shell(build, TOOL_SETTINGS)));
+});
+
+afterAll(async () => {
+  if (missing === undefined) await server[Symbol.asyncDispose]();
+});
+
+beforeEach((context) => {
+  if (missing !== undefined) context.skip(missing);
+});
+
+// These checks need the examples' dependencies, which `npm run check` does not install.
+it('the examples pass their linters and type checkers', async () => {
+  await shell('go vet -C nethttp && test -z "$(gofmt -l nethttp/*.go)"', TOOL_SETTINGS);
+  await shell('cd .. && node_modules/.bin/oxlint examples/nextjs');
+  const mypy = `${await pythonWith()} -m mypy --strict --cache-dir=/dev/null --python-executable build/bin/python`;
+  await shell(`cd fastapi && ${mypy} main.py models.py`);
+});
+
+describe.each(WEB_EXAMPLES)('$name', (example) => {
+  it('passes its own tests', () => shell(example.test, variablesOf(server)));
+
+  it('rejects the write of a paused replica, and does not invite a retry', async () => {
+    const service = await Service.open(example, server, 1);
+    const [paused, other] = await service.startTwoReplicas();
+    const { status } = await service.startReview(paused, 1, 5_000);
+    paused.signal('SIGSTOP');
+    expect(await other.deposit(1, 7)).toBe(409);
+
+    await service.cluster.expire('account/1');
+    expect(await other.deposit(1, 7)).toBe(200);
+    paused.signal('SIGCONT');
+    expect([await status, await service.balance(1)]).toEqual([500, 7]);
+    await paused.until('the reason', () => paused.output.includes('stale'));
+  });
+
+  it('does not invite a retry of a write that committed after the loss of its lease', async () => {
+    const service = await Service.open(example, server, 1);
+    const { status } = await service.startReview(await service.startReplica(), 1, 3_000);
+    await service.cluster.expire('account/1');
+    expect([200, 500]).toContain(await status);
+    expect(await service.balance(1)).toBe(3_000);
+  });
+
+  it('never gives a sequential caller a 409', async () => {
+    const service = await Service.open(example, server, 3);
+    const replicas = await service.startTwoReplicas();
+    for (let round = 0; round < 100; round++)
+      for (const replica of replicas) expect(await replica.deposit(1, 1)).toBe(200);
+    expect(await service.balance(1)).toBe(200);
+  });
+
+  it.for([
+    { outage: 'stopped', begin: 'kill', end: 'restart' },
+    { outage: 'frozen', begin: 'pause', end: 'resume' },
+  ] as const)('keeps responding while the cluster is $outage', async ({ begin, end }) => {
+    const service = await Service.open(example, server, 3);
+    const { cluster } = service;
+    // The second replica has served no deposit before the outage.
+    const replicas = await service.startTwoReplicas();
+    const running = await service.startReview(replicas[0], 1, 3_000);
+    const runningStatus = Promise.race([running.status, sleep(3_000 + OUTAGE_LIMIT_MS, 'no response')]);
+    for (const id of cluster.ids) await cluster[begin](id);
+
+    for (const replica of replicas) {
+      const deposits = Array.from({ length: CROWD }, () => replica.deposit(2, 1, OUTAGE_LIMIT_MS));
+      const unlocked = replica.get('/accounts/3').then(({ status }) => status);
+      expect(await Promise.race([unlocked, ...deposits]), 'the first response').toBe(200);
+      expect(new Set(await Promise.all(deposits))).toEqual(new Set([503]));
+    }
+    // This deposit has committed, so its release must neither hang nor turn into a 503.
+    expect([await runningStatus, await service.balance(1), await service.balance(2)]).toEqual([200, 3_000, 0]);
+
+    await Promise.all(cluster.ids.map((id) => cluster[end](id)));
+    for (const replica of replicas)
+      for (const account of [1, 2])
+        await replica.until('a deposit', async () => (await replica.deposit(account, 1)) === 200);
+    expect([await service.balance(1), await service.balance(2)]).toEqual([3_002, 2]);
+  });
+
+  it('keeps a lease for longer than its TTL while the leader is frozen', async () => {
+    const service = await Service.open(example, server, 3);
+    const [holder, other] = await service.startTwoReplicas();
+    const { status } = await service.startReview(holder, 1, 20_000);
+    await service.cluster.pause(await service.cluster.leader());
+    expect([await status, await service.balance(1)]).toEqual([200, 20_000]);
+    expect(holder.output).not.toMatch(/lost|no longer held/);
+    await other.until('a deposit', async () => (await other.deposit(1, 1)) === 200);
+  });
+
+  it('runs its job once per period, on replicas that start at different times', async () => {
+    const [PERIOD_S, RUNS] = [3, 5];
+    const service = await Service.open(example, server, 1);
+    const start = () => service.startReplica({ REPORT_SECONDS: String(PERIOD_S) });
+    const count = () => service.number('select count(*) from report');
+    const startedAt = await service.number('select extract(epoch from now())');
+    const replicas = [];
+    for (let at = 0; at < 3; at++) {
+      const replica = await start();
+      replicas.push(replica);
+      // Next.js evaluates the client's module again for a page, and for a route.
+      if (example.name === 'nextjs') expect(await (await replica.get('/')).text()).toContain('Account 1');
+      expect(await replica.deposit(1, 700)).toBe(200);
+    }
+    const before = await count();
+    await until('the reports', async () => (await count()) >= before + RUNS);
+
+    // A slow machine can only make this bound higher.
+    const spanS = await service.number(`select extract(epoch from max(at)) - ${startedAt} from report`);
+    expect(await count()).toBeLessThanOrEqual(1 + spanS / (0.89 * PERIOD_S));
+
+    await Promise.all(replicas.slice(0, 2).map((replica) => replica.kill()));
+    const withOneReplica = await count();
+    await until('reports of the last replica', async () => (await count()) >= withOneReplica + 2);
+  });
+
+  it('finishes a deposit and releases its lease before it stops', async () => {
+    const service = await Service.open(example, server, 1);
+    const replica = await service.startReplica({ REPORT_SECONDS: '60' });
+    const { status } = await service.startReview(replica, 1, 4_000);
+    replica.signal('SIGTERM');
+    await sleep(1_000);
+    // The lease must not end before the write.
+    expect((await service.observer.get('account/1')).lease ?? (await service.balance(1))).not.toBe(0);
+    expect(await status).toBe(200);
+    // uvicorn and Next.js report the signal in their exit status.
+    expect([0, 143, 'SIGTERM']).toContain(await replica.untilExit());
+    expect([(await service.observer.get('account/1')).lease, await service.balance(1)]).toEqual([undefined, 4_000]);
+    expect(replica.output).not.toMatch(/error|traceback/i);
+  });
+});
