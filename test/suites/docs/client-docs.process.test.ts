@@ -32,7 +32,7 @@ console.log((await memoryFence({}).open(lease)).status, await client.release(lea
 await client.close();`;
 
 /** The tests of these guides assemble one application from several blocks, and run only today's. */
-const ASSEMBLED_GUIDES = ['adopt', 'coming-from', 'migrations', 'one-job-per-key', 'spring', 'telemetry'];
+const ASSEMBLED_GUIDES = ['adopt', 'migrations', 'one-job-per-key', 'spring', 'telemetry'];
 
 describe('programs of earlier releases', () => {
   it.for(RELEASES)(
@@ -55,8 +55,8 @@ describe('programs of earlier releases', () => {
   });
 
   it.for(ASSEMBLED_GUIDES)('the guide %s has no released program that goes untested', async (guide) => {
-    // The tests of the Python client and of the queue workers run every edition of the Celery code.
-    const python = ['coming-from', 'one-job-per-key'].includes(guide) ? [] : ['python'];
+    // The tests of the queue workers run every edition of the Celery code.
+    const python = guide === 'one-job-per-key' ? [] : ['python'];
     const editions = await editionsOf(`docs/guides/${guide}.md`, 'js', 'ts', 'go', 'java', ...python);
     const versions = editions.map(({ version }) => version);
     expect(versions, "make the guide's test run every result of editionsOf").toEqual([TODAY]);

@@ -5,6 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { editionsOf } from '../../compat/editions.js';
 import { pathWithoutNode, releaseFolder, releaseMissing } from '../../package/release-tools.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
 import { blocksIn } from '../../../support/snippets.js';
@@ -154,7 +155,9 @@ describe.skipIf(missing)('the Spring Boot application', () => {
 
   describe('without the guard', () => {
     beforeAll(async () => {
-      const [recipe = ''] = blocksIn(readFileSync('docs/guides/coming-from.md', 'utf8'), 'java');
+      const editions = await editionsOf('docs/guides/coming-from.md', 'java');
+      const [recipe = '', ...others] = editions.flatMap(({ text }) => blocksIn(text, 'java'));
+      expect(others, 'only one edition of the recipe is run').toEqual([]);
       const app = withoutGuard(block('App.java')) + recipe.replace('0 0 * * * *', '* * * * * *') + PRINT_HEALTH;
       const source = app.replace('import ', 'import java.time.Duration;\n$&');
       await create('unguarded', [pomWith(`${STARTER}-actuator`), source, block('application.properties')]);
@@ -211,7 +214,7 @@ describe.skipIf(missing)('the Spring Boot application', () => {
       await app.kill('SIGKILL');
     });
 
-    it('runs the ShedLock job and the @Scheduled recipe on one of two instances', async () => {
+    it('runs the ShedLock job and the released @Scheduled recipe on one of two instances', async () => {
       await using cluster = await ProcessCluster.started();
       const variables = { FENCEPOST_ENDPOINTS: cluster.endpoints.join() };
       const instances = [1, 2].map(() => shell('unguarded', RUN, variables));
