@@ -51,6 +51,26 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(await db.one('select qty from stock')).toBe(6);
     });
 
+    it('names the remedies for an insert whose domain the database chooses', async () => {
+      const protect = "select fencing.protect('account', domain_column => 'domain', mode => 'enforce'";
+      await db.pool.query(`
+        create table account (id serial, domain text generated always as ('account/' || id::text) stored);
+        ${protect})`);
+      const insert = 'insert into account default values';
+      await expect(db.pool.query(insert)).rejects.toMatchObject({
+        code: 'FT002',
+        message: expect.stringMatching(
+          /^INSERT of public.account is protected: call fencing.advance\('account\/1', token\) first in the same transaction\. .*choose the id first.*--only-operations TABLE=update,delete.*PGOPTIONS/,
+        ) as unknown,
+        hint: expect.stringContaining('fencing.maintenance') as unknown,
+      });
+      await db.write('insert into account (id) values (7)', 5, 'account/7');
+      await expect(db.pool.query('delete from account')).rejects.not.toThrow('--only-operations');
+      await db.pool.query(`${protect}, operations => array['update', 'delete'])`);
+      await db.pool.query(insert);
+      await db.pool.query("select fencing.unprotect('account'); drop table account");
+    });
+
     it('counts an advance only in its own transaction, even if it is copied to a session setting', async () => {
       await db.pool.query("select fencing.protect('stock', domain => 'orders/eu', mode => 'enforce')");
       const client = await db.pool.connect();

@@ -1757,7 +1757,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('687e827e0a919e8a12b41bea80a2b218b00a77a10b7ee9cf18d1aca7119ac7c3',
+  exit definitions when fencing.is_installed('ad9af1d2b9b688eb1291640a218bd637a349e8a1c461af199f928d67928cec6d',
     'add_observations add_tally observe judge writer_owns in_maintenance is_restoring missing_column admit
     domain_sql covered_sql admit_row check_row check_statement row_check triggers tables_of has_random_value
     trigger_changes retired drop_retired register unprotect trigger_args holds_table_lock protect protect_all
@@ -1993,6 +1993,16 @@ begin
   if status is null and reason is not null then
     raise sqlstate 'FT002' using message = format('%s of %s is protected, and %s', operation, relation::regclass, reason),
       detail = jsonb_build_object('domain', domain, 'presented', null, 'highest', null);
+  end if;
+  -- The message begins like that of fencing.judge, which programs may match. Only this function knows of the column.
+  if status is null and operation = 'INSERT' and args[1] = 'column' then
+    raise sqlstate 'FT002' using detail = jsonb_build_object('domain', domain, 'presented', null, 'highest', null),
+      message = format('INSERT of %s is protected: call fencing.advance(%L, token) first in the same transaction. With a '
+        'guard, write through its transaction, under a lease on that domain. If the column %I is not known before the '
+        'insert, as with a serial id, choose the id first, or leave inserts unprotected with fencepost fence migrate '
+        '--only-operations TABLE=update,delete. Under fencepost run --fence, check that PGOPTIONS reaches the server',
+        relation::regclass, domain, args[2]),
+      hint = 'In a migration, a test or a manual change, the table''s owner can run: set local fencing.maintenance = on';
   end if;
   perform fencing.judge(args[0], relation::regclass::text, operation, domain);
   return false;
