@@ -232,7 +232,7 @@ export class NotGrantedError extends FencepostError {
     super(
       'NOT_GRANTED',
       CLIENT_ERRORS.NOT_GRANTED,
-      `${domain} was not granted${waited(reason, waitMs)}: ${own ? HELD_BY_THIS_CLIENT : why(reason, current)}.` +
+      `${domain} was not granted${waited(reason, waitMs)}: ${own ? heldByThisClient(reason) : why(reason, current)}.` +
         (current?.shared === true ? ` ${READER_RULES}` : '') +
         (current?.lifelineNote === undefined ? '' : ` ${current.lifelineNote}`),
       {
@@ -248,8 +248,14 @@ export class NotGrantedError extends FencepostError {
 /** Why even a reader may be rejected by a domain that readers hold. */
 export const READER_RULES = `Up to ${MAX_SLOTS} readers share it, and none overtakes a waiting writer.`;
 
-const HELD_BY_THIS_CLIENT =
-  'this client already holds it, and leases are not re-entrant. Pass the lease to nested code, or wait for its release';
+/** The client cannot tell an unrelated task, such as another request, from code that runs under the lease. */
+function heldByThisClient(reason: NotGrantedReason): string {
+  return (
+    'this client already holds it, and leases are not re-entrant. If another task of this process holds it, try again ' +
+    `later, or ${reason === 'wait_over' ? 'increase' : 'set'} waitMs. If this call runs under that lease, pass the lease to ` +
+    'the nested code instead'
+  );
+}
 
 function waited(reason: NotGrantedReason, waitMs: number): string {
   return reason === 'wait_over' ? ` within waitMs = ${waitMs}` : '';

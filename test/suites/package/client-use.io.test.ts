@@ -66,6 +66,9 @@ it('an error says when the client is blocked by its own lease, and only then', a
   await client.acquire('nested', LONG);
   await expect(client.acquire('nested')).rejects.toThrow('this client already holds it');
   await expect(client.acquire('nested', { waitMs: 50 })).rejects.toThrow('not re-entrant');
+  // The holder may be an unrelated request of this process, or the caller's own code.
+  await expect(client.acquire('nested')).rejects.toThrow(/another task.*try again later.*set waitMs.*nested code/);
+  await expect(client.acquire('nested', { waitMs: 50 })).rejects.toThrow('increase waitMs');
   await expect(twin.acquire('nested')).rejects.toThrow('it is held by "same"');
 });
 
