@@ -3,6 +3,7 @@ import { LIST_SORTS } from '../base/list-query.js';
 import { loadBearerToken, saveBearerToken } from './bearer-token.js';
 import { hashOf, parseRoute } from './model/route.js';
 import { Session } from './model/session.js';
+import { leaderOf } from './model/cluster.js';
 import { renderCharts, trackChartPointer } from './views/charts.js';
 import { renderCluster } from './views/cluster.js';
 import { renderDeadlocks } from './views/deadlocks.js';
@@ -25,6 +26,7 @@ const contains = byId('contains') as HTMLInputElement;
 const heldBy = byId('held-by') as HTMLInputElement;
 const waiting = byId('waiting') as HTMLInputElement;
 const sort = byId('sort') as HTMLSelectElement;
+const filters = byId('filters');
 const bearer = byId('bearer') as HTMLInputElement;
 // The node would reject a token that arrives in plaintext, but by then it has crossed the network.
 bearer.disabled = !isSecureContext;
@@ -70,7 +72,7 @@ function draw(): void {
   renderCluster(session.cluster, session.deadlocks.domains.length > 0);
   renderDeadlocks(session);
   renderMissedWork(session);
-  if (status !== undefined && activity !== undefined) renderCharts(status.nodeId, activity);
+  if (status !== undefined && activity !== undefined) renderCharts(status.nodeId, leaderOf(status), activity);
   renderDomain(session);
   renderGroup(session);
   renderLeases(session);
@@ -85,6 +87,9 @@ function followUrl(): void {
   heldBy.value = route.principal ?? '';
   waiting.checked = route.waiting === true;
   sort.value = route.sort ?? '';
+  // A phone must show why the table lacks some domains.
+  if (waiting.checked || [prefix, contains, heldBy, sort].some(({ value }) => value !== ''))
+    filters.ariaExpanded = 'true';
   fillWhoHeld(route);
   session.navigate(route);
   if (route.domain === before) return;
@@ -125,7 +130,11 @@ document.addEventListener('keydown', (event) => {
   if (event.key === 'Escape' && session.route.domain !== '') location.hash = hashOf({ ...session.route, domain: '' });
   if (event.key !== '/') return;
   event.preventDefault();
+  filters.ariaExpanded = 'true';
   contains.focus();
+});
+filters.addEventListener('click', () => {
+  filters.ariaExpanded = String(filters.ariaExpanded !== 'true');
 });
 for (const control of [waiting, sort]) control.addEventListener('change', search);
 for (const input of [prefix, contains, heldBy]) {

@@ -23,7 +23,11 @@ interface Chart {
   readonly idle: string;
 }
 
-function chartsOf(node: string): Chart[] {
+function chartsOf(node: string, leader: string | undefined): Chart[] {
+  // Beside the cluster's grants, a follower's empty charts would otherwise look like a failure.
+  const follows = leader !== undefined && leader !== node;
+  const scope = follows ? 'this follower only' : 'this node only';
+  const elsewhere = follows ? ` Clients usually call the leader, ${leader}, whose dashboard shows their calls.` : '';
   const rate = (name: string, tone: Tone, events: (sample: ActivitySample) => number): Series => ({
     name,
     tone,
@@ -44,10 +48,10 @@ function chartsOf(node: string): Chart[] {
     },
     {
       id: 'chart-calls',
-      title: 'Calls per second',
-      scope: `clients of ${node}`,
+      title: `Calls to ${node} per second`,
+      scope,
       format: compact,
-      idle: `No client called ${node}. Clients usually call the leader.`,
+      idle: `No client called ${node}.${elsewhere}`,
       series: [
         rate('acquire', 'good', ({ calls }) => calls.acquire),
         rate('renew', 'warn', ({ calls }) => calls.renew),
@@ -57,10 +61,10 @@ function chartsOf(node: string): Chart[] {
     },
     {
       id: 'chart-latency',
-      title: 'Call latency',
-      scope: `clients of ${node}`,
+      title: `Call latency at ${node}`,
+      scope,
       format: duration,
-      idle: `${node} measured no call.`,
+      idle: `${node} measured no call.${elsewhere}`,
       series: [
         { name: 'median', tone: 'info', value: ({ call }) => call?.p50 },
         { name: 'p99', tone: 'warn', value: ({ call }) => call?.p99 },
@@ -95,7 +99,8 @@ export function trackChartPointer(changed: () => void): void {
   byId('charts').addEventListener('pointerleave', track);
 }
 
-export function renderCharts(node: string, { samples, nowUnixMs }: Activity): void {
+/** Draws the activity that `node` has recorded. `leader` is the leader that this node knows, if any. */
+export function renderCharts(node: string, leader: string | undefined, { samples, nowUnixMs }: Activity): void {
   const to = samples.at(-1)?.atUnixMs ?? nowUnixMs;
   const from = Math.min(samples[0]?.atUnixMs ?? to, to - MIN_SPAN_MS);
   const wanted = from + (pointer ?? 1) * (to - from);
@@ -131,5 +136,5 @@ export function renderCharts(node: string, { samples, nowUnixMs }: Activity): vo
       h('div.axis', {}, h('span', {}, clock(from)), h('span', {}, clock(to))),
     );
   };
-  render('charts', ...chartsOf(node).map(figure));
+  render('charts', ...chartsOf(node, leader).map(figure));
 }

@@ -208,12 +208,32 @@ describe.skipIf(chromiumMissing !== undefined)(`the dashboard (${chromiumMissing
       expect(await tab.page.locator(`#chart-${id ?? ''} .line.${line ?? ''}`).getAttribute('d')).toMatch(/^M[\d.]+ \d/);
     expect(await tab.texts('figcaption span')).toEqual([
       'whole cluster',
-      `clients of ${node.name}`,
-      `clients of ${node.name}`,
+      'this follower only',
+      'this follower only',
       `on ${node.name}`,
+    ]);
+    expect(await tab.texts('#chart-calls h2, #chart-latency h2')).toEqual([
+      `Calls to ${node.name} per second`,
+      `Call latency at ${node.name}`,
     ]);
     await tab.page.locator('#chart-leases .plot').hover();
     await tab.untilText('#chart-log figcaption span', new RegExp(`^${TIME}$`));
+  });
+
+  it('shows a lease before any form on a phone, and opens the search on demand', async () => {
+    const leader = await cluster.untilLeader();
+    const idle = cluster.nodes.find((each) => each !== leader && each !== node) ?? expect.unreachable();
+    await using phone = await openTab(`http://${idle.apiAddress}/`, { viewport: { width: 390, height: 844 } });
+    await phone.untilText('#chart-calls figcaption', /this follower only/);
+    await phone.untilText('#lease-rows th', /\w/);
+    const top = async (selector: string): Promise<number> =>
+      (await phone.page.locator(selector).first().boundingBox())?.y ?? NaN;
+    expect(await top('#lease-rows tr')).toBeLessThan(await top('input:visible'));
+    await phone.page.getByRole('button', { name: 'Search' }).click();
+    await phone.page.getByLabel('Domain prefix').fill('shards/');
+    await untilDomains(phone, SHARDS.slice(0, 15));
+    await phone.page.reload();
+    await phone.page.getByLabel('Domain prefix').waitFor();
   });
 
   it('shows markup in holders, metadata, notes and the URL as text', async () => {
