@@ -47,6 +47,19 @@ export default defineConfig({
       };
       // The theme styles only fenced blocks, so indented ones are rendered like those.
       rules.code_block = rules.fence;
+      // On a phone, the style stacks a row's cells, and puts the column's heading before each.
+      markdown.core.ruler.push('label_cells', ({ tokens }) => {
+        /** @type {string[]} */
+        let headings = [];
+        let column = 0;
+        for (const [index, token] of tokens.entries()) {
+          if (token.type === 'table_open') headings = [];
+          if (token.type === 'tr_open') column = 0;
+          if (token.type === 'th_open')
+            headings.push((tokens[index + 1].children ?? []).map(({ content }) => content).join(''));
+          if (token.type === 'td_open') token.attrSet('data-heading', headings[column++]);
+        }
+      });
     },
   },
 });

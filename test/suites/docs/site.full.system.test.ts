@@ -105,6 +105,20 @@ it.each([PHONE.width, 1280, 1440, 1536, 1920])('clips no text in a window of %i 
   }
 });
 
+it.each([
+  { width: PHONE.width, selector: 'table' },
+  { width: 1280, selector: 'pre' },
+  { width: 1440, selector: 'pre' },
+])('shows each $selector without scrolling sideways in a window of $width px', async ({ width, selector }) => {
+  await using tab = await openTab(origin, { viewport: { width, height: 900 } });
+  const scrolling = `[...document.querySelectorAll('.vp-doc ${selector}:not(.diagram)')]
+    .filter((each) => each.scrollWidth > each.clientWidth + 1).map((each) => each.textContent.slice(0, 80))`;
+  for (const page of ['docs/guides/leases.html', 'docs/commands.html', 'docs/performance.html']) {
+    await tab.page.goto(`${origin}/${page}`);
+    expect(await tab.page.evaluate(scrolling), page).toEqual([]);
+  }
+});
+
 it("opens with the logo, the problem, an example and the quick starts, and leaves out the contributors' pages", async () => {
   await using tab = await openTab(origin);
   await tab.untilText('div.diagram', /rejected as stale/);
