@@ -35,7 +35,8 @@ func Start(t testing.TB, nodes int) *Cluster {
 
 // StartShared starts nodes like [Start], for all tests of a package. Call it in TestMain, and call [Cluster.Stop] after
 // m.Run. Leases and minimum holds outlive the test that took them, so give each test its own domains, or call
-// [Cluster.Reset] between tests.
+// [Cluster.Reset] between tests. A cluster that starts later has higher tokens, so a test that also calls [Start] needs
+// its own domains in the database.
 func StartShared(nodes int) (*Cluster, error) {
 	cluster, err := start(nodes)
 	if err != nil {

@@ -11,7 +11,7 @@ import pytest
 import sqlalchemy
 from databases import MARIADB, POSTGRES
 from guard_libraries import engine
-from support import ENDPOINTS, LIMIT
+from support import ENDPOINTS, LIMIT, SERVERS
 
 import fencepost
 
@@ -20,6 +20,8 @@ PAGES = ["docs/python/django.md", "docs/python/sqlalchemy.md", "docs/test-your-a
 RECIPES = "".join((ROOT / page).read_text() for page in PAGES)
 FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", RECIPES, re.M | re.S))
 [MIGRATE] = re.findall(r"^.* python manage.py migrate$", RECIPES, re.M)
+[FIRST_EXAMPLE] = re.findall(r"^```python\n(import psycopg\nimport pytest\n.*?)^```$", RECIPES, re.M | re.S)
+PYTEST = f"FENCEPOST_TEST_COMMAND={SERVERS['cli'][-1]} python -m pytest -q"
 
 SETTINGS = """import pymysql
 pymysql.install_as_MySQLdb()
@@ -147,17 +149,34 @@ def test_alembic_decides_what_a_failure_undoes(autocommit, tmp_path):
     assert project.sql("select to_regnamespace('fencing') is not null") == autocommit
 
 
+def rollback_project(folder):
+    """The page's first example supplies the fixture `client`."""
+    project = Project(folder, POSTGRES)
+    with project.engine.connect() as db:
+        fencepost.migrate(db, protect={"account": "account"})
+    fixtures, marker, test = FIRST_EXAMPLE.partition("def test_")
+    project.write("conftest.py", fixtures)
+    project.write("test_stale.py", f"import fencepost, psycopg, pytest\n{marker}{test}")
+    return project
+
+
 @pytest.mark.parametrize("file", ["test_session.py", "test_connection.py"], ids=["create_savepoint", "plain"])
 def test_rollback_fixture(file, tmp_path):
-    project = Project(tmp_path, POSTGRES)
-    with project.engine.connect() as db:
-        fencepost.migrate(db, protect={"account": "accounts"})
+    project = rollback_project(tmp_path)
     project.write(file)
-    assert "1 passed" in project.run("python -m pytest -q")
+    assert "1 passed" in project.run(f"{PYTEST} {file}")
     assert (project.sql("select sum(balance) from account"), project.sql("select count(*) from fencing.fence")) == (
         0,
         0,
     )
+
+
+def test_the_recipes_share_a_database_with_a_test_that_commits(tmp_path):
+    project, rolled_back = rollback_project(tmp_path), "test_session.py test_connection.py"
+    for file in rolled_back.split():
+        project.write(file)
+    assert "3 passed" in project.run(f"{PYTEST} test_stale.py {rolled_back}")
+    assert "3 passed" in project.run(f"{PYTEST} {rolled_back} test_stale.py")
 
 
 def test_worker_of_the_adoption_guide(tmp_path):

@@ -1,4 +1,4 @@
-"""The wrapper of `fencepost dev --control`. test_readme.py covers the fixture."""
+"""The wrapper of `fencepost dev --control`. test_readme.py runs the manual's example."""
 
 import importlib.metadata
 import os

@@ -112,3 +112,20 @@ it('pages and messages start the command with npx only where the package is inst
   const others = FILES.filter((file) => !/^test\/.*\.ts$|\.pyc$/.test(file) && !allowed.includes(file));
   expect(others.filter((file) => download.test(read(file)))).toEqual([]);
 });
+
+it('pages whose local clusters have different names select different databases', () => {
+  // A fence rejects the tokens of every cluster but the first that raised it.
+  const clusters = {
+    'README.md': 'local',
+    'docs/test-your-application.md': 'testing',
+    'examples/grpc/README.md': 'dev',
+    ...Object.fromEntries(['typescript', 'python', 'go', 'java'].map((name) => [`docs/start/${name}.md`, 'dev'])),
+  };
+  const owners = new Map([['drill', 'testing']]);
+  for (const [page, cluster] of Object.entries(clusters)) {
+    const database = /createdb (\w+)\s+export PGDATABASE=\1$/m.exec(read(page))?.[1];
+    if (database === undefined) expect.unreachable(`${page} creates no database of its own.`);
+    expect(owners.get(database) ?? cluster, page).toBe(cluster);
+    owners.set(database, cluster);
+  }
+});

@@ -102,7 +102,7 @@ it('the README', SLOW, async (context) => {
   const [install = '', ...rest] = stepsOf('README.md');
   const start = `${DEV_ON_FREE_PORTS.replace('fencepost', 'node_modules/.bin/fencepost')}\n`;
   const rejected = `${rest.pop()?.trim() ?? ''} 2>&1 && exit 1\n`;
-  const steps = ['createdb shop\nexport PGDATABASE=shop\n', install, start, ...rest, rejected, 'kill %1'];
+  const steps = [install, start, ...rest, rejected, 'kill %1'];
   const { stdout } = await runSteps(context, steps, { PATH: pathFor('typescript') });
   const [printed = 'no output'] = blocksIn(readFileSync('README.md', 'utf8'), 'text');
   const withoutTokens = (text: string): string => text.replace(/\d{16}/g, '');
