@@ -58,7 +58,8 @@ def test_a_session_shares_one_node(tmp_path):
     environment = {**os.environ, **others, "FENCEPOST_TEST_COMMAND": SERVERS["cli"][-1]}
     command = [sys.executable, "-m", "pytest", "-q"]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=LIMIT)
-    assert done.returncode == 0 and "3 passed" in done.stdout, done.stdout + done.stderr
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "3 passed" in done.stdout
 
 
 def test_other_pytest_runs_load_nothing_of_the_package():

@@ -204,8 +204,8 @@ def fencepost_node() -> Iterator[Cluster]:
     """One node for all tests of the session. A client that is created later without endpoints connects to it.
 
     Leases and minimum holds outlive the test that took them. `Cluster.reset` ends them. During a test that also uses
-    `fencepost_cluster`, new clients connect to that cluster instead. Give such a test its own domains, because its tokens
-    are higher than any that this node will grant.
+    `fencepost_cluster`, new clients connect to that cluster instead. Give such a test its own domains, because its
+    tokens are higher than any that this node will grant.
     """
     with Cluster(nodes=1) as cluster, pytest.MonkeyPatch.context() as monkeypatch:
         _direct_clients_to(cluster, monkeypatch)
