@@ -107,13 +107,6 @@ export function recipeFor(value: unknown): string {
   return `see the recipe for ${library ?? 'your library'} in ${RECIPES}`;
 }
 
-/** Throws a TypeError that names the recipe unless `adapter` is a {@link TransactionAdapter}. */
-export function checkAdapter(guard: string, adapter: unknown): void {
-  // Drizzle's database object has both methods, with other meanings.
-  if (libraryOf(adapter) === undefined && hasMethod(adapter, 'transaction') && hasMethod(adapter, 'execute')) return;
-  throw new TypeError(`${guard} takes an adapter with the functions transaction and execute: ${recipeFor(adapter)}`);
-}
-
 /** Throws if the work returned a Kysely or TypeORM query that was never sent. `applied` would hide that mistake. */
 export function checkExecuted(value: unknown): void {
   if (hasMethod(value, 'execute') && (hasMethod(value, 'compile') || hasMethod(value, 'getQuery')))

@@ -253,8 +253,8 @@ function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
   const name = libraryOf(db);
   if (name === undefined) {
     throw new TypeError(
-      `${guard} takes the main object of ${Object.keys(LIBRARIES).join(', ')}, or an adapter with the functions ` +
-        `transaction and execute: see ${RECIPES}`,
+      `${guard} takes an adapter with the functions transaction and execute, or the main object of ` +
+        `${Object.keys(LIBRARIES).join(', ')}: see ${RECIPES}`,
     );
   }
   const library = LIBRARIES[name];

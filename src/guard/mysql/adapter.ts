@@ -1,6 +1,5 @@
 /** The MySQL and MariaDB guard for the transactions of another library, such as an ORM. */
 import {
-  checkAdapter,
   checkExecuted,
   RECIPES,
   type TransactionAdapter,
@@ -17,6 +16,7 @@ import { type Attempt, withRetries } from '../core/retry.js';
 import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
 import { AFTER_OPEN, withHandle } from '../core/open.js';
+import { adapterFor, type Orm, type OrmTransaction } from '../core/orm.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   checkFound,
@@ -48,19 +48,38 @@ export interface MysqlTransactionsOptions extends ObserverOptions {
   readonly limitMs?: number;
 }
 
+// The second type parameter keeps a call with one type argument, even `any`, from choosing this overload.
 /**
- * Creates a guard for the transactions of your own library, such as Kysely, Drizzle or Prisma. It uses the same fences
- * as {@link mysqlFence}. `docs/guards/orms.md` has an adapter for each library. Throws a TypeError if the adapter or
- * an option is invalid.
+ * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize or Prisma. The work gets the
+ * library's own transaction. The guard uses the same fences as {@link mysqlFence}. Prisma's transaction timeout does not
+ * apply, because the guard has its own limit.
  *
- * `run` commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
+ * Throws a TypeError if an option is invalid, or if `db` is a transaction, is for another database or has a driver
+ * without transactions.
+ *
+ * `advance` sets no time limits, because these servers have no settings that end with the transaction.
+ */
+export function mysqlTransactions<Db extends Orm, Tx extends OrmTransaction<Db>>(
+  db: Db,
+  options?: MysqlTransactionsOptions,
+): TransactionFence<Tx>;
+// This overload must stay last, where `Parameters` and `ReturnType` look.
+/**
+ * Creates a guard from an adapter, for any other library or to choose an isolation level. `docs/guards/orms.md` has an
+ * example. Throws a TypeError if the adapter or an option is invalid.
+ *
+ * The guard commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
  * `advance` sets no time limits, because these servers have no settings that end with the transaction.
  */
 export function mysqlTransactions<Tx>(
   adapter: TransactionAdapter<Tx>,
+  options?: MysqlTransactionsOptions,
+): TransactionFence<Tx>;
+export function mysqlTransactions<Tx>(
+  source: Orm | TransactionAdapter<Tx>,
   options: MysqlTransactionsOptions = {},
 ): TransactionFence<Tx> {
-  checkAdapter('mysqlTransactions', adapter);
+  const adapter = adapterFor('MySQL', source);
   const { limitMs = DEFAULT_LIMIT_MS } = options;
   checkOptions(limitMs, 'repeatable read', MIN_LIMIT_MS);
   const observe = observerOf(options);

@@ -52,6 +52,7 @@ export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
+export type { Orm, OrmTransaction } from '../core/orm.js';
 export { mysqlTransactions } from './adapter.js';
 export type { MysqlTransactionsOptions } from './adapter.js';
 export type {

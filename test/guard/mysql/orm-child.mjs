@@ -39,7 +39,7 @@ const steps = {
   checkSettings: () => Promise.all([1, 2, 3].map(() => begin((tx) => raw(tx, 'call check_settings()')))),
   misuseFence: () => mysqlFence(db),
   misuseRows: () => mysqlRows(db, { table: 'stock', key: 'id' }),
-  misuseAdapter: () => mysqlTransactions(db),
+  misuseTransaction: () => begin(async (tx) => void mysqlTransactions(tx)),
 };
 
 async function perform({ step, token, qty }) {

@@ -11,18 +11,17 @@ import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { lease } from '../lease.js';
 import { editionsOf, TODAY } from '../../suites/compat/editions.js';
-import { recipesOf } from '../orm-recipes.js';
+import { declareTx, recipesOf } from '../orm-recipes.js';
 import { FencedDatabase } from './database.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];
 const PAGE = await readFile('docs/guards/orms.md', 'utf8');
-/** Earlier releases had these recipes on a page of their own. */
-const SEPARATE_PAGES = await editionsOf('docs/guards/mysql-orms.md', 'ts');
-const EDITIONS = [
+/** The released recipes are adapters. Earlier releases had them on a page of their own. */
+const RELEASED = [
   ...(await editionsOf('docs/guards/orms.md', 'ts')),
-  ...SEPARATE_PAGES.filter(({ version }) => version !== TODAY),
-];
+  ...(await editionsOf('docs/guards/mysql-orms.md', 'ts')),
+].filter(({ version }) => version !== TODAY);
 
 const PRISMA_SCHEMA = `generator client {
   provider = "prisma-client-js"
@@ -50,26 +49,53 @@ end //
 grant execute on procedure deadlock to app //
 grant execute on procedure check_settings to app //`;
 
+/** The page shows Drizzle, and says that the other libraries' objects work in the same way. */
+const [EXAMPLE = '', ...OTHER_EXAMPLES] = blocksIn(PAGE, 'ts').filter((code) => code.includes('mysqlTransactions'));
+const URL = 'String(process.env.DATABASE_URL)';
+
+/** Returns the page's example, with `setup` in place of the lines that create Drizzle's `db`. */
+function withDb(setup: string): string {
+  return `${setup}\n${EXAMPLE.replace(/^.*\bdrizzle\b.*\n/gm, '')}`;
+}
+
 /** For each library: the code that its recipe assumes, and how an application begins, writes and runs SQL with it. */
 const LIBRARIES = [
   {
     name: 'Drizzle',
+    type: 'Parameters<Parameters<typeof db.transaction>[0]>[0]',
+    today: EXAMPLE,
     given:
       "import { int, mysqlTable } from 'drizzle-orm/mysql-core';\nconst stock = mysqlTable('stock', { qty: int() });\n",
     begin: 'db.transaction(work)',
     write: 'tx.update(stock).set({ qty })',
-    raw: 'tx.execute(sql.raw(text))',
+    raw: 'tx.execute(text)',
   },
   {
     name: 'Kysely',
-    given: 'interface Database { stock: { qty: number } }\n',
+    type: "import('kysely').Transaction<Database>",
+    today: withDb(`import { Kysely, MysqlDialect } from 'kysely';
+import { createPool } from 'mysql2';
+const db = new Kysely<Database>({ dialect: new MysqlDialect({ pool: createPool(${URL}) }) });`),
+    given: "import { sql as rawSql } from 'kysely';\ninterface Database { stock: { qty: number } }\n",
     begin: 'db.transaction().execute(work)',
     write: "tx.updateTable('stock').set({ qty }).execute()",
-    raw: 'sql.raw(text).execute(tx)',
+    raw: 'rawSql.raw(text).execute(tx)',
   },
-  { name: 'Knex', given: '', begin: 'db.transaction(work)', write: "tx('stock').update({ qty })", raw: 'tx.raw(text)' },
+  {
+    name: 'Knex',
+    type: "import('knex').Knex.Transaction",
+    today: withDb(`import knex from 'knex';
+const db = knex({ client: 'mysql2', connection: ${URL} });`),
+    given: '',
+    begin: 'db.transaction(work)',
+    write: "tx('stock').update({ qty })",
+    raw: 'tx.raw(text)',
+  },
   {
     name: 'TypeORM',
+    type: "import('typeorm').EntityManager",
+    today: withDb(`import { DataSource } from 'typeorm';
+const db = await new DataSource({ type: 'mysql', url: ${URL} }).initialize();`),
     given: '',
     begin: 'db.transaction(work)',
     write: "tx.createQueryBuilder().update('stock').set({ qty }).execute()",
@@ -77,6 +103,9 @@ const LIBRARIES = [
   },
   {
     name: 'Sequelize',
+    type: "import('sequelize').Transaction",
+    today: withDb(`import { Sequelize } from 'sequelize';
+const db = new Sequelize(${URL}, { logging: false });`),
     given: '',
     begin: 'db.transaction(work)',
     write: "db.getQueryInterface().bulkUpdate('stock', { qty }, {}, { transaction: tx })",
@@ -84,15 +113,19 @@ const LIBRARIES = [
   },
   {
     name: 'Prisma',
+    type: "import('./generated/client.js').Prisma.TransactionClient",
+    today: withDb(`import { PrismaMariaDb } from '@prisma/adapter-mariadb';
+import { PrismaClient } from './generated/client.js';
+const db = new PrismaClient({ adapter: new PrismaMariaDb(${URL}) });`),
     given: '',
     begin: 'db.$transaction(work)',
     write: 'tx.stock.updateMany({ data: { qty } })',
     raw: 'tx.$queryRawUnsafe(text)',
   },
 ];
-const RECIPES = LIBRARIES.flatMap(({ name, given, begin, write, raw }) =>
-  recipesOf(EDITIONS, name, 'mysql').map(({ version, recipe }) => {
-    const code = `${given}${recipe}type Tx = Parameters<typeof guard.advance>[0];
+const RECIPES = LIBRARIES.flatMap(({ name, type, today, given, begin, write, raw }) =>
+  [{ version: TODAY, recipe: today }, ...recipesOf(RELEASED, name, 'mysql')].map(({ version, recipe }) => {
+    const code = `${given}${recipe}${declareTx(type)}
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
@@ -127,8 +160,7 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
   afterAll(() => project[Symbol.asyncDispose]());
 
   it('cover every MySQL block of the page, and compile', { timeout: 300_000 }, async () => {
-    const blocks = blocksIn(PAGE, 'ts').filter((code) => code.includes('mysqlTransactions'));
-    expect(blocks).toHaveLength(LIBRARIES.length);
+    expect(OTHER_EXAMPLES).toEqual([]);
     expect(await project.typeErrors(RECIPES.map(({ code }) => code))).toEqual(RECIPES.map(() => []));
   });
 
@@ -207,9 +239,15 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
           expect(await step('checkSettings')).toEqual({ type: 'done', status: 'returned' });
         });
 
-        it("names the recipe when a guard gets the library's own object", async () => {
-          for (const misuse of ['misuseFence', 'misuseRows', 'misuseAdapter'])
+        it("names the recipe when a guard for a pool gets the library's own object", async () => {
+          for (const misuse of ['misuseFence', 'misuseRows'])
             expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
+        });
+
+        it("rejects the library's transaction in place of its main object", async () => {
+          expect((await step('misuseTransaction')).message).toContain(
+            `takes the main object of ${name}, not a transaction`,
+          );
         });
       });
     });

@@ -1,5 +1,6 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. The test names a step, and the holder reports its result. */
 import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isStale, postgresFence, postgresTransactions } from 'fencepost/guard/postgres';
 
 const { recipe } = JSON.parse(process.argv[2]);
@@ -36,6 +37,19 @@ const steps = {
         working = false;
       }
     }),
+  waitInside: (lease, qty) =>
+    guard.fenced({ ...lease, ttlMs: 60_000 }, async (tx) => {
+      await new Promise((resume) => {
+        process.once('SIGCONT', resume);
+        process.send({ type: 'inside' });
+      });
+      await write(tx, qty);
+    }),
+  slowWork: (lease, qty) =>
+    guard.fenced({ ...lease, ttlMs: 60_000 }, async (tx) => {
+      await sleep(5_500);
+      await write(tx, qty);
+    }),
   // A library may reject the transaction while its work is still running.
   settled: () => ({ status: working ? 'working' : 'settled' }),
   conflictOnce(lease, qty) {
@@ -48,6 +62,7 @@ const steps = {
       await Promise.resolve(raw(tx, 'select 1 / 0')).catch(() => undefined);
     }),
   forgetExecute: (lease, qty) => guard.run(lease, (tx) => tx.updateTable('stock').set({ qty })),
+  nested: (lease, qty) => guard.fenced(lease, () => postgresTransactions(db).fenced(lease, (tx) => write(tx, qty))),
   misusePool: () => postgresFence(db),
   misuseTransaction: () => begin(async (tx) => void postgresTransactions(tx)),
 };

@@ -14,7 +14,7 @@ import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
 import { NEWER_POSTGRES, type Pool, PostgresServer } from '../../support/third-party/postgres.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { until } from '../../support/until.js';
-import { editionsOf } from '../../suites/compat/editions.js';
+import { editionsOf, TODAY } from '../../suites/compat/editions.js';
 import { declareTx, recipesOf } from '../orm-recipes.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
@@ -117,8 +117,9 @@ function drizzleOn(driver: string, client: string): string {
 const postgresJs = (name: string): string =>
   `import postgres from '${name}';\nconst client = postgres(String(process.env.DATABASE_URL), { prepare: false });\n`;
 
-/** Setups that the page allows without showing them. */
+/** The page's adapter, and setups that the page allows without showing them. */
 const MORE_DRIZZLE = [
+  { version: 'today, with an adapter', recipe: blockAfter('## Another library') },
   { version: 'today, on postgres.js', recipe: drizzleOn('postgres-js', postgresJs('postgres')) },
   {
     version: 'today, on a pool in use',
@@ -146,6 +147,12 @@ const DRIZZLE = DRIZZLE_TABLE + DRIZZLE_RECIPE;
 const WITH_LEASE = DRIZZLE + blockAfter('## 3.');
 const WITH_ADVANCE = `${DRIZZLE}const lease = { domain: 'orders/eu', token: 1n, cluster: 'testing', incarnation: 'a' };
 ${blockAfter('If your code or framework')}`;
+
+interface Task {
+  step: string;
+  token: number;
+  qty: number;
+}
 
 type Report =
   | { type: 'ready' }
@@ -195,7 +202,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
     it('cover every PostgreSQL block of the page, and compile', { timeout: 300_000 }, async () => {
       // The ORM test in `test/guard/mysql` covers the other blocks.
       const blocks = blocksIn(PAGE, 'ts').filter((code) => !code.includes('mysqlTransactions'));
-      expect(blocks).toHaveLength(LIBRARIES.length + 2);
+      expect(blocks).toHaveLength(LIBRARIES.length + 3);
       const codes = [...RECIPES.map(({ code }) => code), WITH_LEASE, WITH_ADVANCE];
       expect(await project.typeErrors(codes)).toEqual(codes.map(() => []));
     });
@@ -223,6 +230,32 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       );
       await expect(run(outside)).rejects.toThrow(/FT002/);
       expect(await stored()).toBe(9);
+    });
+
+    it('let a single pg.Client under Drizzle lose its connection', async () => {
+      const { host, port, database } = server.connection;
+      const client = `import pg from 'pg';
+        const client = new pg.Client('postgres://app@${host}:${port}/${database}');
+        await client.connect();\n`;
+      const code = `${drizzleOn('node-postgres', client)}
+        const ended = new Promise((resolve) => client.once('end', resolve));
+        const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
+        const work = (tx) => tx.execute('select pg_terminate_backend(pg_backend_pid())');
+        await guard.fenced(lease, work).catch(() => console.log('threw'));
+        await ended;
+        console.log('alive');`;
+      expect(await project.run({ language: 'ts', code })).toBe('threw\nalive\n');
+    });
+
+    it("keep the extensions of Prisma's client", { timeout: 300_000 }, async () => {
+      const extension = "$extends({ model: { stock: { unit: () => 'kg' as const } } })";
+      const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
+        ${blockAfter('### Prisma\n').replace('Transactions(db)', () => `Transactions(db.${extension})`)}
+        const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
+        console.log((await guard.fenced(lease, (tx) => tx.stock.unit())) satisfies 'kg');
+        await db.$disconnect();`;
+      expect(await project.typeErrors([code])).toEqual([[]]);
+      expect(await project.run({ language: 'ts', code })).toBe('kg\n');
     });
 
     const ON_VERSION_3 = [
@@ -254,10 +287,11 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
     });
 
     describe.each(RECIPES)('$name of $version', ({ name, version, code }) => {
-      let holder: IpcChild<Report, { step: string; token: number; qty: number }>;
+      let holder: IpcChild<Report, Task>;
+      let recipe: string;
 
       beforeAll(async () => {
-        const recipe = join(project.home, `recipe-${name}-${version}.mjs`);
+        recipe = join(project.home, `recipe-${name}-${version}.mjs`);
         const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
         await writeFile(recipe, ts.transpileModule(code, { compilerOptions }).outputText);
         // With one connection, postgres.js reconnects the very object that an ended transaction still refers to.
@@ -308,6 +342,58 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         expect(await step('swallowError', 2)).toMatchObject({ status: 'threw', stale: false });
         expect(await stored()).toBe(1);
       });
+
+      if (version.startsWith(TODAY)) {
+        it('survives the loss of its connections, in the work and while they are idle', async () => {
+          // The pooler would hide the loss of an idle connection.
+          const { host, port, database } = server.connection;
+          const environment = { DATABASE_URL: `postgres://app@${host}:${port}/${database}`, PGAPPNAME: 'direct' };
+          const direct = new IpcChild<Report, Task>(join(project.home, 'child.mjs'), { recipe }, environment);
+          const perform = (which: string, qty: number) => {
+            direct.tell({ step: which, token: 5, qty });
+            return direct.next('done');
+          };
+          const terminate = async (): Promise<void> => {
+            const sessions =
+              "select pg_terminate_backend(pid, 10000) from pg_stat_activity where application_name = 'direct'";
+            expect((await admin.query(sessions)).rowCount).toBeGreaterThan(0);
+          };
+          // The library may try a closed connection once before it notices the loss.
+          const recover = (qty: number) =>
+            until('a write', async () => (await perform('fenced', qty)).status === 'returned');
+          try {
+            await direct.next('ready');
+            const waiting = perform('waitInside', 1);
+            await direct.next('inside');
+            await terminate();
+            direct.signal('SIGCONT');
+            expect(await waiting).toMatchObject({ status: 'threw', stale: false });
+            await recover(2);
+            await terminate();
+            await recover(3);
+            expect(await stored()).toBe(3);
+          } finally {
+            await direct.kill();
+          }
+        });
+      }
+
+      if (name === 'Prisma' && version === TODAY) {
+        it("lets the work outlast Prisma's default timeout", async () => {
+          // The guard remembers the fence of an earlier test, which has been deleted since.
+          await step('open');
+          expect(await step('slowWork', 1)).toMatchObject({ status: 'returned' });
+          expect(await stored()).toBe(1);
+        });
+      }
+
+      if (name === 'Drizzle' && version === TODAY) {
+        it('rejects a call inside the work of another guard of the same object', async () => {
+          // The guard remembers the fence of an earlier test, which has been deleted since.
+          await step('open');
+          expect((await step('nested', 1)).message).toContain('inside the work of another fenced');
+        });
+      }
 
       if (name === 'Kysely') {
         it('throws if the work returns a query that has not run', async () => {

@@ -19,6 +19,7 @@ const url = String(process.env.OWNER_URL);
 export default new DataSource({ type: 'postgres', url, entities: [Account], migrations: ['dist/migrations/*.js'] });`;
 
 const APPLICATION = `// application.ts
+import type { EntityManager } from 'typeorm';
 import { Account } from './account.js';
 ${GUARD?.replace("type: 'postgres',", '$& entities: [Account],')}
 async function deposit(manager: EntityManager, id: number) {
