@@ -14,6 +14,7 @@ const RELEASED = `
   export interface Tx { readonly [BRAND]: true; commit(): void }
   export type Outcome<T> = { status: 'applied'; value: T } | { status: 'stale' };
   export type Unused = { count: number };
+  export type Handle<Db> = Db extends { begin(): infer H } ? H : Db extends { start: infer S } ? S : null;
   export declare class Client {
     #private;
     constructor(options: Options);
@@ -63,6 +64,10 @@ const BREAKS: readonly (readonly [string, string, string, string])[] = [
   ['a removed member of a branded type', 'commit(): void', '', 'commit: is gone'],
   ['another type parameter in the result', 'U): Outcome<T>', 'U): Outcome<U>', 'value: was T, is U'],
   ['a new constraint', 'run<T, U>', 'run<T extends object, U>', 'run<1>'],
+  ['a narrower condition', '{ begin(): infer H }', '{ begin(): infer H; end(): void }', 'Handle'],
+  ['a wider condition', '{ start: infer S }', '{ start?: infer S }', 'Handle'],
+  ['another result of a condition', '? H :', '? H[] :', 'Handle'],
+  ['another result if no condition holds', 'S : null', 'S : string', 'Handle'],
   ['a removed name in a constant list', "'first', 'second'", "'first'", 'lost "second"'],
 ];
 

@@ -114,9 +114,37 @@ export class TypeWalk {
       if (targetOf(before) !== undefined && targetOf(before) === targetOf(after))
         return this.#arguments(before, after, flow);
     }
+    if (before.flags & after.flags & ts.TypeFlags.Conditional)
+      return this.#isSameConditional(before as ts.ConditionalType, after as ts.ConditionalType) ? [] : changed();
     if (flow === 'output' && before.flags & ts.TypeFlags.Void) return [];
     const [source, target] = flow === 'output' ? [after, before] : [before, after];
     return checker.isTypeAssignableTo(source, target) ? [] : changed();
+  }
+
+  /**
+   * The compiler rejects two identical copies of a conditional type. Even a wider condition gives some program another
+   * branch, so every part must be compatible in both directions.
+   */
+  #isSameConditional(before: ts.ConditionalType, after: ts.ConditionalType): boolean {
+    const variablesOf = ({ root }: ts.ConditionalType): ts.Type[] => [
+      ...(root.outerTypeParameters ?? []),
+      ...(root.inferTypeParameters ?? []),
+    ];
+    const partsOf = ({ checkType, extendsType, aliasTypeArguments = [], root }: ts.ConditionalType): ts.Type[] => [
+      checkType,
+      extendsType,
+      ...[root.node.trueType, root.node.falseType].map((node) => this.#checker.getTypeFromTypeNode(node)),
+      ...aliasTypeArguments,
+    ];
+    const variables = variablesOf(after);
+    for (const [at, old] of variablesOf(before).entries()) this.#counterparts.set(old, variables[at] ?? old);
+    const parts = partsOf(after);
+    return partsOf(before).every((old, at) => {
+      const now = parts[at];
+      return (
+        now !== undefined && [...this.compare(old, now, 'output'), ...this.compare(old, now, 'input')].length === 0
+      );
+    });
   }
 
   /** Undefined when the two lists have different forms. */
