@@ -15,6 +15,8 @@ const missing = postgresMissing ?? pythonMissing ?? goMissing;
 const OUTAGE_LIMIT_MS = 10_000;
 /** More than the connections of any example's pool. */
 const CROWD = 40;
+const HELD_CONNECTIONS = `select count(*) from pg_stat_activity
+  where datname = current_database() and state = 'idle in transaction' and state_change < now() - interval '1.5 s'`;
 
 let server: PostgresServer;
 
@@ -91,7 +93,11 @@ describe.each(WEB_EXAMPLES)('$name', (example) => {
       const deposits = Array.from({ length: CROWD }, () => replica.deposit(2, 1, OUTAGE_LIMIT_MS));
       const unlocked = replica.get('/accounts/3').then(({ status }) => status);
       expect(await Promise.race([unlocked, ...deposits]), 'the first response').toBe(200);
-      expect(new Set(await Promise.all(deposits))).toEqual(new Set([503]));
+      const statuses = Promise.all(deposits);
+      // A request that keeps a connection while it waits would delay the later ones that need no lock.
+      while ((await Promise.race([statuses, sleep(100)])) === undefined)
+        expect(await service.number(HELD_CONNECTIONS), 'connections of waiting requests').toBe(0);
+      expect(new Set(await statuses)).toEqual(new Set([503]));
     }
     // This deposit has committed, so its release must neither hang nor turn into a 503.
     expect([await runningStatus, await service.balance(1), await service.balance(2)]).toEqual([200, 3_000, 0]);
