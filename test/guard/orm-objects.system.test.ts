@@ -1,4 +1,4 @@
-/** Tests which objects and types `postgresTransactions` and `mysqlTransactions` accept. No test connects to a server. */
+/** Tests which objects and types the guards for ORMs accept. No test connects to a server. */
 import { symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -8,8 +8,8 @@ import { UserProject } from '../support/snippets.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['pg', 'mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres'];
-const GUARDS = `import { mysqlTransactions } from 'fencepost/guard/mysql';
-import { postgresTransactions } from 'fencepost/guard/postgres';\n`;
+const GUARDS = `import { mysqlOrm, mysqlTransactions } from 'fencepost/guard/mysql';
+import { postgresOrm, postgresTransactions } from 'fencepost/guard/postgres';\n`;
 
 const LIBRARIES = `import { drizzle as onMysql } from 'drizzle-orm/mysql2';
 import { drizzle as onPg } from 'drizzle-orm/node-postgres';
@@ -27,27 +27,28 @@ const kysely = (Dialect) => new Kysely({ dialect: new Dialect({ pool }) });\n`;
 
 /** Each call, and a part of its error message. */
 const CALLS = {
-  'postgresTransactions(onMysql.mock())': 'this Drizzle object is for MySQL: use mysqlTransactions',
-  'postgresTransactions(kysely(MysqlDialect), { pool })': 'this Kysely object is for MySQL',
-  "postgresTransactions(knex({ client: 'mysql2' }))": 'this Knex object is for MySQL',
-  "postgresTransactions(new DataSource({ type: 'mariadb' }))": 'this TypeORM object is for MySQL',
-  "postgresTransactions(new Sequelize({ dialect: 'mysql' }))": 'this Sequelize object is for MySQL',
-  'mysqlTransactions(onPg(pool))': 'this Drizzle object is for PostgreSQL: use postgresTransactions',
-  'mysqlTransactions(kysely(PostgresDialect))': 'this Kysely object is for PostgreSQL',
-  "mysqlTransactions(knex({ client: 'pg' }))": 'this Knex object is for PostgreSQL',
-  "mysqlTransactions(new DataSource({ type: 'postgres' }))": 'this TypeORM object is for PostgreSQL',
-  "mysqlTransactions(new Sequelize({ dialect: 'postgres' }))": 'this Sequelize object is for PostgreSQL',
-  'mysqlTransactions(postgres())': 'this postgres.js object is for PostgreSQL',
-  'postgresTransactions(onSqlite(() => {}))': 'this Drizzle object is for another database',
-  'mysqlTransactions(kysely(SqliteDialect))': 'this Kysely object is for another database',
-  'postgresTransactions(onProxy(() => {}))': 'its driver (PgRemoteDatabase) has no transactions',
-  'postgresTransactions(Object.assign(onPg(pool), { $client: undefined }))': 'Use Drizzle 0.34 or later',
-  "postgresTransactions(new DataSource({ type: 'postgres' }).manager)": 'takes the main object of TypeORM',
-  'postgresTransactions(kysely(PostgresDialect))': 'postgresTransactions(db, { pool })',
-  'postgresTransactions(kysely(PostgresDialect), { pool: {} })': 'postgresTransactions(db, { pool })',
-  'postgresTransactions(pool)': 'or the main object of Drizzle, Kysely',
-  'mysqlTransactions(undefined)': 'or the main object of Drizzle, Kysely',
-  'postgresTransactions(withReplicas(onPg(pool), [onPg.mock()]))': 'accepted',
+  'postgresOrm(onMysql.mock())': 'this Drizzle object is for MySQL: use mysqlOrm',
+  'postgresOrm(kysely(MysqlDialect), { pool })': 'this Kysely object is for MySQL',
+  "postgresOrm(knex({ client: 'mysql2' }))": 'this Knex object is for MySQL',
+  "postgresOrm(new DataSource({ type: 'mariadb' }))": 'this TypeORM object is for MySQL',
+  "postgresOrm(new Sequelize({ dialect: 'mysql' }))": 'this Sequelize object is for MySQL',
+  'mysqlOrm(onPg(pool))': 'this Drizzle object is for PostgreSQL: use postgresOrm',
+  'mysqlOrm(kysely(PostgresDialect))': 'this Kysely object is for PostgreSQL',
+  "mysqlOrm(knex({ client: 'pg' }))": 'this Knex object is for PostgreSQL',
+  "mysqlOrm(new DataSource({ type: 'postgres' }))": 'this TypeORM object is for PostgreSQL',
+  "mysqlOrm(new Sequelize({ dialect: 'postgres' }))": 'this Sequelize object is for PostgreSQL',
+  'mysqlOrm(postgres())': 'this postgres.js object is for PostgreSQL',
+  'postgresOrm(onSqlite(() => {}))': 'this Drizzle object is for another database',
+  'mysqlOrm(kysely(SqliteDialect))': 'this Kysely object is for another database',
+  'postgresOrm(onProxy(() => {}))': 'its driver (PgRemoteDatabase) has no transactions',
+  'postgresOrm(Object.assign(onPg(pool), { $client: undefined }))': 'Use Drizzle 0.34 or later',
+  "postgresOrm(new DataSource({ type: 'postgres' }).manager)": 'takes the main object of TypeORM',
+  'postgresOrm(kysely(PostgresDialect))': 'postgresOrm(db, { pool })',
+  'postgresOrm(kysely(PostgresDialect), { pool: {} })': 'postgresOrm(db, { pool })',
+  'postgresOrm(pool)': 'takes the main object of Drizzle, Kysely',
+  'mysqlOrm(undefined)': 'takes the main object of Drizzle, Kysely',
+  'postgresOrm(withReplicas(onPg(pool), [onPg.mock()]))': 'accepted',
+  'postgresTransactions(onPg(pool))': 'For an ORM, use postgresOrm: see the recipe for Drizzle',
 };
 
 /** Uses of the adapter form that an overload can break. */
@@ -76,6 +77,9 @@ const declared: TransactionFence<Tx> = create(untyped);
 const factory: <T>(adapter: TransactionAdapter<T>) => TransactionFence<T> = create;
 const either = (untyped ? mysqlTransactions : postgresTransactions)(adapter, { limitMs: 3000 });
 true satisfies Same<typeof either, TransactionFence<Tx>>;
+declare function apply<A, R>(make: (argument: A) => R, argument: A): R;
+const applied = apply(create, adapter);
+true satisfies Same<typeof applied, TransactionFence<Tx>>;
 `;
 
 let project: UserProject;
@@ -117,7 +121,7 @@ it("the adapter form keeps its types, and a transaction keeps Drizzle's schema",
     ),
     `${GUARDS}import { drizzle } from 'drizzle-orm/node-postgres';
     import { integer, pgTable } from 'drizzle-orm/pg-core';
-    const guard = postgresTransactions(drizzle('', { schema: { stock: pgTable('stock', { qty: integer().notNull() }) } }));
+    const guard = postgresOrm(drizzle('', { schema: { stock: pgTable('stock', { qty: integer().notNull() }) } }));
     const rows = await guard.fenced([], (tx) => tx.query.stock.findMany());
     rows satisfies { qty: number }[];
     // @ts-expect-error -- The schema has no such table.

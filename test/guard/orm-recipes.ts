@@ -13,7 +13,7 @@ export function recipesOf(
   for (const { version, text } of editions) {
     const [, rest = ''] = withGuardRenamed(text).split(`### ${library}\n`);
     const [section = ''] = rest.split(/^#+ /m);
-    const recipe = blocksIn(section, 'ts').find((code) => code.includes(`${store}Transactions`));
+    const recipe = blocksIn(section, 'ts').find((code) => new RegExp(`${store}(Orm|Transactions)`).test(code));
     if (recipe === undefined && version === TODAY) throw new Error(`the page has no recipe for ${library} on ${store}`);
     if (recipe !== undefined && !versionByRecipe.has(recipe)) versionByRecipe.set(recipe, version);
   }

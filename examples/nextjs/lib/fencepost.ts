@@ -1,5 +1,5 @@
 import { type Client, connect } from 'fencepost';
-import { postgresTransactions } from 'fencepost/guard/postgres';
+import { postgresOrm } from 'fencepost/guard/postgres';
 import { db } from './db';
 
 declare global {
@@ -8,4 +8,4 @@ declare global {
 
 // Next.js evaluates this module several times in one process, even in production.
 export const client = (globalThis.fencepost ??= connect({ callTimeoutMs: 2_000 }));
-export const guard = postgresTransactions(db);
+export const guard = postgresOrm(db);

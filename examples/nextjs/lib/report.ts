@@ -4,7 +4,7 @@ import { report } from './db';
 import { client, guard } from './fencepost';
 
 /** It must divide 60. */
-const REPORT_SECONDS = Number(process.env['REPORT_SECONDS'] ?? 10);
+const REPORT_SECONDS = Number(process.env.REPORT_SECONDS ?? 10);
 
 export async function writeReport(): Promise<void> {
   await using lease = await client.tryAcquire('jobs/report', { minHoldMs: 900 * REPORT_SECONDS });
@@ -15,5 +15,7 @@ export async function writeReport(): Promise<void> {
 export function scheduleReports(): void {
   const task = cron.schedule(`*/${REPORT_SECONDS} * * * * *`, writeReport);
   // Next.js exits when its requests have finished. Closing the client here would release their leases too early.
-  process.once('SIGTERM', () => void task.stop());
+  process.once('SIGTERM', () => {
+    Promise.resolve(task.stop()).catch(console.error);
+  });
 }

@@ -103,7 +103,7 @@ const drizzle: Library<Drizzle> = {
     const kind = kindsOf(db).find((name) => /Http|Remote|^Prisma/.test(name));
     if (kind !== undefined) return `its driver (${kind}) has no transactions. Use a driver that keeps a connection`;
     // `$client` came in the same version as an `execute` that takes a string.
-    if (drizzleClientOf(db) === undefined) return 'it has no $client. Use Drizzle 0.34 or later, or pass an adapter';
+    if (drizzleClientOf(db) === undefined) return 'it has no $client. Use Drizzle 0.34 or later, or write an adapter';
     return undefined;
   },
   adapterOf: (db) =>
@@ -230,16 +230,24 @@ const LIBRARIES: Readonly<Record<LibraryName, Library<unknown>>> = {
   'postgres.js': postgresJs,
 };
 
-const GUARDS: Readonly<Record<Database, string>> = { PostgreSQL: 'postgresTransactions', MySQL: 'mysqlTransactions' };
+const ORM_GUARDS: Readonly<Record<Database, string>> = { PostgreSQL: 'postgresOrm', MySQL: 'mysqlOrm' };
+const ADAPTER_GUARDS: Readonly<Record<Database, string>> = {
+  PostgreSQL: 'postgresTransactions',
+  MySQL: 'mysqlTransactions',
+};
 
-/** Whether `value` is an adapter, whatever other methods it has. Drizzle's objects have both, with other meanings. */
-export function isAdapter(value: unknown): boolean {
-  return hasMethod(value, 'transaction') && hasMethod(value, 'execute') && !isDrizzle(value);
+/** Throws a TypeError that names the remedy unless `value` is an adapter, whatever other methods it has. */
+export function checkAdapter(database: Database, value: unknown): void {
+  // Drizzle's objects have both methods, with other meanings.
+  if (hasMethod(value, 'transaction') && hasMethod(value, 'execute') && !isDrizzle(value)) return;
+  throw new TypeError(
+    `${ADAPTER_GUARDS[database]} takes an adapter with the functions transaction and execute. ` +
+      `For an ORM, use ${ORM_GUARDS[database]}: ${recipeFor(value)}`,
+  );
 }
 
-/** Returns `source` if it is an adapter, or the adapter for a library's main object. Throws a TypeError otherwise. */
-export function adapterFor<Tx>(database: Database, source: Orm | TransactionAdapter<Tx>): TransactionAdapter<Tx> {
-  if (isAdapter(source)) return source as TransactionAdapter<Tx>;
+/** Returns the adapter for a library's main object. Throws a TypeError for any other value. */
+export function adapterFor<Tx>(database: Database, source: Orm): TransactionAdapter<Tx> {
   const library = checkedLibraryOf(source, database);
   // All guards of one object share an adapter, by which `fenced` recognises a call inside another call's work.
   const adapters = sharedWeakMap<TransactionAdapter<never>>(`adapters.${database}`);
@@ -249,12 +257,12 @@ export function adapterFor<Tx>(database: Database, source: Orm | TransactionAdap
 }
 
 function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
-  const guard = GUARDS[database];
+  const guard = ORM_GUARDS[database];
   const name = libraryOf(db);
   if (name === undefined) {
     throw new TypeError(
-      `${guard} takes an adapter with the functions transaction and execute, or the main object of ` +
-        `${Object.keys(LIBRARIES).join(', ')}: see ${RECIPES}`,
+      `${guard} takes the main object of ${Object.keys(LIBRARIES).join(', ')}. ` +
+        `For another library, use ${ADAPTER_GUARDS[database]}: see ${RECIPES}`,
     );
   }
   const library = LIBRARIES[name];
@@ -268,7 +276,9 @@ function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
   if (found === 'other')
     throw new TypeError(`${guard} is for ${database}, but this ${name} object is for another database`);
   if (found !== database)
-    throw new TypeError(`${guard} is for ${database}, but this ${name} object is for ${found}: use ${GUARDS[found]}`);
+    throw new TypeError(
+      `${guard} is for ${database}, but this ${name} object is for ${found}: use ${ORM_GUARDS[found]}`,
+    );
   const obstacle = library.obstacleOf?.(db);
   if (obstacle !== undefined) throw new TypeError(`${guard} cannot use this ${name} object: ${obstacle}`);
   return library;

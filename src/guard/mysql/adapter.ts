@@ -16,7 +16,7 @@ import { type Attempt, withRetries } from '../core/retry.js';
 import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
 import { AFTER_OPEN, withHandle } from '../core/open.js';
-import { adapterFor, type Orm, type OrmTransaction } from '../core/orm.js';
+import { checkAdapter } from '../core/orm.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import {
   checkFound,
@@ -34,7 +34,7 @@ import { adapterDriver } from './fenced.js';
 import { warnIfNested } from './open-transaction.js';
 import { decodeHex, DOES_NOT_EXIST, TIMEOUTS } from './transaction.js';
 
-/** Options for {@link mysqlTransactions}. */
+/** Options for {@link mysqlTransactions} and {@link mysqlOrm}. */
 export interface MysqlTransactionsOptions extends ObserverOptions {
   /**
    * How long a paused holder may block the next one in `run`, in milliseconds: an integer from 2 000 to 3 600 000.
@@ -48,38 +48,19 @@ export interface MysqlTransactionsOptions extends ObserverOptions {
   readonly limitMs?: number;
 }
 
-// The second type parameter keeps a call with one type argument, even `any`, from choosing this overload.
 /**
- * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize or Prisma. The work gets the
- * library's own transaction. The guard uses the same fences as {@link mysqlFence}. Prisma's transaction timeout does not
- * apply, because the guard has its own limit.
+ * Creates a guard from an adapter, for a library that {@link mysqlOrm} does not know, or to choose an isolation level. It
+ * uses the same fences as {@link mysqlFence}. `docs/guards/orms.md` has an example. Throws a TypeError if the adapter or
+ * an option is invalid.
  *
- * Throws a TypeError if an option is invalid, or if `db` is a transaction, is for another database or has a driver
- * without transactions.
- *
- * `advance` sets no time limits, because these servers have no settings that end with the transaction.
- */
-export function mysqlTransactions<Db extends Orm, Tx extends OrmTransaction<Db>>(
-  db: Db,
-  options?: MysqlTransactionsOptions,
-): TransactionFence<Tx>;
-// This overload must stay last, where `Parameters` and `ReturnType` look.
-/**
- * Creates a guard from an adapter, for any other library or to choose an isolation level. `docs/guards/orms.md` has an
- * example. Throws a TypeError if the adapter or an option is invalid.
- *
- * The guard commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
+ * `run` commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
  * `advance` sets no time limits, because these servers have no settings that end with the transaction.
  */
 export function mysqlTransactions<Tx>(
   adapter: TransactionAdapter<Tx>,
-  options?: MysqlTransactionsOptions,
-): TransactionFence<Tx>;
-export function mysqlTransactions<Tx>(
-  source: Orm | TransactionAdapter<Tx>,
   options: MysqlTransactionsOptions = {},
 ): TransactionFence<Tx> {
-  const adapter = adapterFor('MySQL', source);
+  checkAdapter('MySQL', adapter);
   const { limitMs = DEFAULT_LIMIT_MS } = options;
   checkOptions(limitMs, 'repeatable read', MIN_LIMIT_MS);
   const observe = observerOf(options);

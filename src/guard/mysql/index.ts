@@ -3,7 +3,7 @@
  *
  * - {@link mysqlFence} keeps one fence per domain in a separate table, and guards any transaction on a pool of
  *   `mysql2/promise`. It needs the procedures that `fencepost fence migrate` creates in the same database.
- * - {@link mysqlTransactions} does the same for the transactions of another library, such as an ORM.
+ * - {@link mysqlOrm} does the same for the transactions of an ORM, and {@link mysqlTransactions} for any other library.
  * - {@link mysqlRows} keeps the fence in the guarded row. It is cheaper, but guards only single-row updates.
  *
  * These guards do not protect:
@@ -53,6 +53,7 @@ export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
 export type { Orm, OrmTransaction } from '../core/orm.js';
+export { mysqlOrm } from './orm.js';
 export { mysqlTransactions } from './adapter.js';
 export type { MysqlTransactionsOptions } from './adapter.js';
 export type {

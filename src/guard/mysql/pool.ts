@@ -8,7 +8,7 @@ export function checkPool(guard: string, pool: unknown, needed: readonly (keyof 
   const mistake = mistakeOf(pool, needed);
   if (mistake === undefined) return;
   throw new TypeError(
-    `${guard} takes a pool of mysql2/promise${mistake}. For another library, use mysqlTransactions: ${recipeFor(pool)}`,
+    `${guard} takes a pool of mysql2/promise${mistake}. For an ORM, use mysqlOrm: ${recipeFor(pool)}`,
   );
 }
 

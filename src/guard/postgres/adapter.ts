@@ -2,7 +2,6 @@
 import { codesOf } from '../../base/error-codes.js';
 import {
   checkExecuted,
-  libraryOf,
   RECIPES,
   REPORT_PREFIX,
   reportIn,
@@ -21,7 +20,7 @@ import { type Attempt, withRetries } from '../core/retry.js';
 import { FenceError } from '../core/sql-errors.js';
 import { checkOptions, DEFAULT_LIMIT_MS } from '../core/sql.js';
 import { openHandle, RUN } from '../core/open.js';
-import { adapterFor, drizzleClientOf, isAdapter, type Orm, type OrmTransaction } from '../core/orm.js';
+import { checkAdapter } from '../core/orm.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from '../core/types.js';
 import { isPgClient, surviveLostConnections } from './borrow.js';
 import {
@@ -37,7 +36,7 @@ import {
 import { adapterDriver, RETRYABLE, type Statements } from './fenced.js';
 import { IN_FAILED_TRANSACTION, literal, withSetupAdvice, workContinuedError } from './transaction.js';
 
-/** Options for {@link postgresTransactions}. */
+/** Options for {@link postgresTransactions} and {@link postgresOrm}. */
 export interface PostgresTransactionsOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
@@ -74,42 +73,24 @@ interface Entry {
   readonly xid: string;
 }
 
-// The second type parameter keeps a call with one type argument, even `any`, from choosing this overload.
 /**
- * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize, Prisma or postgres.js. The work
- * gets the library's own transaction. The guard uses the same fences as {@link postgresFence}. Kysely also needs the
- * option `pool`. Prisma's transaction timeout does not apply, because the guard has its own limit.
- *
- * Throws a TypeError if an option is invalid, or if `db` is a transaction, is for another database or has a driver
- * without transactions.
- */
-export function postgresTransactions<Db extends Orm, Tx extends OrmTransaction<Db>>(
-  db: Db,
-  options?: PostgresTransactionsOptions,
-): TransactionFence<Tx>;
-// This overload must stay last, where `Parameters` and `ReturnType` look.
-/**
- * Creates a guard from an adapter, for any other library or to choose an isolation level. `docs/guards/orms.md` has an
- * example. If the library uses `pg`, also pass the option `pool`. Throws a TypeError if the adapter or an option is
- * invalid.
+ * Creates a guard from an adapter, for a library that {@link postgresOrm} does not know, or to choose an isolation level.
+ * It uses the same fences as {@link postgresFence}. `docs/guards/orms.md` has an example. If the library uses `pg`, also
+ * pass the option `pool`. Throws a TypeError if the adapter or an option is invalid.
  *
  * At `repeatable read` and `serializable`, the fence must be raised before the transaction takes its snapshot. `run`
  * does that in a separate transaction. `advance` cannot, and throws unless `open` was called with the lease.
  */
 export function postgresTransactions<Tx>(
   adapter: TransactionAdapter<Tx>,
-  options?: PostgresTransactionsOptions,
-): TransactionFence<Tx>;
-export function postgresTransactions<Tx>(
-  source: Orm | TransactionAdapter<Tx>,
   options: PostgresTransactionsOptions = {},
 ): TransactionFence<Tx> {
-  const adapter = adapterFor('PostgreSQL', source);
+  checkAdapter('PostgreSQL', adapter);
   const { limitMs = DEFAULT_LIMIT_MS, allowPostgresJs3 = false } = options;
   checkOptions(limitMs, 'read committed', MIN_LIMIT_MS);
   if (typeof allowPostgresJs3 !== 'boolean') throw new TypeError('allowPostgresJs3 must be true or false');
   const observe = observerOf(options);
-  listenToPool(source, options.pool);
+  if (isPgClient(options.pool)) surviveLostConnections(options.pool);
   const transactions = new Transactions(adapter, limitMs, allowPostgresJs3);
 
   const run = async <T>(
@@ -132,18 +113,6 @@ export function postgresTransactions<Tx>(
       if (outcome.status !== 'applied') throw new FenceError(outcome);
     },
   };
-}
-
-/** The server closes a connection at the guard's limit. Only Drizzle and Kysely leave that error event unhandled. */
-function listenToPool(source: object, given: unknown): void {
-  const pool = [drizzleClientOf(source), given].find(isPgClient);
-  if (pool !== undefined) surviveLostConnections(pool);
-  else if (!isAdapter(source) && libraryOf(source) === 'Kysely') {
-    throw new TypeError(
-      'with Kysely, pass its pg.Pool too, so that a lost connection cannot end the process: ' +
-        `postgresTransactions(db, { pool }). For another driver, pass an adapter: see ${RECIPES}`,
-    );
-  }
 }
 
 /** The progress of one attempt. The library may wrap or replace an error, so the attempt keeps its own record. */

@@ -3,7 +3,7 @@
  *
  * - {@link postgresFence} keeps one fence per domain in a separate table, and guards any transaction. It needs the
  *   `fencing` schema, which `fencepost fence migrate` creates.
- * - {@link postgresTransactions} does the same for the transactions of an ORM or another driver.
+ * - {@link postgresOrm} does the same for the transactions of an ORM, and {@link postgresTransactions} for any other library.
  * - {@link postgresRows} keeps the fence in the guarded row. It is cheaper, but guards only single-row updates.
  *
  * These guards do not protect:
@@ -45,6 +45,7 @@ export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
 export type { Orm, OrmTransaction } from '../core/orm.js';
+export { postgresOrm } from './orm.js';
 export { postgresTransactions } from './adapter.js';
 export type { PostgresTransactionsOptions } from './adapter.js';
 export type { Fence } from '../core/fence.js';

@@ -51,7 +51,7 @@ export function checkPool(guard: string, pool: unknown, methods: readonly (keyof
   // These two libraries have methods of the same names, with other arguments and results.
   const lookalike = ['TypeORM', 'Sequelize'].includes(libraryOf(pool) ?? '');
   if (lookalike || !methods.every((method) => hasMethod(pool, method)))
-    throw new TypeError(`${guard} takes a pg.Pool. For another library, use postgresTransactions: ${recipeFor(pool)}`);
+    throw new TypeError(`${guard} takes a pg.Pool. For an ORM, use postgresOrm: ${recipeFor(pool)}`);
   if (methods.includes('connect') && hasMethod(pool, 'escapeLiteral'))
     throw new TypeError(`${guard} takes a pg.Pool, not a pg.Client. For one connection, use new pg.Pool({ max: 1 })`);
 }
@@ -114,7 +114,9 @@ export class TransactionHandle {
     const query = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
       if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
       if (typeof text !== 'string')
-        throw new TypeError(`tx takes SQL as a string. For an ORM, use postgresTransactions: see ${RECIPES}`);
+        throw new TypeError(
+          `tx takes SQL as a string. For an ORM, use postgresOrm. Otherwise use postgresTransactions: see ${RECIPES}`,
+        );
       if (ENDS_TRANSACTION.test(statementOf(text))) {
         throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
       }

@@ -55,7 +55,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     describeAdapterGuard(
       () => mysqlDialect(db),
       (isolation, route) => adapterOf(route ? db.server.pool(route) : db.pool, isolation),
-      mysqlTransactions<PoolConnection>,
+      mysqlTransactions,
     );
 
     describeCalls('%s', (call) => {

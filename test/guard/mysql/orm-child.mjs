@@ -1,6 +1,6 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. It performs the steps that the test names. */
 import process from 'node:process';
-import { isStale, mysqlFence, mysqlRows, mysqlTransactions } from 'fencepost/guard/mysql';
+import { isStale, mysqlFence, mysqlRows, mysqlOrm } from 'fencepost/guard/mysql';
 
 const { recipe } = JSON.parse(process.argv[2]);
 const { begin, db, guard, raw, write } = await import(recipe);
@@ -39,7 +39,7 @@ const steps = {
   checkSettings: () => Promise.all([1, 2, 3].map(() => begin((tx) => raw(tx, 'call check_settings()')))),
   misuseFence: () => mysqlFence(db),
   misuseRows: () => mysqlRows(db, { table: 'stock', key: 'id' }),
-  misuseTransaction: () => begin(async (tx) => void mysqlTransactions(tx)),
+  misuseTransaction: () => begin(async (tx) => void mysqlOrm(tx)),
 };
 
 async function perform({ step, token, qty }) {

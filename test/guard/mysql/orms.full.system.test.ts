@@ -50,7 +50,7 @@ grant execute on procedure deadlock to app //
 grant execute on procedure check_settings to app //`;
 
 /** The page shows Drizzle, and says that the other libraries' objects work in the same way. */
-const [EXAMPLE = '', ...OTHER_EXAMPLES] = blocksIn(PAGE, 'ts').filter((code) => code.includes('mysqlTransactions'));
+const [EXAMPLE = '', ...OTHER_EXAMPLES] = blocksIn(PAGE, 'ts').filter((code) => code.includes('mysqlOrm('));
 const URL = 'String(process.env.DATABASE_URL)';
 
 /** Returns the page's example, with `setup` in place of the lines that create Drizzle's `db`. */

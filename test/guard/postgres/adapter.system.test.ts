@@ -34,7 +34,7 @@ describeEach(POSTGRES)('$name', (kind) => {
     describeAdapterGuard(
       () => postgresDialect(db),
       (isolation, route) => pgAdapter(route ? db.server.pool(route) : db.pool, isolation),
-      postgresTransactions<PostgresConnection>,
+      postgresTransactions,
     );
 
     it('advance at a stricter level needs an opened lease', async () => {

@@ -1,7 +1,7 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. The test names a step, and the holder reports its result. */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isStale, postgresFence, postgresTransactions } from 'fencepost/guard/postgres';
+import { isStale, postgresFence, postgresOrm } from 'fencepost/guard/postgres';
 
 const { recipe } = JSON.parse(process.argv[2]);
 const { begin, db, guard, raw, write } = await import(recipe);
@@ -62,9 +62,9 @@ const steps = {
       await Promise.resolve(raw(tx, 'select 1 / 0')).catch(() => undefined);
     }),
   forgetExecute: (lease, qty) => guard.run(lease, (tx) => tx.updateTable('stock').set({ qty })),
-  nested: (lease, qty) => guard.fenced(lease, () => postgresTransactions(db).fenced(lease, (tx) => write(tx, qty))),
+  nested: (lease, qty) => guard.fenced(lease, () => postgresOrm(db).fenced(lease, (tx) => write(tx, qty))),
   misusePool: () => postgresFence(db),
-  misuseTransaction: () => begin(async (tx) => void postgresTransactions(tx)),
+  misuseTransaction: () => begin(async (tx) => void postgresOrm(tx)),
 };
 
 async function perform({ step, token, qty }) {

@@ -201,7 +201,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
 
     it('cover every PostgreSQL block of the page, and compile', { timeout: 300_000 }, async () => {
       // The ORM test in `test/guard/mysql` covers the other blocks.
-      const blocks = blocksIn(PAGE, 'ts').filter((code) => !code.includes('mysqlTransactions'));
+      const blocks = blocksIn(PAGE, 'ts').filter((code) => !code.includes('mysqlOrm('));
       expect(blocks).toHaveLength(LIBRARIES.length + 3);
       const codes = [...RECIPES.map(({ code }) => code), WITH_LEASE, WITH_ADVANCE];
       expect(await project.typeErrors(codes)).toEqual(codes.map(() => []));
@@ -250,7 +250,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
     it("keep the extensions of Prisma's client", { timeout: 300_000 }, async () => {
       const extension = "$extends({ model: { stock: { unit: () => 'kg' as const } } })";
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
-        ${blockAfter('### Prisma\n').replace('Transactions(db)', () => `Transactions(db.${extension})`)}
+        ${blockAfter('### Prisma\n').replace('Orm(db)', () => `Orm(db.${extension})`)}
         const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
         console.log((await guard.fenced(lease, (tx) => tx.stock.unit())) satisfies 'kg');
         await db.$disconnect();`;
@@ -266,7 +266,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
     it.each(ON_VERSION_3)('fence postgres.js 3 %s with allowPostgresJs3', async (_, recipe, driver) => {
       const update = "'update stock set qty = ' + token";
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
-        ${recipe.replace('Transactions(db)', 'Transactions(db, { allowPostgresJs3: true })')}
+        ${recipe.replace('Orm(db)', 'Orm(db, { allowPostgresJs3: true })')}
         for (const token of [2n, 1n]) {
           const lease = { domain: 'orders/eu', token, cluster: 'prod', incarnation: 'a' };
           console.log((await guard.run(lease, (tx) => tx.${driver === 'db' ? 'unsafe' : 'execute'}(${update}))).status);
