@@ -264,9 +264,13 @@ function redirect(command: Command, io: Io): Command {
 function describe(command: Command, whole: CommandSpec, args: readonly string[]): void {
   const spec = forHelp(whole, ownArgs(args));
   const subcommands = spec.subcommands?.map(({ name, about }) => `${name}: ${about}`).join('\n');
+  const isNarrowed = spec !== whole;
+  if (isNarrowed) command.description(subcommands ?? '');
   const options = optionsOf(spec);
   const units = options.some(({ value }) => value === 'DURATION') ? DURATION_NOTE : undefined;
-  const notes = [subcommands, spec.notes, units].filter((text) => text !== undefined).join('\n\n');
+  const notes = [isNarrowed ? undefined : subcommands, spec.notes, units]
+    .filter((text) => text !== undefined)
+    .join('\n\n');
   command.usage(`[flags] ${spec.operands}`.trimEnd()).allowUnknownOption().allowExcessArguments();
   for (const option of options) addOption(command, option);
   command.addHelpText('after', `${notes === '' ? '' : `\n${notes}`}\n${spec.exitCodes ?? EXIT_CODES}`);

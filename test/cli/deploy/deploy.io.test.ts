@@ -53,8 +53,14 @@ it('a task rejects what belongs to another task, and changes nothing', async () 
 
 it('the help of a task has only its own flags', async () => {
   const { out } = await run('deploy rotate-token --help', NOTHING);
-  expect(out).toContain('--leaked');
+  expect(out).toMatch(/^Usage: .*\n\nrotate-token: give a client .*--leaked/s);
   expect(out).not.toMatch(/--node|--floor|--keep/);
+});
+
+it('the steps of a removal do not advise keeping the directory', async () => {
+  const { out } = await (await deployed()).deploy('destroy');
+  expect(out).toContain('Delete ');
+  expect(out).not.toMatch(/back it up|renew/);
 });
 
 it('printed steps use the remembered ssh address and user', async () => {

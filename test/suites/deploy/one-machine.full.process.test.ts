@@ -30,7 +30,7 @@ test('one node is marked as started, backed up, moved, restored and recovered by
     Number(await sh('fencepost acquire job --ttl 1h --wait 1m --token-only'));
 
   await follow(`--node n1=${network}1`);
-  expect(await sh('fencepost health')).toContain('--started');
+  expect(await sh('fencepost health')).toContain('deploy mark-started');
   await follow(`--started --backup ${network}1`);
   await until('the warning ends without a restart', async () => !(await sh('fencepost health')).includes('warning'));
   const status = (request: object): Promise<string> =>

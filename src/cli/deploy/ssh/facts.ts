@@ -88,7 +88,8 @@ export function hasNode({ node }: Facts, cluster: string, name: string): boolean
 
 /** Returns the end of a sentence that begins with the host. */
 export function describeHost(facts: Facts | Unknown): string {
-  if (facts.type === 'unknown') return `cannot be asked: ${facts.errors}`;
+  if (facts.type === 'unknown')
+    return `cannot be asked${facts.isDown ? ', and seems to be down' : ''}: ${facts.errors}`;
   const { node, version, isRunning } = facts;
   if (node === undefined) return isRunning ? 'runs a node that this command did not install' : 'has no node';
   const named = `${node.name} of the cluster ${node.cluster}${version === undefined ? '' : `, version ${version}`}`;

@@ -178,6 +178,7 @@ async function follow(
   for (const [at, step] of steps.entries()) {
     const number = `Step ${at + 1} of ${steps.length}`;
     if (step.type === 'notice') io.out(`\n${number}: ${step.title}`);
+    if (step.type === 'chore') io.out(`\n${number} is left for you, and is shown at the end.`);
     if (step.type !== 'actions') continue;
     const actions = step.actions
       .filter((action) => action.type !== 'later run')

@@ -59,7 +59,9 @@ function paragraphsOf(changes: Changes, caller: Caller, run: Run): string[] {
     ...fateOfHistory(task),
     ...steps.map((step, at) => `${at + 1}. ${printStep(step, { cluster: after.cluster, caller })}`),
     ...dashboard(plan, path),
-    `${path(STEPS_LOG)} has the steps of every run.\n${keeping(path, ' --print-steps')}`,
+    ...(task?.type === 'destroy'
+      ? []
+      : [`${path(STEPS_LOG)} has the steps of every run.\n${keeping(path, ' --print-steps')}`]),
   ];
 }
 
