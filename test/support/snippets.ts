@@ -102,9 +102,7 @@ export class UserProject implements AsyncDisposable {
 
   /** Runs a snippet with Node, after stripping any types, and returns its standard output. Rejects if it fails. */
   async run({ language, code }: Pick<Snippet, 'language' | 'code'>): Promise<string> {
-    const options = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
-    const plain = language === 'js' ? code : ts.transpileModule(code, { compilerOptions: options }).outputText;
-    await writeFile(join(this.home, 'snippet.js'), plain);
+    await writeFile(join(this.home, 'snippet.js'), language === 'js' ? code : compiled(code));
     const { stdout } = await execute(process.execPath, ['snippet.js'], { cwd: this.home, timeout: 60_000 });
     return stdout;
   }
@@ -131,4 +129,10 @@ export function placeIn(place: string, read: (path: string) => string): string {
   const depthOf = ([, marks = '']: RegExpExecArray): number => marks.length;
   const end = headings.find((heading) => heading.index > start.index && depthOf(heading) <= depthOf(start));
   return page.slice(start.index, end?.index);
+}
+
+/** Returns JavaScript for the oldest supported Node, which lacks `await using`. */
+export function compiled(typescript: string): string {
+  const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+  return ts.transpileModule(typescript, { compilerOptions }).outputText;
 }

@@ -5,7 +5,7 @@
 import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
-import type { UserProject } from '../../../support/snippets.js';
+import { compiled, type UserProject } from '../../../support/snippets.js';
 import { buildProgram, goMissing } from '../../clients/go/toolchain.js';
 import { execute } from '../../../support/processes/child.js';
 import { javaCommand, javaMissing } from '../../clients/java/toolchain.js';
@@ -28,7 +28,7 @@ await [${snippets.map((code) => `async () => {\n${code.replace(imports, '')}}`).
 await client.close();`;
   symlinkSync(resolve('node_modules/pg'), join(project.home, 'node_modules/pg'));
   expect(await project.typeErrors([source])).toEqual([[]]);
-  writeFileSync(join(project.home, 'guides.mjs'), source);
+  writeFileSync(join(project.home, 'guides.mjs'), compiled(source));
   return [process.execPath, 'guides.mjs'];
 };
 
