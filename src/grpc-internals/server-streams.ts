@@ -51,12 +51,17 @@ interface Status {
   readonly metadata: Metadata;
 }
 
-/** Ends a call whose request has not reached a handler. grpc-js treats the closed stream as cancelled. */
+/** Ends a call with one request, which has not reached a handler. grpc-js treats the closed stream as cancelled. */
 export function rejectStream(stream: ServerHttp2Stream, { code, details, metadata }: Status): void {
-  if (stream.destroyed) return;
-  if (!stream.headersSent) {
-    const status = { 'grpc-status': code, 'grpc-message': encodeURI(details), ...metadata.toHttp2Headers() };
-    stream.respond({ ':status': 200, 'content-type': 'application/grpc+proto', ...status }, { endStream: true });
-  }
-  stream.close();
+  // grpc-js calls the handler only at the end of the request, which it must therefore never see.
+  stream.removeAllListeners('data').removeAllListeners('end');
+  // While Node 26 is reading from a connection, it sends nothing, and the close would discard the queued response.
+  setImmediate(() => {
+    if (stream.destroyed || stream.closed) return;
+    if (!stream.headersSent) {
+      const status = { 'grpc-status': code, 'grpc-message': encodeURI(details), ...metadata.toHttp2Headers() };
+      stream.respond({ ':status': 200, 'content-type': 'application/grpc+proto', ...status }, { endStream: true });
+    }
+    stream.close();
+  });
 }
