@@ -9,7 +9,7 @@ import { UserProject } from '../support/snippets.js';
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['pg', 'mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', 'postgres'];
 const GUARDS = `import { mysqlOrm, mysqlTransactions } from 'fencepost/guard/mysql';
-import { postgresOrm, postgresTransactions } from 'fencepost/guard/postgres';\n`;
+import { postgresFence, postgresOrm, postgresTransactions } from 'fencepost/guard/postgres';\n`;
 
 const LIBRARIES = `import { drizzle as onMysql } from 'drizzle-orm/mysql2';
 import { drizzle as onPg } from 'drizzle-orm/node-postgres';
@@ -23,6 +23,7 @@ import postgres from 'postgres';
 import { Sequelize } from 'sequelize';
 import { DataSource } from 'typeorm';
 const pool = new pg.Pool();
+const foreignPool = { connect() {}, query() {}, on() {}, listeners: () => [] };
 const kysely = (Dialect) => new Kysely({ dialect: new Dialect({ pool }) });\n`;
 
 /** Each call, and a part of its error message. */
@@ -45,6 +46,9 @@ const CALLS = {
   "postgresOrm(new DataSource({ type: 'postgres' }).manager)": 'takes the main object of TypeORM',
   'postgresOrm(kysely(PostgresDialect))': 'postgresOrm(db, { pool })',
   'postgresOrm(kysely(PostgresDialect), { pool: {} })': 'postgresOrm(db, { pool })',
+  // Neon's driver brings its own EventEmitter.
+  'postgresOrm(kysely(PostgresDialect), { pool: foreignPool })': 'accepted',
+  'postgresFence(Object.assign(new pg.Pool(), { afterCommit() {}, commit() {}, rollback() {} }))': 'accepted',
   'postgresOrm(pool)': 'takes the main object of Drizzle, Kysely',
   'mysqlOrm(undefined)': 'takes the main object of Drizzle, Kysely',
   'postgresOrm(withReplicas(onPg(pool), [onPg.mock()]))': 'accepted',
@@ -74,6 +78,8 @@ true satisfies Same<typeof extended, TransactionFence<Tx>>;
 const unknown = create(untyped);
 true satisfies Same<typeof unknown, TransactionFence<unknown>>;
 const declared: TransactionFence<Tx> = create(untyped);
+const settings = { limitMs: 3000, pool: 10 };
+create(adapter, settings);
 const factory: <T>(adapter: TransactionAdapter<T>) => TransactionFence<T> = create;
 const either = (untyped ? mysqlTransactions : postgresTransactions)(adapter, { limitMs: 3000 });
 true satisfies Same<typeof either, TransactionFence<Tx>>;

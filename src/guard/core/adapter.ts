@@ -1,6 +1,7 @@
 /** The parts that the PostgreSQL and MySQL guards share for transactions of another library, such as an ORM. */
 import { errorMessage } from '../../base/error-message.js';
 import { hasMethod } from './has-method.js';
+import { sharedState } from './shared-state.js';
 import type { LeaseInput, Outcome } from './types.js';
 
 /** Tells a guard how to use your database library. `Tx` is the library's handle of a transaction. */
@@ -77,19 +78,24 @@ export interface TransactionFence<Tx> {
 /** The page with a recipe for each library and database. */
 export const RECIPES = 'docs/guards/orms.md in the fencepost package';
 
+/**
+ * The adapters whose work the guard abandons at its limit. Their libraries reject a statement in a transaction that has
+ * ended, but keep its connection from the pool for as long as the work runs.
+ */
+export const ABANDONABLE = sharedState('abandonable', () => new WeakSet());
+
 /** Reports a library's error that follows a commit. Throwing it would make the caller believe that the write failed. */
 export function warnAfterCommit(error: unknown): void {
   process.emitWarning(`a fenced transaction was committed, but its library then failed: ${errorMessage(error)}`);
 }
 
-/** For each library, the methods that identify its main object and its transactions. Only in Sequelize do they differ. */
+/** For each library, the methods that identify its main object. Except in Sequelize, its transactions have them too. */
 const LIBRARY_METHODS = [
   ['Prisma', ['$queryRawUnsafe', '$executeRaw']],
   ['Kysely', ['selectFrom', 'withoutPlugins', 'executeQuery']],
   ['Drizzle', ['$with', 'selectDistinct']],
   ['TypeORM', ['getRepository', 'createQueryBuilder']],
   ['Sequelize', ['getQueryInterface', 'getDialect']],
-  ['Sequelize', ['afterCommit', 'commit', 'rollback']],
   ['Knex', ['queryBuilder', 'raw']],
   ['postgres.js', ['unsafe', 'typed']],
 ] as const;
@@ -102,8 +108,7 @@ export function libraryOf(value: unknown): LibraryName | undefined {
 }
 
 /** Returns the pointer to the recipe for the library of `value`, for an error message. */
-export function recipeFor(value: unknown): string {
-  const library = libraryOf(value);
+export function recipeFor(value: unknown, library = libraryOf(value)): string {
   return `see the recipe for ${library ?? 'your library'} in ${RECIPES}`;
 }
 

@@ -2,7 +2,8 @@
  * Makes an adapter from the main object of a known database library. The guards load no library, so they recognise each
  * by its methods, and describe it with structural types.
  */
-import { type LibraryName, libraryOf, recipeFor, RECIPES, type TransactionAdapter } from './adapter.js';
+import { ABANDONABLE, type LibraryName, libraryOf, recipeFor, RECIPES, type TransactionAdapter } from './adapter.js';
+import { ENTITY_KIND, withRevocable } from './drizzle-handle.js';
 import { hasMethod } from './has-method.js';
 import { sharedWeakMap } from './shared-state.js';
 
@@ -45,6 +46,8 @@ interface Library<Db> {
   databaseOf(db: Db): Database | 'other' | undefined;
   /** Returns the reason why the guard cannot use this version or driver of the library, if there is one. */
   obstacleOf?(db: Db): string | undefined;
+  /** Returns the driver's pool or connection, if the library exposes it and leaves its error events unhandled. */
+  poolOf?(db: Db): unknown;
   adapterOf(db: Db, database: Database): TransactionAdapter<never>;
 }
 
@@ -67,9 +70,6 @@ interface Drizzle {
   execute(text: string): Result;
 }
 
-/** Drizzle's export `entityKind`. Each class has its name under this key, where a minifier leaves it alone. */
-const ENTITY_KIND = Symbol.for('drizzle:entityKind');
-
 /** Returns the names of the classes of a Drizzle database, from its driver's class to its dialect's. */
 function kindsOf(db: Drizzle): string[] {
   const kinds: string[] = [];
@@ -82,9 +82,7 @@ function kindsOf(db: Drizzle): string[] {
   return kinds;
 }
 
-/** Returns the driver's pool or connection if `db` is Drizzle's main object. */
-export function drizzleClientOf(db: unknown): unknown {
-  if (!isDrizzle(db)) return undefined;
+function drizzleClientOf(db: Drizzle): unknown {
   return (db.$primary ?? db).$client;
 }
 
@@ -106,8 +104,12 @@ const drizzle: Library<Drizzle> = {
     if (drizzleClientOf(db) === undefined) return 'it has no $client. Use Drizzle 0.34 or later, or write an adapter';
     return undefined;
   },
+  poolOf: drizzleClientOf,
   adapterOf: (db) =>
-    adapter<Drizzle>({ transaction: (work) => db.transaction(work), execute: (tx, text) => tx.execute(text) }),
+    adapter<Drizzle>({
+      transaction: (work) => db.transaction((tx) => withRevocable(tx, work)),
+      execute: (tx, text) => tx.execute(text),
+    }),
 };
 
 interface Kysely {
@@ -142,7 +144,7 @@ const kysely: Library<Kysely> = {
 
 interface Knex {
   readonly isTransaction?: boolean;
-  readonly client: { readonly dialect: string };
+  readonly client: { readonly dialect: string; readonly config?: { readonly connectionPool?: unknown } };
   transaction(work: Work<Knex>): Result;
   raw(text: string): Result;
 }
@@ -150,6 +152,7 @@ interface Knex {
 const knex: Library<Knex> = {
   isTransaction: (db) => db.isTransaction === true,
   databaseOf: (db) => databaseNamed(db.client.dialect),
+  poolOf: (db) => db.client.config?.connectionPool,
   adapterOf: (db) =>
     adapter<Knex>({ transaction: (work) => db.transaction(work), execute: (tx, text) => tx.raw(text) }),
 };
@@ -170,16 +173,19 @@ const typeOrm: Library<TypeOrm> = {
 
 interface Sequelize {
   getDialect(): string;
-  transaction(work: Work<unknown>): Result;
+  transaction(options: object, work: Work<unknown>): Result;
   query(text: string, options: object): Result;
 }
 
+const isSequelizeTransaction = (value: unknown): boolean => hasMethod(value, 'afterCommit');
+
 const sequelize: Library<Sequelize> = {
-  isTransaction: (db) => hasMethod(db, 'afterCommit'),
+  isTransaction: isSequelizeTransaction,
   databaseOf: (db) => databaseNamed(db.getDialect()),
   adapterOf: (db, database) =>
     adapter<unknown>({
-      transaction: (work) => db.transaction(work),
+      // Sequelize 7 would otherwise reuse an enclosing transaction, and commit nothing. Version 6 ignores the option.
+      transaction: (work) => db.transaction({ nestMode: 'separate' }, work),
       // Without the type, Sequelize takes the first row of a `call`, and the guard's procedures return none.
       execute: (transaction, text) =>
         db.query(text, database === 'MySQL' ? { transaction, type: 'RAW' } : { transaction }),
@@ -193,18 +199,21 @@ interface Prisma {
 
 /**
  * The longest delay of a timer. Prisma's own timeout, 5 s by default, cannot be turned off. It would count the wait for
- * the fence as well as the work, and the guard already has the server limit both.
+ * the fence as well as the work, and the guard already limits both.
  */
 const PRISMA_TIMEOUT_MS = 2 ** 31 - 1;
 
 const prisma: Library<Prisma> = {
   isTransaction: (db) => !hasMethod(db, '$connect'),
   databaseOf: () => undefined,
-  adapterOf: (db) =>
-    adapter<Prisma>({
+  adapterOf(db) {
+    const made = adapter<Prisma>({
       transaction: (work) => db.$transaction(work, { timeout: PRISMA_TIMEOUT_MS }),
       execute: (tx, text) => tx.$queryRawUnsafe(text),
-    }),
+    });
+    ABANDONABLE.add(made);
+    return made;
+  },
 };
 
 interface PostgresJs {
@@ -256,9 +265,15 @@ export function adapterFor<Tx>(database: Database, source: Orm): TransactionAdap
   return made as unknown as TransactionAdapter<Tx>;
 }
 
+/** Returns the driver's pool or connection under a library's main object, if nobody may be listening for its errors. */
+export function poolOf(db: Orm): unknown {
+  const name = libraryOf(db);
+  return name && LIBRARIES[name].poolOf?.(db);
+}
+
 function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
   const guard = ORM_GUARDS[database];
-  const name = libraryOf(db);
+  const name = libraryOf(db) ?? (isSequelizeTransaction(db) ? 'Sequelize' : undefined);
   if (name === undefined) {
     throw new TypeError(
       `${guard} takes the main object of ${Object.keys(LIBRARIES).join(', ')}. ` +
@@ -269,7 +284,7 @@ function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
   if (library.isTransaction(db)) {
     throw new TypeError(
       `${guard} takes the main object of ${name}, not a transaction or an object that can be in one, because the ` +
-        `guard must commit its own transaction: ${recipeFor(db)}`,
+        `guard must commit its own transaction: ${recipeFor(db, name)}`,
     );
   }
   const found = library.databaseOf(db) ?? database;

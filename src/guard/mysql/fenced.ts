@@ -1,5 +1,5 @@
 /** The drivers of `fenced` for a `mysql2` pool and for another library. */
-import type { TransactionAdapter } from '../core/adapter.js';
+import { ABANDONABLE, type TransactionAdapter } from '../core/adapter.js';
 import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { showsReadOnly } from '../core/read-only.js';
@@ -95,7 +95,7 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
             // This connection may be in a long write, and the pool may have no other.
             execute(tx, cancel).catch(ignore);
             separately(cancel).catch(ignore);
-            return false;
+            return ABANDONABLE.has(adapter);
           },
         }).catch(async (error: unknown) => {
           // If this fails, the connection is lost or the library's rollback closes it.

@@ -60,7 +60,7 @@ export interface PostgresTransactionsOptions extends ObserverOptions {
    * otherwise end the process when the server closes a connection. Kysely's main object requires this option, because
    * Kysely neither listens nor exposes its pool. The main objects of the other libraries do not need it.
    */
-  readonly pool?: object;
+  readonly pool?: unknown;
 }
 
 /** The result of the guard's first statement in a transaction. */

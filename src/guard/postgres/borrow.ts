@@ -1,7 +1,7 @@
 /** Takes a connection for a transaction of the guard. PostgreSQL ignores a second BEGIN, but not the COMMIT after it. */
-import { EventEmitter } from 'node:events';
+import type { EventEmitter } from 'node:events';
 import { hasMethod } from '../core/has-method.js';
-import { type PostgresConnection, type PostgresPool, warnOfLostConnections } from './transaction.js';
+import { isEmitter, type PostgresConnection, type PostgresPool, warnOfLostConnections } from './transaction.js';
 
 /** Returns a row in a transaction with writes or locks. The two times are equal only in a transaction's first query. */
 const HOLDS_ANYTHING = `select where statement_timestamp() <> transaction_timestamp() and (
@@ -11,8 +11,7 @@ const HOLDS_ANYTHING = `select where statement_timestamp() <> transaction_timest
 const ignore = (): undefined => undefined;
 
 function ignoreErrorsOf(connection: unknown): void {
-  if (connection instanceof EventEmitter && !connection.listeners('error').includes(ignore))
-    connection.on('error', ignore);
+  if (isEmitter(connection) && !connection.listeners('error').includes(ignore)) connection.on('error', ignore);
 }
 
 /**
@@ -26,19 +25,37 @@ export function takeConnection(pool: PostgresPool): Promise<PostgresConnection> 
 
 /** Unlike `connect`, the event `acquire` also reaches the connections that the pool has opened earlier. */
 function ignoreErrorsOfLent(pool: object): void {
-  if (pool instanceof EventEmitter && !pool.listeners('acquire').includes(ignoreErrorsOf))
-    pool.on('acquire', ignoreErrorsOf);
+  if (isEmitter(pool) && !pool.listeners('acquire').includes(ignoreErrorsOf)) pool.on('acquire', ignoreErrorsOf);
 }
 
 /** Whether `value` is a pool or a single client of `pg`. */
 export function isPgClient(value: unknown): value is EventEmitter {
-  return value instanceof EventEmitter && hasMethod(value, 'connect') && hasMethod(value, 'query');
+  return isEmitter(value) && hasMethod(value, 'connect') && hasMethod(value, 'query');
 }
 
 /** Keeps the loss of a connection from ending the process, for a pool or a single client that another library uses. */
 export function surviveLostConnections(client: EventEmitter): void {
   warnOfLostConnections(client);
   ignoreErrorsOfLent(client);
+  if (!client.listeners('acquire').includes(reclaimIfLost)) client.on('acquire', reclaimIfLost);
+}
+
+function reclaimIfLost(connection: unknown): void {
+  if (isEmitter(connection) && !connection.listeners('error').includes(reclaim)) connection.on('error', reclaim);
+}
+
+/**
+ * Frees the place of a lost connection in its pool. Its borrower may never do that: Drizzle keeps a connection whose
+ * `begin` has failed, and a work may be waiting for another connection of the same pool.
+ */
+function reclaim(this: { release(error: Error): void }, error: Error): void {
+  try {
+    this.release(error);
+    // The pool makes this function anew for each borrower, and throws if it is called twice.
+    this.release = ignore;
+  } catch {
+    // The connection was idle, so the pool has removed it.
+  }
 }
 
 /** Throws a TypeError if the connection is in a transaction with writes or locks, and leaves that transaction open. */

@@ -1,6 +1,6 @@
 /** The drivers of `fenced` for a `pg` pool and for another library. */
 import { codesOf } from '../../base/error-codes.js';
-import type { TransactionAdapter } from '../core/adapter.js';
+import { ABANDONABLE, type TransactionAdapter } from '../core/adapter.js';
 import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { showsReadOnly, showsStandby } from '../core/read-only.js';
@@ -137,8 +137,8 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>, statements: S
             });
             return false;
           },
-          // If the work were abandoned, its next statement could run outside the transaction. The server ends that.
-          cancel: () => false,
+          // If other work were abandoned, its next statement could run outside the transaction. The server ends that.
+          cancel: () => ABANDONABLE.has(adapter),
         }),
       ),
   };

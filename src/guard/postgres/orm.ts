@@ -1,6 +1,6 @@
 /** The PostgreSQL guard for the main object of a known library. */
 import { libraryOf, RECIPES, type TransactionFence } from '../core/adapter.js';
-import { adapterFor, drizzleClientOf, type Orm, type OrmTransaction } from '../core/orm.js';
+import { adapterFor, type Orm, type OrmTransaction, poolOf } from '../core/orm.js';
 import { postgresTransactions, type PostgresTransactionsOptions } from './adapter.js';
 import { isPgClient } from './borrow.js';
 
@@ -18,8 +18,8 @@ export function postgresOrm<Db extends Orm>(
   options: PostgresTransactionsOptions = {},
 ): TransactionFence<OrmTransaction<Db>> {
   const adapter = adapterFor<OrmTransaction<Db>>('PostgreSQL', db);
-  // The server closes a connection at the guard's limit. Only Drizzle and Kysely leave that error event unhandled.
-  const pool = [drizzleClientOf(db), options.pool].find(isPgClient);
+  // The server closes a connection at the guard's limit. Some libraries leave that error event unhandled.
+  const pool = [poolOf(db), options.pool].find(isPgClient);
   if (pool === undefined && libraryOf(db) === 'Kysely') {
     throw new TypeError(
       'with Kysely, pass its pg.Pool too, so that a lost connection cannot end the process: ' +

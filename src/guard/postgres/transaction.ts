@@ -1,5 +1,5 @@
 /** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
-import { EventEmitter } from 'node:events';
+import type { EventEmitter } from 'node:events';
 import { codesOf } from '../../base/error-codes.js';
 import { libraryOf, RECIPES, recipeFor } from '../core/adapter.js';
 import { hasMethod } from '../core/has-method.js';
@@ -56,11 +56,16 @@ export function checkPool(guard: string, pool: unknown, methods: readonly (keyof
     throw new TypeError(`${guard} takes a pg.Pool, not a pg.Client. For one connection, use new pg.Pool({ max: 1 })`);
 }
 
+/** `instanceof` would miss Neon's driver, which brings its own EventEmitter. */
+export function isEmitter(value: unknown): value is EventEmitter {
+  return hasMethod(value, 'on') && hasMethod(value, 'listeners');
+}
+
 /** Keeps the loss of an idle connection from ending the process, as it does if a `pg` pool has no listener. */
 export function warnOfLostConnections(pool: PostgresPool | EventEmitter): void {
-  if (!(pool instanceof EventEmitter) || pool.listenerCount('error') > 0) return;
+  if (!isEmitter(pool) || pool.listeners('error').length > 0) return;
   pool.on('error', ({ message }: Error) => {
-    if (pool.listenerCount('error') === 1) process.emitWarning(`an idle PostgreSQL connection was lost: ${message}`);
+    if (pool.listeners('error').length === 1) process.emitWarning(`an idle PostgreSQL connection was lost: ${message}`);
   });
 }
 

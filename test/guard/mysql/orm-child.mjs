@@ -1,5 +1,6 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. It performs the steps that the test names. */
 import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isStale, mysqlFence, mysqlRows, mysqlOrm } from 'fencepost/guard/mysql';
 
 const { recipe } = JSON.parse(process.argv[2]);
@@ -26,6 +27,25 @@ const steps = {
       });
       await write(tx, qty);
     }),
+  async writeLate(lease, qty) {
+    let kept;
+    const failing = guard.fenced(lease, (tx) => {
+      kept = tx;
+      throw new Error('a sibling of the write has failed');
+    });
+    await failing.catch(() => undefined);
+    await write(kept ?? db, qty);
+  },
+  // Each work holds a connection, and waits for another one from the same pool.
+  async exhaustPool(lease) {
+    const calls = Array.from({ length: 10 }, (_, at) =>
+      guard.fenced({ ...lease, domain: `pool/${at}`, ttlMs: 2_000 }, async () => {
+        await sleep(1_000);
+        await raw(db, 'select 1');
+      }),
+    );
+    await Promise.allSettled(calls);
+  },
   conflictOnce(lease, qty) {
     let attempts = 0;
     return guard.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'call deadlock()') : write(tx, qty)));

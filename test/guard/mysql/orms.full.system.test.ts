@@ -239,6 +239,22 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
           expect(await step('checkSettings')).toEqual({ type: 'done', status: 'returned' });
         });
 
+        if (version === TODAY) {
+          it('lets no write through a transaction that has ended', async () => {
+            await step('open');
+            const before = await stored();
+            expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });
+            expect(await stored()).toBe(before);
+          });
+        }
+
+        // The pools of the other libraries limit the wait for a connection.
+        if (version === TODAY && ['Drizzle', 'Kysely', 'Prisma'].includes(name)) {
+          it('ends the calls whose work waits for a connection of the pool that they have used up', async () => {
+            expect(await step('exhaustPool')).toMatchObject({ status: 'returned' });
+          });
+        }
+
         it("names the recipe when a guard for a pool gets the library's own object", async () => {
           for (const misuse of ['misuseFence', 'misuseRows'])
             expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);

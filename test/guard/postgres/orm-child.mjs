@@ -52,6 +52,25 @@ const steps = {
     }),
   // A library may reject the transaction while its work is still running.
   settled: () => ({ status: working ? 'working' : 'settled' }),
+  async writeLate(lease, qty) {
+    let kept;
+    const failing = guard.fenced(lease, (tx) => {
+      kept = tx;
+      throw new Error('a sibling of the write has failed');
+    });
+    await failing.catch(() => undefined);
+    await write(kept ?? db, qty);
+  },
+  // Each work holds a connection, and waits for another one from the same pool.
+  async exhaustPool(lease) {
+    const calls = Array.from({ length: 10 }, (_, at) =>
+      guard.fenced({ ...lease, domain: `pool/${at}`, ttlMs: 2_000 }, async () => {
+        await sleep(1_000);
+        await raw(db, 'select 1');
+      }),
+    );
+    await Promise.allSettled(calls);
+  },
   conflictOnce(lease, qty) {
     let attempts = 0;
     return guard.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'select conflict()') : write(tx, qty)));

@@ -247,6 +247,49 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       expect(await project.run({ language: 'ts', code })).toBe('threw\nalive\n');
     });
 
+    /** Runs `body` with a `pool` of one connection, a `lease`, and `attempt`, which prints how a call has ended. */
+    function withPool(body: string): Promise<string> {
+      const { host, port, database } = server.connection;
+      const code = `import { drizzle } from 'drizzle-orm/node-postgres';
+        import knex from 'knex';
+        import pg from 'pg';
+        import { postgresOrm } from 'fencepost/guard/postgres';
+        ${DRIZZLE_TABLE}
+        const pool = new pg.Pool({ connectionString: 'postgres://app@${host}:${port}/${database}', max: 1 });
+        const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
+        const attempt = (call) => Promise.resolve(call).then(() => console.log('applied'), () => console.log('threw'));
+        ${body}
+        await pool.end();`;
+      return project.run({ language: 'js', code });
+    }
+
+    it('send no query of Drizzle that was built in the work, but is awaited after it', async () => {
+      const output = await withPool(`let outer, inner;
+        await postgresOrm(drizzle(pool)).fenced(lease, async (tx) => {
+          outer = tx.update(stock).set({ qty: 1 });
+          await tx.transaction(async (nested) => void (inner = nested.update(stock).set({ qty: 2 })));
+        });
+        await attempt(outer);
+        await attempt(inner);`);
+      expect([output, await stored()]).toEqual(['threw\nthrew\n', 10]);
+    });
+
+    it('give back a connection that fails while Drizzle begins the transaction', async () => {
+      const output = await withPool(`const guard = postgresOrm(drizzle(pool));
+        pool.once('acquire', (client) => client.query('select pg_terminate_backend(pg_backend_pid())').catch(() => {}));
+        await attempt(guard.fenced(lease, () => {}));
+        await attempt(guard.fenced(lease, () => {}));`);
+      expect(output).toBe('threw\napplied\n');
+    });
+
+    it("let Knex lose a connection of the application's own pool", async () => {
+      const output = await withPool(`const guard = postgresOrm(knex({ client: 'pg', connectionPool: pool }));
+        const lost = new Promise((resolve) => pool.once('acquire', (client) => client.once('end', resolve)));
+        await attempt(guard.fenced({ ...lease, ttlMs: 500 }, () => lost));
+        await attempt(guard.fenced(lease, () => {}));`);
+      expect(output).toBe('threw\napplied\n');
+    });
+
     it("keep the extensions of Prisma's client", { timeout: 300_000 }, async () => {
       const extension = "$extends({ model: { stock: { unit: () => 'kg' as const } } })";
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
@@ -398,6 +441,22 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       if (name === 'Kysely') {
         it('throws if the work returns a query that has not run', async () => {
           expect((await step('forgetExecute', 1)).message).toContain('end it with .execute()');
+        });
+      }
+
+      if (version === TODAY) {
+        it('lets no write through a transaction that has ended', async () => {
+          await step('open');
+          const before = await stored();
+          expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });
+          expect(await stored()).toBe(before);
+        });
+      }
+
+      // The pools of the other libraries limit the wait for a connection.
+      if (version === TODAY && ['Drizzle', 'Kysely', 'Prisma'].includes(name)) {
+        it('ends the calls whose work waits for a connection of the pool that they have used up', async () => {
+          expect(await step('exhaustPool')).toMatchObject({ status: 'returned' });
         });
       }
 
