@@ -71,7 +71,8 @@ async def deposit(id: AccountId, deposit: Deposit, request: Request, session: Se
     async with await lock(request, f"account/{id}") as lease:
         async with fencepost.fenced(session, lease):
             account = await find_account(session, id)
-        balance = await review(account.balance, deposit.amount)
+            before = account.balance
+        balance = await review(before, deposit.amount)
         async with fencepost.fenced(session, lease):
             account.balance = balance
     return Balance(balance=balance)
