@@ -6,38 +6,62 @@ import { LIFELINE_VERSION, MIN_HOLD_VERSION, SHARED_VERSION } from './cluster-ve
 import { MAX_SEMAPHORE_NAME_BYTES } from './domain.js';
 import type { RequestId } from './ids.js';
 
-/** An unset option has no property, so that most records keep their size. */
-export interface LeaseOptions {
-  /** How long after the grant the domain stays closed, even if the lease ends earlier. */
-  readonly minHoldMs?: number | undefined;
-  /** Whether other readers may hold the domain at the same time. */
-  readonly shared?: boolean | undefined;
-  /** How long after the close of its lifeline the lease expires. Only the holder's view has it. */
-  readonly crashGraceMs?: number | undefined;
-  /** The id of that lifeline. It is a secret like a request id, so no view has it. */
-  readonly lifelineId?: RequestId | undefined;
+/** Who sees an option in a view of the lease. */
+export type Audience = 'everyone' | 'holder' | 'nobody';
+
+interface Option<T> {
+  /** The option's field in an AcquireRequest. */
+  readonly field: string;
+  /** The cluster version from which a leader accepts the option. */
+  readonly version: number;
+  readonly shownTo: Audience;
+  /** A valid value. It gives the option its type, and a test follows it through a real node. */
+  readonly example: T;
 }
 
-/**
- * Each option with its field in an AcquireRequest, and the cluster version from which a leader accepts it. A new option
- * goes last, because the versions must not fall and the order is part of the state hash.
- */
-export const LEASE_OPTIONS = [
-  { name: 'minHoldMs', field: 'min_hold_ms', version: MIN_HOLD_VERSION },
-  { name: 'shared', field: 'shared', version: SHARED_VERSION },
-  { name: 'crashGraceMs', field: 'crash_grace_ms', version: LIFELINE_VERSION },
-  { name: 'lifelineId', field: 'lifeline_id', version: LIFELINE_VERSION },
-] as const;
+const option = <T>(field: string, version: number, shownTo: Audience, example: T): Option<T> => ({
+  field,
+  version,
+  shownTo,
+  example,
+});
 
-/** No caller of {@link withOptions} compiles while an option is missing from the list, where it would be dropped. */
-type ListedOptions = keyof LeaseOptions extends (typeof LEASE_OPTIONS)[number]['name'] ? LeaseOptions : never;
+/** A new option goes last, because the versions must not fall and the order is part of the state hash. */
+const OPTIONS = {
+  /** How long after the grant the domain stays closed, even if the lease ends earlier. */
+  minHoldMs: option('min_hold_ms', MIN_HOLD_VERSION, 'everyone', 1_000),
+  /** Whether other readers may hold the domain at the same time. */
+  shared: option('shared', SHARED_VERSION, 'everyone', true),
+  /** How long after the close of its lifeline the lease expires. Other programs' strict JSON clients would reject it. */
+  crashGraceMs: option('crash_grace_ms', LIFELINE_VERSION, 'holder', 5_000),
+  /** The id of that lifeline. It is a secret like a request id. */
+  lifelineId: option('lifeline_id', LIFELINE_VERSION, 'nobody', '00000000-0000-4000-8000-000000000001' as RequestId),
+};
 
-/** Returns `record` with the options that `source` sets. As in protobuf, a default value counts as unset. */
-export function withOptions<const T extends object>(record: T, source: ListedOptions): T & LeaseOptions {
-  // Most leases have no option, and the loop's lookups by a computed name are much slower than these.
-  if (!source.minHoldMs && !source.shared && !source.crashGraceMs && !source.lifelineId) return record;
+/** An unset option has no property, so that most records keep their size. */
+export type LeaseOptions = { readonly [Name in keyof typeof OPTIONS]?: (typeof OPTIONS)[Name]['example'] | undefined };
+
+type NamedOption = Option<unknown> & { readonly name: keyof LeaseOptions };
+
+/** The options in the order of their introduction. */
+export const LEASE_OPTIONS: readonly NamedOption[] = Object.entries(OPTIONS).map(([name, terms]) => ({
+  name: name as keyof LeaseOptions,
+  ...terms,
+}));
+
+/** Returns the options whose `shownTo` is `audience`. */
+export function optionsShownTo(audience: Audience): readonly NamedOption[] {
+  return LEASE_OPTIONS.filter(({ shownTo }) => shownTo === audience);
+}
+
+/** Returns `record` with those of `options` that `source` sets. As in protobuf, a default value counts as unset. */
+export function withOptions<const T extends object>(
+  record: T,
+  source: LeaseOptions,
+  options = LEASE_OPTIONS,
+): T & LeaseOptions {
   let result = record;
-  for (const { name } of LEASE_OPTIONS) if (source[name]) result = { ...result, [name]: source[name] };
+  for (const { name } of options) if (source[name]) result = { ...result, [name]: source[name] };
   return result;
 }
 

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import { loadConfig, type ConfigSources } from '../../src/config/load.js';
 import { UsageError } from '../../src/config/usage-error.js';
 import { temporaryFolder } from '../support/cleanup.js';
@@ -56,7 +57,7 @@ describe('a valid configuration', () => {
       requireHold: false,
       autoRepair: false,
       formDelayMs: 3_000,
-      maxClusterVersion: 8,
+      maxClusterVersion: LATEST_CLUSTER_VERSION,
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',

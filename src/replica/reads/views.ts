@@ -2,25 +2,25 @@
 import type { EndedView, LeaseRef, LeaseState, LeaseView, WaiterView } from '../../base/api.js';
 import { assert } from '../../base/assert.js';
 import type { RequestId } from '../../base/ids.js';
-import { withOptions } from '../../base/lease-options.js';
+import { optionsShownTo, withOptions } from '../../base/lease-options.js';
 import { describeEnd, endedRequest, findRequest, leaseOf, liveLease } from '../../lease/lookup.js';
 import { hasOtherOwner } from '../../lease/reuse.js';
 import { asPresented, firstShare } from '../../lease/shares.js';
 import type { State } from '../../lease/state.js';
 import type { Lease, Waiter } from '../../lease/types.js';
 
-/**
- * Returns the public fields of a lease. The request id is omitted, because any client that knows it could withdraw it.
- * So is the lifeline's id. The crash grace would be an unknown field for other programs' strict JSON clients.
- */
+const PUBLIC_OPTIONS = optionsShownTo('everyone');
+const HOLDER_OPTIONS = optionsShownTo('holder');
+
+/** Returns the public fields of a lease. The request id is omitted, because any client that knows it could withdraw it. */
 export function leaseView(lease: Lease): LeaseView {
-  const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs, minHoldMs, shared } = lease;
-  return withOptions({ domain, token, holder, metadata, ttlMs, grantedAtUnixMs }, { minHoldMs, shared });
+  const { domain, token, holder, metadata, ttlMs, grantedAtUnixMs } = lease;
+  return withOptions({ domain, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease, PUBLIC_OPTIONS);
 }
 
 /** Returns a lease as its own holder gets it. */
 export function grantView(lease: Lease): LeaseView {
-  const view = withOptions(leaseView(asPresented(lease)), { crashGraceMs: lease.crashGraceMs });
+  const view = withOptions(leaseView(asPresented(lease)), lease, HOLDER_OPTIONS);
   return lease.shared ? { ...view, share: { domain: lease.domain, token: lease.token } } : view;
 }
 

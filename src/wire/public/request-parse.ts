@@ -166,8 +166,7 @@ function acquire(message: v1.AcquireRequest, limits: TtlLimits, problems: string
     );
   }
   if (message.shared) problems.push(...sharingProblems({ ...call, minHoldMs: message.minHoldMs }));
-  const { minHoldMs, shared, crashGraceMs } = message;
-  const options = { minHoldMs, shared, crashGraceMs, lifelineId: lifelineId(message, problems) };
+  const options = { ...message, lifelineId: lifelineId(message, problems) };
   if (!message.waitForever) return withOptions(call, options);
   if (waitMs === 0) problems.push(`wait_forever needs wait_ms; set that to ${MAX_WAIT_MS}`);
   return withOptions({ ...call, waitForever: true }, options);

@@ -1,0 +1,64 @@
+/** Follows every option of a lease through a real node. A new option is covered as soon as it is listed. */
+import { expect, it } from 'vitest';
+import { type Audience, LEASE_OPTIONS } from '../../src/base/lease-options.js';
+import { acquireOf } from '../support/processes/calls.js';
+import { ProcessCluster } from '../support/processes/cluster.js';
+import { firstEnd } from '../support/processes/history.js';
+
+type Json = Record<string, unknown>;
+
+/** Options that came with the same version may need each other, so one request has them all. */
+const VERSIONS = [...new Set(LEASE_OPTIONS.map(({ version }) => version))];
+
+/** Returns the messages of a call's response as they arrive. */
+async function* responsesOf(address: string, method: string, request: Json): AsyncGenerator<Json> {
+  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(request) };
+  const { ok, body } = await fetch(`http://${address}/fencepost.v1.LeaseService/${method}`, init);
+  let text = '';
+  for await (const chunk of body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    const lines = (text + chunk).split('\n');
+    text = lines.pop() ?? '';
+    for (const line of lines) yield JSON.parse(line) as Json;
+  }
+  expect(ok, `${method}: ${text}`).toBe(true);
+  if (text !== '') yield JSON.parse(text) as Json;
+}
+
+/** Returns the first value of `field` in the messages of a call's response. */
+async function fieldOf(field: string, messages: AsyncIterable<Json>): Promise<Json> {
+  const seen: Json[] = [];
+  for await (const message of messages) {
+    if (message[field] !== undefined) return message[field] as Json;
+    seen.push(message);
+  }
+  throw new Error(`no ${field} in ${JSON.stringify(seen)}`);
+}
+
+it('each option reaches the grant, get and a watch of past changes, and its lease enters the history', async () => {
+  await using cluster = await ProcessCluster.started({ nodes: 1 });
+  await cluster.callUntilSuccess(cluster.node(), acquireOf('ready'));
+  const call = (method: string, request: Json) => responsesOf(cluster.node().apiAddress, method, request);
+
+  for (const version of VERSIONS) {
+    const options = LEASE_OPTIONS.filter((option) => option.version === version);
+    const domain = `version-${version}`;
+    const expectShown = (place: string, lease: Json, audiences: Audience[]): void => {
+      for (const { name, shownTo, example } of options)
+        expect(lease[name], `${name} in ${place}`).toBe(audiences.includes(shownTo) ? example : undefined);
+    };
+
+    const fields = Object.fromEntries(options.map(({ field, example }) => [field, example]));
+    const grant = await fieldOf('granted', call('Acquire', { domain, holder: 'test', ttlMs: 60_000, ...fields }));
+    expectShown('the grant', grant, ['everyone', 'holder']);
+    const found = await fieldOf('domain', call('Get', { domain }));
+    expectShown('get', found['lease'] as Json, ['everyone']);
+
+    const watch = call('Watch', { prefix: domain, startRevision: grant['token'] });
+    const { events } = (await fieldOf('events', watch)) as { events: { granted: Json }[] };
+    expectShown('a watch', events[0]?.granted ?? {}, ['everyone']);
+
+    const lease = grant['share'] ?? { domain, token: grant['token'] };
+    await fieldOf('released', call('Release', { lease }));
+    expect(await firstEnd(cluster, domain)).toEqual(['released', '']);
+  }
+});
