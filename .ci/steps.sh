@@ -40,8 +40,7 @@ start_docker() {
   stop "dockerd did not start: $(tail -n 20 "$logs/engine")"
 }
 
-# step NAME COMMAND… runs the command and records its output, exit code, wall time and CPU time. A step that is named
-# PART:NAME counts towards the budget of PART.
+# step NAME COMMAND… runs the command and records its output, exit code, wall time and CPU time.
 step() {
   local name=$1 start=$SECONDS TIMEFORMAT=%0U+%0S
   shift
@@ -81,9 +80,6 @@ summarize() {
     echo "$name: exit code $code after $seconds s, with $cpu s of CPU"
     grep -aE '^(failed|skipped|outdated): ' "$logs/$name"
   done <"$logs/steps"
-  cp "$logs/steps" .cache/durations/steps
-  # Hosts differ too much for a time to fail a run, so the report's exit code is ignored.
-  node scripts/budget.js
   echo "whole run: $SECONDS s, on commit $1"
   echo "$passed passed, $failed failed, $skipped skipped"
   [ "$failed" -eq 0 ]

@@ -1,5 +1,5 @@
 /**
- * `npm run check:breaking`: the public proto files must stay compatible with every release. `proto/baseline` holds the
+ * `npm run check -- breaking`: the public proto files must stay compatible with every release. `proto/baseline` holds the
  * descriptor image of each; `proto-v1.binpb` is that of the first release. Where the tag `proto-v1` exists, it is
  * compared too, so that rewriting the image cannot hide a break.
  */

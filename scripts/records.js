@@ -1,4 +1,4 @@
-/** `npm run check:records [-- NAME…]` finds the outdated records. With `--write`, it is a step of `npm run fix`. */
+/** `node scripts/records.js [--write] [NAME…]`: the step `records` of `npm run check`, or with `--write` of `npm run fix`. */
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';

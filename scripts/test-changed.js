@@ -1,5 +1,5 @@
 /**
- * `npm run test:changed -- BASE`: runs each test file that has changed since the branch left the commit BASE, including
+ * `BASE=COMMIT .ci/run changed`: runs each test file that has changed since the branch left the commit BASE, including
  * what the gate leaves out. Then it repeats the new process tests on a busy machine, where a race shows sooner.
  */
 import { spawnSync } from 'node:child_process';
@@ -21,7 +21,9 @@ function testFiles(...args) {
   const paths = ['test/*.test.ts', ':!*.kubernetes.test.ts'];
   const { status, stdout, stderr } = spawnSync('git', [...args, '--', ...paths], { cwd: root, encoding: 'utf8' });
   if (status === 0) return stdout.match(/.+/g) ?? [];
-  console.error(`${stderr}Usage: npm run test:changed -- BASE, where BASE names a commit. The default is origin/main.`);
+  console.error(
+    `${stderr}Usage: node scripts/test-changed.js BASE, where BASE names a commit. The default is origin/main.`,
+  );
   return process.exit(2);
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npm run check:version`: fails if a copy of the version differs from package.json. `npm version` runs this script
+ * `npm run check -- version`: fails if a copy of the version differs from package.json. `npm version` runs this script
  * with `--write`, which updates the copies.
  */
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The rules in `buf.yaml`, which `npm run check:breaking` applies, detect the changes that break a client. */
+/** The rules in `buf.yaml`, which `npm run check -- breaking` applies, detect the changes that break a client. */
 import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,6 +1,7 @@
 /** Puts the generated parts of the manual into their pages. */
 import { readFileSync } from 'node:fs';
 import { format, type FormatConfig } from 'oxfmt';
+import { lastReleasedText } from '../suites/compat/history.js';
 import { type Draft, removals } from '../suites/records/record.js';
 
 /** The heading of a command or an alert, or the name that opens a row of a table. */
@@ -12,9 +13,19 @@ export async function formatted(file: string, text: string): Promise<string> {
   return (await format(file, text, style)).code;
 }
 
-/** Returns `file` with the Markdown of each part between the comments `<!-- NAME: … -->` and `<!-- /NAME -->`. */
-export async function draftPage(file: string, parts: Readonly<Record<string, string>>): Promise<Draft> {
+/**
+ * Returns `file` with the Markdown of each part between the comments `<!-- NAME: … -->` and `<!-- /NAME -->`. An entry
+ * may leave the page only if the last release did not document it there.
+ */
+export async function draftPage(
+  file: string,
+  parts: Readonly<Record<string, string>>,
+  readReleased = lastReleasedText,
+): Promise<Draft> {
   let text = readFileSync(file, 'utf8');
+  // Without git history, every recorded entry counts as released.
+  const releasedPage = (await readReleased(file)) ?? text;
+  const released = new Set<string>();
   const recorded = new Set<string>();
   const current = new Set<string>();
   for (const [name, markdown] of Object.entries(parts)) {
@@ -24,9 +35,10 @@ export async function draftPage(file: string, parts: Readonly<Record<string, str
     const wanted = `\n${await formatted('part.md', markdown)}\n`;
     text = text.replace(part, (_, comment: string) => comment + wanted);
     for (const entry of entriesOf(found)) recorded.add(entry);
+    for (const entry of entriesOf(part.exec(releasedPage)?.[2] ?? '')) released.add(entry);
     for (const entry of entriesOf(wanted)) current.add(entry);
   }
-  const lost = [...recorded].filter((entry) => !current.has(entry));
+  const lost = [...recorded].filter((entry) => released.has(entry) && !current.has(entry));
   const advice = 'Restore it. If it still works and only leaves this page, delete it from the page by hand.';
   return { file, text, objections: removals(lost, advice) };
 }

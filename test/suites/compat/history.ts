@@ -6,7 +6,7 @@ import { cachedFolder, USER_CACHE } from '../../support/cache.js';
 import { execute } from '../../support/processes/child.js';
 import { ROOT } from '../../support/processes/package.js';
 import { Build } from './build.js';
-import type { Release } from './releases.js';
+import { LAST_RELEASE, type Release } from './releases.js';
 
 /** The full id of a commit. Undefined when this checkout lacks it, as a shallow clone or a source archive does. */
 export async function findCommit(name: string): Promise<string | undefined> {
@@ -32,13 +32,21 @@ export async function buildRelease(release: Release, context: TestContext): Prom
 }
 
 /** The text of each file that a release has in or under `paths`, by path. Empty if this checkout lacks the release. */
-export async function releasedFiles({ commit }: Release, ...paths: string[]): Promise<Map<string, string>> {
+export async function releasedFiles(
+  { commit }: Pick<Release, 'commit'>,
+  ...paths: string[]
+): Promise<Map<string, string>> {
   const files = new Map<string, string>();
   if ((await findCommit(commit)) === undefined) return files;
   const git = async (...args: string[]): Promise<string> => (await execute('git', args, { cwd: ROOT })).stdout;
   for (const path of (await git('ls-tree', '-r', '--name-only', commit, '--', ...paths)).match(/.+/g) ?? [])
     files.set(path, await git('show', `${commit}:${path}`));
   return files;
+}
+
+/** The text that the last release has at `path`. Undefined if it has none, or if this checkout lacks the release. */
+export async function lastReleasedText(path: string): Promise<string | undefined> {
+  return (await releasedFiles(LAST_RELEASE, path)).get(path);
 }
 
 /** The examples of 0.4.0 and earlier name their guard `fence`. Today's name lets them share today's setup. */

@@ -1,4 +1,4 @@
-/** The command behind `npm run check:records`, `fix:records` and `fix:traces`. README.md lists the records. */
+/** The command behind the steps `records` and `traces` of `npm run check` and `npm run fix`. README.md lists the records. */
 import { parseArgs } from 'node:util';
 import { type Finding, settle } from './record.js';
 
@@ -6,7 +6,9 @@ type Drafter = (acceptsTraces: boolean) => Promise<readonly Finding[]>;
 
 /** Each module is loaded on demand, so that a run for one record does not pay for the others. */
 const RECORDS: Readonly<Record<string, Drafter>> = {
-  types: async () => [(await import('../compat/api/unreleased-types.js')).draftTypes()],
+  types: async () => [await (await import('../compat/api/unreleased-types.js')).draftTypes()],
+  // The record `python` reads these messages.
+  messages: async () => (await import('./python-messages.js')).draftPythonMessages(),
   python: async () => [await (await import('../compat/api/unreleased.js')).draftClient('python')],
   go: async () => [await (await import('../compat/api/unreleased.js')).draftClient('go')],
   java: async () => [await (await import('../compat/api/unreleased.js')).draftClient('java')],
@@ -17,6 +19,7 @@ const RECORDS: Readonly<Record<string, Drafter>> = {
   alerts: async () => [await (await import('../docs/references/alerts.js')).draftAlerts()],
   manifests: async () => (await import('./manifests.js')).draftManifests(),
   traces: async (acceptsTraces) => (await import('./traces.js')).draftTraces(acceptsTraces),
+  formats: async () => (await import('./formats.js')).unrecordedFormats(),
   mutants: async () => (await import('./mutants.js')).staleMutants(),
 };
 

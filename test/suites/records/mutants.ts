@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { patchesOf } from '../sim/mutants/mutant.js';
 import { MUTANTS } from '../sim/mutants/mutants.js';
 import { applyPatch } from '../sim/runner/patch.js';
-import type { Draft } from './record.js';
+import type { Mismatch } from './record.js';
 
-export function staleMutants(): Draft[] {
+export function staleMutants(): Mismatch[] {
   return MUTANTS.flatMap((mutant) => {
     const patched = new Map<string, string>();
     try {
@@ -13,8 +13,8 @@ export function staleMutants(): Draft[] {
         patched.set(patch.file, applyPatch(patched.get(patch.file) ?? readFileSync(patch.file, 'utf8'), patch));
       return [];
     } catch (error) {
-      const objections = [String(error), `Edit the mutant ${mutant.name}, so that it removes the same rule again.`];
-      return [{ file: 'test/suites/sim/mutants', text: '', objections }];
+      const problems = [String(error), `Edit the mutant ${mutant.name}, so that it removes the same rule again.`];
+      return [{ file: 'test/suites/sim/mutants', problems }];
     }
   });
 }

@@ -17,15 +17,21 @@ export interface Missing {
   readonly missing: string;
 }
 
-export type Finding = Draft | Missing;
+/** Only a person can bring this file and its record into agreement. */
+export interface Mismatch {
+  readonly file: string;
+  readonly problems: readonly string[];
+}
+
+export type Finding = Draft | Mismatch | Missing;
 
 export interface Policy {
   readonly write: boolean;
   readonly forbidSkips: boolean;
 }
 
-/** Returns the objections to a draft that lacks the `lost` parts of an API. */
-export function removals(lost: readonly string[], advice = 'Restore it, because programs may use it.'): string[] {
+/** Returns the objections to a draft that lacks the `lost` parts of a released API. */
+export function removals(lost: readonly string[], advice = 'Restore it, because a release offers it.'): string[] {
   if (lost.length === 0) return [];
   return [...lost.map((part) => `removed or changed: ${part}`), `npm run fix never records that. ${advice}`];
 }
@@ -37,11 +43,13 @@ export function settle(finding: Finding, { write, forbidSkips }: Policy, say: (l
     if (forbidSkips) say('Nothing may be skipped here (FENCEPOST_FORBID_SKIPS=1).');
     return !forbidSkips;
   }
-  const { file, text, objections = [] } = finding;
+  const { file } = finding;
   const report = (verdict: string, details: readonly string[]): boolean => {
     say([`${file} ${verdict}`, ...details].join('\n  '));
     return false;
   };
+  if ('problems' in finding) return report('needs your attention:', finding.problems);
+  const { text, objections = [] } = finding;
   if (objections.length > 0) return report('cannot be updated:', objections);
   const recorded = existsSync(file) ? readFileSync(file, 'utf8') : '';
   if (text === recorded) return true;

@@ -5,7 +5,7 @@ import { SCENARIOS } from '../scenario/harness/scenarios.js';
 import { parseScript } from '../scenario/harness/script.js';
 import { type Draft, firstDifference } from './record.js';
 
-const ADVICE = 'The protocol behaves differently. If that is intended, run npm run fix:traces and read the diff.';
+const ADVICE = 'The protocol behaves differently. If that is intended, run npm run fix -- traces and read the diff.';
 
 export function draftTraces(acceptsChanges: boolean): Draft[] {
   return SCENARIOS.map(({ file, world }) => {

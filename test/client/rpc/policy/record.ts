@@ -1,5 +1,5 @@
 /**
- * `npm run fix:policy` rewrites the traces of the connection policy. It keeps their events, takes the actions from the
+ * `npm run fix -- policy` rewrites the traces of the connection policy. It keeps their events, takes the actions from the
  * TypeScript policy, and adds a short trace for each mutant that fails none.
  */
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -18,6 +18,6 @@ test('a policy without one of its rules fails a trace', async () => {
   expect(mutants.length).toBeGreaterThan(200);
   expect(
     survivors.map(({ name }) => name),
-    'run npm run fix:policy',
+    'run npm run fix -- policy',
   ).toEqual(EQUIVALENT);
 });

@@ -2,13 +2,14 @@
 import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
+import { beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import { blocksIn } from '../../../support/snippets.js';
 import { RedisServer } from '../../../support/third-party/redis.js';
 import { editionsOf } from '../../compat/editions.js';
 import { releasedFiles } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
-import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './environment.js';
+import { generateMessages } from '../../records/python-messages.js';
+import { installedWheel, output, PACKAGE, pythonMissing } from './environment.js';
 import { MAIN_SUITE, PASSED, pytest, TIMEOUT_MS } from './pytest.js';
 import { serversMissing } from './servers.js';
 
@@ -107,15 +108,9 @@ describe('the installed wheel', { timeout: TIMEOUT_MS }, () => {
   });
 });
 
-it('the source has the code that the command in CONTRIBUTING.md generates from lease.proto', async (context) => {
+// `npm run check` compares only a digest of the .proto file, so it would miss an edit by hand.
+it('the source has the messages that are generated from lease.proto', async (context) => {
   if (pythonMissing !== undefined) context.skip(pythonMissing);
-  const fresh = await mkdtemp(join(tmpdir(), 'fencepost-generated-'));
-  onTestFinished(() => rm(fresh, { recursive: true }));
-  const [command = ''] =
-    /(?<=^python )-m grpc_tools\.protoc .*$/m.exec(await readFile('CONTRIBUTING.md', 'utf8')) ?? [];
-  const python = await pythonWith('requirements-oldest.txt', pythonOf('OLDEST', context));
-  await output([python, ...command.replaceAll('=src', `=${fresh}`).split(' ')], PACKAGE);
-  for (const file of ['fencepost/v1/lease_pb2.py', 'fencepost/v1/lease_pb2.pyi']) {
-    expect(await readFile(join(PACKAGE, 'src', file), 'utf8'), command).toBe(await readFile(join(fresh, file), 'utf8'));
-  }
+  for (const { file, text } of await generateMessages(pythonOf('OLDEST', context)))
+    expect(await readFile(file, 'utf8'), file).toBe(text);
 });

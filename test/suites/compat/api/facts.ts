@@ -22,8 +22,11 @@ export function draftFacts(file: string, { released, recorded, current }: Genera
   return {
     file,
     text: unreleased.map((fact) => `${fact}\n`).join(''),
-    objections: removals(lostFacts([...released, ...recorded], current)),
-    changes: lostFacts(unreleased, recorded).map((fact) => `added: ${fact}`),
+    objections: removals(lostFacts(released, current)),
+    changes: [
+      ...lostFacts(unreleased, recorded).map((fact) => `added: ${fact}`),
+      ...lostFacts(recorded, current).map((fact) => `taken back: ${fact}`),
+    ],
   };
 }
 

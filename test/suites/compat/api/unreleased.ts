@@ -1,4 +1,4 @@
-/** The other clients still declare what each release and the main branch declared, and their additions are recorded. */
+/** The other clients still declare what each release declared, and their additions are recorded. */
 import { join, relative } from 'node:path';
 import { ROOT } from '../../../support/processes/package.js';
 import { goMissing } from '../../clients/go/toolchain.js';

@@ -4,6 +4,7 @@ import { FIELD_NAMES, FIELDS } from '../../../../src/config/fields.js';
 import type { NodeConfig } from '../../../../src/config/types.js';
 import { draftPage, formatted } from '../../../support/generated-docs.js';
 import { asCode, asSentence, markdownTable } from '../../../support/markdown.js';
+import { lastReleasedText } from '../../compat/history.js';
 import { settingsSchema } from '../../deploy/settings-schema.js';
 import { type Draft, removals } from '../../records/record.js';
 
@@ -30,7 +31,8 @@ const keysIn = (schema: string): string[] => Object.keys((JSON.parse(schema) as 
 async function draftSchema(): Promise<Draft> {
   const text = await formatted(SCHEMA, JSON.stringify(settingsSchema()));
   const current = keysIn(text);
-  const lost = keysIn(readFileSync(SCHEMA, 'utf8')).filter((key) => !current.includes(key));
+  const released = (await lastReleasedText(SCHEMA)) ?? readFileSync(SCHEMA, 'utf8');
+  const lost = keysIn(released).filter((key) => !current.includes(key));
   return { file: SCHEMA, text, objections: removals(lost) };
 }
 

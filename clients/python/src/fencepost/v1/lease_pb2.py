@@ -162,3 +162,4 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _LEASESERVICE._serialized_start=6546
   _LEASESERVICE._serialized_end=7261
 # @@protoc_insertion_point(module_scope)
+# source digest: 0caedc46ab2894f2
