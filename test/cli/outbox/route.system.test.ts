@@ -21,7 +21,7 @@ import { describeEach } from '../../support/matrix.js';
 const KIND = POSTGRES.find(({ bin }) => bin !== undefined);
 const RUNTIMES = [
   { name: 'this Node', program: process.execPath, full: false },
-  ...[20, 22, 24].map((major) => {
+  ...[20, 22, 24, 26].map((major) => {
     const bin = process.env[`FENCEPOST_NODE_${major}_BIN`];
     return { name: `Node ${major}`, program: bin === undefined ? undefined : join(bin, 'node'), full: true };
   }),
