@@ -3,11 +3,18 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { filesIn, normaliseModes, put } from './files.js';
+import { removeDeadLinks } from './links.js';
 
 /** `src/guard` contains the SQL files of `fencepost fence`, and `cluster/systemd` the unit of `fencepost deploy`. */
 const PROGRAM = ['LICENSE', 'package.json', 'dist', 'proto', 'src/guard', 'cluster/systemd', 'cluster/monitoring'];
 /** Messages name pages of the manual, and an operator's host has no other copy of it. */
-const MANUAL = ['docs', 'README.md', 'CHANGELOG.md', 'SECURITY.md'];
+const MANUAL = [
+  'docs',
+  'README.md',
+  'CHANGELOG.md',
+  'SECURITY.md',
+  ...['python', 'go', 'java'].map((language) => `clients/${language}/README.md`),
+];
 /** The repository's own files and folders that are shipped. `.dockerignore` must admit each of them. */
 export const OWN = [...PROGRAM, ...MANUAL];
 /** Files that only compilers, debuggers and checks read, the CommonJS build, and npm's links to commands. */
@@ -38,6 +45,7 @@ export function copyProgram(from, to) {
  */
 export function writeProgram(from, to, node) {
   copyProgram(from, to);
+  removeDeadLinks(to);
   // classic-level ships binaries for every platform, so an installation from macOS works here. Keep only the one in use.
   const prebuilds = join(to, 'node_modules/classic-level/prebuilds');
   for (const system of readdirSync(prebuilds)) {

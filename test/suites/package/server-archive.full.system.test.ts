@@ -86,6 +86,17 @@ it('has the pages that its messages name, and says where they are', async () => 
   expect(pages.filter((page) => !existsSync(join(server, page)))).toEqual([]);
 });
 
+it("has every file that its manual links, and names the repository's other files", async () => {
+  const search = ['-roE', '--include=*.md', '--exclude-dir=node_modules', '\\]\\([a-zA-Z0-9_./-]+[#)]', '.'];
+  const links = [...(await execute('grep', search, { cwd: server })).stdout.matchAll(/^(.+):\]\((.+).$/gm)];
+  const targets = links.map(([, page = '', path = '']) => join(page, '..', path));
+  expect(targets).toContain('clients/python/README.md');
+  expect(targets.filter((target) => !existsSync(join(server, target)))).toEqual([]);
+  expect(readFileSync(join(server, 'docs/guides/web.md'), 'utf8')).toContain(
+    'FastAPI (`examples/fastapi/README.md` in the repository)',
+  );
+});
+
 it('has the licences of the packages, the runtime and their libraries', () => {
   const packages = readFileSync(join(server, 'THIRD-PARTY-LICENSES'), 'utf8');
   for (const text of ['node_modules/@grpc/grpc-js ', 'The LevelDB Authors']) expect(packages).toContain(text);
