@@ -46,7 +46,8 @@ export const ERRORS = {
     retryable: false,
     outcome: 'not-done',
     retryDelayMs: 0,
-    remedy: 'The request id was already used with different parameters. Use a new id for each attempt to acquire.',
+    remedy:
+      'An earlier acquire had this request id, but different parameters. To retry that acquire, repeat its parameters. For another acquire, use a new id.',
   },
   REQUEST_TOO_OLD: {
     code: FAILED_PRECONDITION,
@@ -92,7 +93,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not reached the revision that the call names. Retry, on another node if you can. If the error persists, the revision comes from another cluster or incarnation, or the nodes were rolled back to older data. In that case, restart a Watch from the revision that a new List call returns. If an Acquire keeps failing, set its seen_revision only to a value that this cluster has returned. The log of the leader has the details.',
+      'The node has not yet reached the revision in the call. Retry, on another node if you can. If the error persists, the revision comes from another cluster, or from before a restore or a rollback of the data. Then start the watch again without a start revision, or send the acquire with a seen_revision from a new response. The log of the leader has the details.',
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,

@@ -44,7 +44,7 @@ export const CLIENT_ERRORS = {
     retryable: false,
     outcome: 'not-done',
     meaning:
-      'A watch (`observe`) asked for past changes that the cluster no longer keeps. List the current state, and observe from the revision of that list.',
+      'A watch (`observe`) asked for past changes that the cluster no longer keeps. Start a new watch without a start revision, and then read the current state again.',
   },
   ABORTED: {
     name: 'AbortedError',

@@ -325,7 +325,7 @@ export class LeaseLostError extends FencepostError {
   }
 }
 
-/** An observer missed changes that no node retains any longer. List the current state and observe from there. */
+/** An observer missed changes that no node retains any longer. Start a new watch, and then read the current state again. */
 export class CompactedError extends FencepostError {
   static {
     brandError(this, 'CompactedError');
@@ -341,7 +341,7 @@ export class CompactedError extends FencepostError {
       'COMPACTED',
       CLIENT_ERRORS.COMPACTED,
       `The changes from revision ${from} are no longer retained (${why}); the oldest available revision is ${oldestRevision}. ` +
-        'List the current state and observe from there.',
+        'Start a new watch, and then read the current state again.',
     );
     this.oldestRevision = oldestRevision;
   }

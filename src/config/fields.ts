@@ -215,7 +215,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     schema: boolean,
     fallback: false,
     about:
-      'keep nodes with empty disks from starting a second cluster: a bootstrap then needs a grant freeze or a restored backup; turn this on once the cluster exists',
+      'refuse to bootstrap a cluster without a grant freeze or a restored backup, so that nodes with empty disks cannot start a second cluster; turn this on once the cluster exists',
     protective: true,
   },
   autoRepair: {

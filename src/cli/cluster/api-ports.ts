@@ -23,7 +23,7 @@ const CONNECT_MS = 2_000;
 export const API_ENDPOINTS_OPTION: OptionSpec = {
   flag: 'api-endpoints',
   value: 'HOST:PORT,…',
-  about: `warn if one of these addresses of the HTTP API accepts no connection (default, without --endpoints: ${VARIABLE}, else the addresses in the folder that ${FOLDER_VARIABLE} names)`,
+  about: `addresses of the HTTP API to test; each one that accepts no connection causes a warning. Unless you give --endpoints, the default is ${VARIABLE}, or else the addresses in the folder ${FOLDER_VARIABLE}`,
 };
 
 /** Reads {@link API_ENDPOINTS_OPTION}. Only the flag is validated, because the other sources are meant for Go clients. */

@@ -47,7 +47,8 @@ export const spec: CommandSpec = {
       name: 'replace',
       operands: '<node> [host:port]',
       about: `replace a member that has lost its disk. First start the node with an empty data directory, on the same
-  machine or another. The node may keep its --form flag. The cluster then copies its data to the new directory.`,
+  machine or another. Leave out --form, with which the node could bootstrap a second cluster. The cluster then
+  copies its data to the new directory.`,
     },
     {
       name: 'add',

@@ -85,7 +85,7 @@ export const spec: CommandSpec = {
       flag: 'incarnation',
       value: 'ID',
       about:
-        'with reset: the incarnation that granted the new token, which is the id that a cluster gets at its bootstrap (default: unchanged)',
+        'with reset: the incarnation of the cluster that granted the new token, as "fencepost status" shows it (default: the fence keeps its incarnation)',
     },
     {
       flag: 'accept',

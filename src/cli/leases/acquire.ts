@@ -50,7 +50,7 @@ export const spec: CommandSpec = {
       flag: 'seen-revision',
       value: 'REV',
       about:
-        'with --request-id: the number that the failed attempt printed for this flag, which lets the cluster reject a retry that comes too late',
+        'to retry an acquire whose outcome is unknown: copy this flag and --request-id from the error message. The cluster then rejects a retry that is too late to be recognised, instead of granting a second lease',
     },
     { flag: 'token-only', about: 'print only the token; the reason for a rejection goes to standard error' },
     ...CLUSTER_OPTIONS,

@@ -27,7 +27,7 @@ With --fence, a command that writes to PostgreSQL needs no change. It gets the l
 that you have protected with "fencepost fence migrate --protect" checks the token on every write. The command
 connects with its own settings, and must not use a connection pooler such as PgBouncer. Dropping and renaming a
 table are not fenced: a warning names each table that was replaced or has lost its protection. The URL of --fence
-may have sslmode, sslrootcert, several hosts and target_session_attrs, which mean the same as for psql.
+may have sslmode, sslrootcert, several hosts and target_session_attrs. docs/guides/run.md says how each is used.
 
 If renewals fail, the command gets SIGKILL at the safe deadline, which is shortly before the lease can expire. The
 command first gets the signal that --signal names, so that it can clean up; --kill-after sets the time between the

@@ -66,8 +66,8 @@ export async function serverProblems(
     add(
       'asynchronous-replication',
       'this server',
-      'has replicas: a promoted replica may have older fences. After a failover, each holder must acquire again ' +
-        'and call open before any write; min-replicas-to-write only makes a loss less likely',
+      'has replicas: a promoted replica may have older fences. After a failover, each holder must acquire a new ' +
+        'lease before it writes again; min-replicas-to-write only makes a loss less likely',
     );
   }
   return problems;

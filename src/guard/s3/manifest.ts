@@ -34,7 +34,7 @@ export function decodeManifest(domain: string, key: string, bytes: Uint8Array): 
   const invalidManifest = (problems: readonly string[]): Error =>
     new Error(
       `the object ${key} is not a valid manifest of ${domain}: ${problems.join('; ')}. Nothing was changed. Restore ` +
-        'its last good version. Every holder must then acquire again and call open before any write',
+        'its last good version. Every holder must then acquire a new lease before it writes again',
     );
   let read: unknown;
   try {

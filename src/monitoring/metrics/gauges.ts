@@ -108,7 +108,7 @@ export function addGauges(
   );
   gauge(
     'fencepost_revision_headroom_seconds',
-    'How far the wall clock is ahead of the latest revision, read as a Unix time in microseconds. Far below 0, the tokens are ahead of the clock, and a rebuilt cluster needs a token floor.',
+    'The seconds by which the wall clock is ahead of the time that the latest revision stands for. Far below 0, the tokens are ahead of the clock, and a rebuilt cluster needs a token floor.',
     () => revisionHeadroomUs(context) / 1_000_000,
   );
 }

@@ -93,7 +93,7 @@ else
       );
       expect(await asked(upper)).toEqual([
         'this server has replicas: a promoted replica may have older fences. After a failover, each holder must ' +
-          'acquire again and call open before any write; min-replicas-to-write only makes a loss less likely',
+          'acquire a new lease before it writes again; min-replicas-to-write only makes a loss less likely',
       ]);
       expect(await asked(lower)).toEqual([
         'this server is a replica: it may lag and rejects writes. Connect the guard to the primary',

@@ -144,7 +144,7 @@ class SqliteStore implements FenceStore {
       const findings: Finding[] = [NO_LIMIT];
       const [damage] = this.#integrity();
       if (damage !== undefined) {
-        const next = 'restore the file from a backup, then have every holder acquire a new lease and call open';
+        const next = 'restore the file from a backup, then have every holder acquire a new lease';
         findings.push(fault('damaged', 'fencepost_fence', `fails the integrity check (${damage}): ${next}`));
       }
       const triggers = this.#db

@@ -114,7 +114,7 @@ public final class Watch implements AutoCloseable {
     endpoints.learn(source.endpoint, header);
     // A newer incarnation has no record of how the old leases ended.
     if (message.hasCompacted() || (incarnation != null && !incarnation.equals(header.getIncarnation()))) {
-      String text = "The changes from revision " + next + " are gone. List the prefix, and observe from there.";
+      String text = "The changes from revision " + next + " are gone. Start a new watch, and list the prefix again.";
       throw new FencepostException("COMPACTED", text, false, 0, 0);
     }
     var events = message.getEvents().getEventsList();
