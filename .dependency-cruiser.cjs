@@ -155,6 +155,24 @@ module.exports = {
       'The gRPC guard also encodes error details.',
     ),
     {
+      name: 'legacy-is-set-apart',
+      comment:
+        'A folder named legacy serves only the programs of earlier releases. Only the file that creates a guard, and the list of commands, may import it.',
+      severity: 'error',
+      from: {
+        path: '^src/',
+        pathNot: '/legacy/|^src/guard/([^/]+/(index|adapter)|leveldb|memory)[.]ts|^src/cli/program[.]ts',
+      },
+      to: { path: '^src/.*/legacy/' },
+    },
+    {
+      name: 'outbox-reaches-no-legacy',
+      comment: 'The outbox must not depend on a deprecated call, even through the guard.',
+      severity: 'error',
+      from: { path: '^src/guard/postgres/outbox[/.]' },
+      to: { path: '^src/.*/legacy/', reachable: true },
+    },
+    {
       name: 'guards-reach-no-admin',
       comment: 'Only `fencepost fence` uses the admin code, which loads drivers and reads files.',
       severity: 'error',

@@ -124,7 +124,7 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
       about: 'print a completion script for bash, zsh or fish',
       load: () => Promise.resolve({ spec: completionSpec(listWords) }),
     },
-    { name: 'init', about: 'the earlier form of deploy', load: () => import('./deploy/legacy-init.js') },
+    { name: 'init', about: 'the earlier form of deploy', load: () => import('./deploy/legacy/init.js') },
     { name: 'version', about: 'print the version and the commit', load: () => import('./version.js') },
   ],
 };

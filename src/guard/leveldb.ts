@@ -13,7 +13,7 @@ import { Mutex } from './core/mutex.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
-import { openHandle, RUN } from './core/open.js';
+import { openHandle, RUN } from './core/legacy/open.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutError, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from './core/types.js';
 

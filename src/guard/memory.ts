@@ -17,7 +17,7 @@ import { type DomainState, stateOf, StoredFences } from './core/memory-fences.js
 import { type FencedCall, FencedCalls } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
-import { openHandle } from './core/open.js';
+import { openHandle } from './core/legacy/open.js';
 import {
   withTimeout,
   type WorkTimeOptions,

@@ -54,7 +54,7 @@ export interface ServerTimer {
  * server has the same limit and enforces it first if the event loop is blocked. The caller then gets the same error.
  */
 export function runWork<Tx, T>(
-  work: (tx: Tx) => Promise<T> | T,
+  work: (tx: Tx) => PromiseLike<T> | T,
   tx: Tx,
   workMs: number,
   limitMs: number,

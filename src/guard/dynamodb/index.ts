@@ -19,7 +19,7 @@ import { finished } from '../core/finished.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openHandle, RUN } from '../core/open.js';
+import { openHandle, RUN } from '../core/legacy/open.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import {
   checkClient,

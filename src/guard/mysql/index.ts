@@ -17,34 +17,17 @@
  *
  * @packageDocumentation
  */
-import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { checkLease, type Fence, issuerOf, namedIssuer } from '../core/fence.js';
 import { FencedCalls } from '../core/fenced.js';
 import { fencedSql } from '../core/fenced-sql.js';
-import type { Reached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
-import { showsReadOnly } from '../core/read-only.js';
-import { type Attempt, withRetries } from '../core/retry.js';
-import { checkOptions, DEFAULT_LIMIT_MS, NoRowMatchedError, runWork, storedFence } from '../core/sql.js';
-import { WorkTimeoutError } from '../core/timeout.js';
-import { openHandle, RUN } from '../core/open.js';
-import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
-import { checkFound, type EnterResult, leasesLiteral, MIN_LIMIT_MS, rejectionOutcome } from './enter.js';
+import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
+import type { LeaseInput, Outcome } from '../core/types.js';
+import { MIN_LIMIT_MS } from './enter.js';
 import { poolDriver } from './fenced.js';
-import { borrow } from './open-transaction.js';
+import { legacyCalls } from './legacy/pool.js';
 import { checkPool } from './pool.js';
-import {
-  DOES_NOT_EXIST,
-  errnoOf,
-  isTimeout,
-  literal,
-  mayBeTimeLimit,
-  isRetryable,
-  type MysqlPool,
-  type MysqlWork,
-  rowsOf,
-  decodeHex,
-  TransactionHandle,
-} from './transaction.js';
+import { literal, type MysqlPool, type MysqlWork, rowsOf, decodeHex } from './transaction.js';
 
 export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
 export type { Fence } from '../core/fence.js';
@@ -173,22 +156,9 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
   const observe = observerOf(options);
   const calls = new FencedCalls();
 
-  const run = async <T>(
-    given: LeaseInput | readonly LeaseInput[],
-    work: MysqlWork<T>,
-    { reached } = RUN,
-  ): Promise<Outcome<T>> => {
-    const leases = leasesOf(given);
-    // A single call locks the fences and sets the time limits, so a client that pauses cannot hold a fence without a
-    // limit. It waits for the fence up to `limitMs`, the time that an earlier holder may need.
-    const begin = `call fencing_enter(${limitMs}, '${isolation}', ${leasesLiteral(leases)})`;
-    return observe(leases, await withRetries(() => runAttempt(pool, leases, begin, work, limitMs, reached)));
-  };
-
   return {
     fenced: fencedSql(poolDriver(pool, isolation), options, calls),
-    run: (lease, work) => run(lease, work),
-    open: (lease) => openHandle<MysqlTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+    ...legacyCalls(pool, { limitMs, isolation }, observe),
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;
@@ -207,67 +177,4 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
       calls.forget(domain);
     },
   };
-}
-
-async function runAttempt<T>(
-  pool: MysqlPool,
-  leases: readonly FencedLease[],
-  begin: string,
-  work: MysqlWork<T>,
-  limitMs: number,
-  reached: Reached,
-): Promise<Attempt<T>> {
-  const connection = await borrow(pool);
-  const handle = new TransactionHandle(connection);
-  const leave = (commit: boolean) => rowsOf(connection, `call fencing_leave(${commit})`);
-  // Unless the connection is known to be clean, it is destroyed. That rolls back whatever it is doing.
-  let reusable = false;
-  let begun = false;
-  try {
-    const timer = { notBefore: performance.now(), explains: mayBeTimeLimit, ping: () => rowsOf(connection, 'do 0') };
-    const [row] = await rowsOf(connection, begin);
-    begun = true;
-    const entered = row as unknown as EnterResult & { readonly work_ms: number | string };
-    if (entered.status !== 'applied') {
-      // This throws for a result that it cannot read, and the transaction may then be open.
-      const rejection = rejectionOutcome(entered, leases);
-      reusable = true;
-      return rejection;
-    }
-    checkFound(entered, leases, reached);
-    const workMs = Number(entered.work_ms);
-    const value = await runWork(work, handle.tx, workMs, limitMs, timer).finally(() => {
-      handle.close();
-    });
-    if (handle.failure !== undefined) throw handle.failure;
-    await leave(true).catch((error: unknown) => {
-      if (errnoOf(error) !== DOES_NOT_EXIST) throw error;
-      const message =
-        'a statement in the guarded work ended the transaction: earlier writes were committed under the fence, and later ' +
-        'writes were rolled back';
-      throw new Error(message, { cause: error });
-    });
-    reusable = true;
-    return { status: 'applied', value, earlierIncarnation: decodeHex(entered.earlier) ?? undefined };
-  } catch (error) {
-    // After a timeout a statement may still be running, and a rollback would queue behind it.
-    if (!reusable && !(error instanceof WorkTimeoutError)) {
-      reusable = await leave(false).then(
-        () => true,
-        () => false,
-      );
-    }
-    if (showsReadOnly(error)) reusable = false;
-    if (handle.failure instanceof NoRowMatchedError) return { status: 'missing' };
-    // The wait for a single fence used the whole limit, so it is not retried. With several fences the waits are
-    // shorter, because the limit of those already locked is running.
-    if (!begun && isTimeout(error)) return { status: 'again', cause: error, last: leases.length === 1 };
-    const cause = [error, handle.failure].find(isRetryable);
-    if (cause !== undefined) return { status: 'again', cause, last: false };
-    throw error;
-  } finally {
-    handle.close();
-    if (reusable) connection.release();
-    else connection.destroy();
-  }
 }

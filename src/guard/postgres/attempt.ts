@@ -1,4 +1,5 @@
-/** Runs one attempt of a guarded transaction on a connection from a `pg` pool. */
+/** Runs one attempt of a guarded transaction on a `pg` pool. Unlike `fenced`, it works with every version of the schema. */
+import type { TransactionWork } from '../core/adapter.js';
 import type { Reached } from '../core/moved-back.js';
 import { showsReadOnly } from '../core/read-only.js';
 import type { Attempt } from '../core/retry.js';
@@ -9,11 +10,11 @@ import { borrow, watchUntilGivenBack } from './borrow.js';
 import { checkFound, earlierIncarnationOf, enterCall, type EnterResult, LOCK_TIMEOUT, rejectionOf } from './enter.js';
 import {
   codeOf,
+  type FencedTransaction,
   isRetryable,
   MultiStatementError,
   type PostgresPool,
   type PostgresResult,
-  type PostgresWork,
   TransactionHandle,
   withSetupAdvice,
   workContinuedError,
@@ -41,7 +42,11 @@ function beginQueries({ leases, limitMs, isolation }: Request): readonly string[
 }
 
 /** Locks the fences, runs `work`, and commits. */
-export async function runAttempt<T>(pool: PostgresPool, request: Request, work: PostgresWork<T>): Promise<Attempt<T>> {
+export async function runAttempt<T>(
+  pool: PostgresPool,
+  request: Request,
+  work: TransactionWork<FencedTransaction, T>,
+): Promise<Attempt<T>> {
   const { leases, limitMs, reached } = request;
   const begin = beginQueries(request);
   const connection = await borrow(pool);

@@ -16,18 +16,16 @@
  *
  * @packageDocumentation
  */
-import { checkLease, type Fence, issuerOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { checkLease, type Fence, issuerOf, namedIssuer } from '../core/fence.js';
 import { FencedCalls, valueOf } from '../core/fenced.js';
 import { fencedSql } from '../core/fenced-sql.js';
 import { checkNotNested } from '../core/nesting.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
-import { withRetries } from '../core/retry.js';
 import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
-import { openHandle, RUN } from '../core/open.js';
 import type { LeaseInput, Outcome } from '../core/types.js';
-import { runAttempt } from './attempt.js';
 import { MIN_LIMIT_MS } from './enter.js';
 import { poolDriver } from './fenced.js';
+import { legacyCalls } from './legacy/pool.js';
 import {
   checkPool,
   type PostgresPool,
@@ -174,15 +172,6 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
   const calls = new FencedCalls();
   const fenced = fencedSql(poolDriver(pool, isolation), options, calls);
 
-  const run = async <T>(
-    given: LeaseInput | readonly LeaseInput[],
-    work: PostgresWork<T>,
-    { reached } = RUN,
-  ): Promise<Outcome<T>> => {
-    const leases = leasesOf(given);
-    return observe(leases, await withRetries(() => runAttempt(pool, { leases, limitMs, isolation, reached }, work)));
-  };
-
   return {
     fenced,
     async write(lease, given) {
@@ -198,8 +187,7 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
         return results;
       });
     },
-    run: (lease, work) => run(lease, work),
-    open: (lease) => openHandle<PostgresTenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+    ...legacyCalls(pool, { limitMs, isolation }, observe),
     async fence(domain) {
       const sql =
         'select s.token::text as token, s.issuer, s.incarnation from fencing.show($1) s where s.token is not null';

@@ -21,7 +21,7 @@ import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError 
 import { FenceMovedBackError } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
-import { RUN, AFTER_OPEN, withHandle } from '../core/open.js';
+import { RUN, AFTER_OPEN, withHandle } from '../core/legacy/open.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 import { checkClient } from './client-check.js';
 import { evaluatorOf, isClusterClient, type RedisArgument, type RedisClient, type Script } from './client.js';

@@ -22,7 +22,7 @@ import { FencedCalls, type Rules } from '../core/fenced.js';
 import { checkReached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openHandle, RUN } from '../core/open.js';
+import { openHandle, RUN } from '../core/legacy/open.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { Bucket, type NextManifest, type Version } from './bucket.js';
 import { checkClient, type S3Client } from './client.js';

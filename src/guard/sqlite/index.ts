@@ -15,7 +15,7 @@ import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIs
 import { finished } from '../core/finished.js';
 import { FencedCalls, type Rules, SharedLeaseError, valueOf } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
-import { RUN, AFTER_OPEN, withHandle } from '../core/open.js';
+import { RUN, AFTER_OPEN, withHandle } from '../core/legacy/open.js';
 import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
 import { confine } from './confine.js';
 import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';

@@ -2,17 +2,17 @@
  * `fencepost init`, which the releases up to 0.7.0 had in place of `fencepost deploy`. This file translates its flags into a
  * request. No other file knows them.
  */
-import { shellWord } from '../../base/shell-word.js';
-import type { CommandSpec, OptionSpec } from '../arguments/command.js';
-import { Input } from '../arguments/input.js';
-import { CA_DIRECTORY, readDirectory, readNode } from '../cert/names.js';
-import type { Caller } from './caller.js';
-import type { Deployment, Recorded } from './deployment.js';
-import { readPlan } from './plan.js';
-import { readClient, readRebuildTerms, readSchedule, readSshUser } from './read.js';
-import type { ClusterTask, Request } from './request.js';
-import { runTask } from './run-task.js';
-import { pathIn } from './steps/text.js';
+import { shellWord } from '../../../base/shell-word.js';
+import type { CommandSpec, OptionSpec } from '../../arguments/command.js';
+import { Input } from '../../arguments/input.js';
+import { CA_DIRECTORY, readDirectory, readNode } from '../../cert/names.js';
+import type { Caller } from '../caller.js';
+import type { Deployment, Recorded } from '../deployment.js';
+import { readPlan } from '../plan.js';
+import { readClient, readRebuildTerms, readSchedule, readSshUser } from '../read.js';
+import type { ClusterTask, Request } from '../request.js';
+import { runTask } from '../run-task.js';
+import { pathIn } from '../steps/text.js';
 
 function repeatable(flag: string, value: string, about: string): OptionSpec {
   return { flag, value, about: `${about}; may be repeated`, repeatable: true };

@@ -2,11 +2,11 @@
  * The part of `open` that all guards with one fence per domain share. `open` returns a handle, whose `run` is bound to one
  * lease. The public types call that handle a `Tenure`, after the time for which it is valid.
  */
-import { serializable } from '../../base/json.js';
-import { copyLease } from './fence.js';
-import type { Rules } from './fenced.js';
-import { UNKNOWN } from './moved-back.js';
-import type { Applied, FencedLease, LeaseInput, Outcome } from './types.js';
+import { serializable } from '../../../base/json.js';
+import { copyLease } from '../fence.js';
+import type { Rules } from '../fenced.js';
+import { UNKNOWN } from '../moved-back.js';
+import type { Applied, FencedLease, LeaseInput, Outcome } from '../types.js';
 
 /** The rules of a guard's `run`. */
 export const RUN: Rules = { reached: UNKNOWN };

@@ -1,9 +1,11 @@
 import { copyLease } from '../../core/fence.js';
+import { UNKNOWN } from '../../core/moved-back.js';
 import { observerOf } from '../../core/observer.js';
+import { withRetries } from '../../core/retry.js';
 import { withTimeout } from '../../core/timeout.js';
 import type { FencedLease, LeaseInput, Outcome } from '../../core/types.js';
-import { postgresFence } from '../index.js';
-import { checkPool, type PostgresPool } from '../transaction.js';
+import { runAttempt } from '../attempt.js';
+import { checkPool, type FencedTransaction, type PostgresPool, warnOfLostConnections } from '../transaction.js';
 import { senderOf, textOf } from './delivery.js';
 import { outboxDomain } from './enqueue.js';
 import { exchange, mayPass, type Request, type Response, type Rules } from './exchange.js';
@@ -32,7 +34,7 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   const domain = outboxDomain(queue);
   const observe = observerOf(options);
   checkPool('outboxDispatcher', pool, ['connect', 'query']);
-  const fence = postgresFence(pool, { limitMs: LIMIT_MS });
+  warnOfLostConnections(pool);
 
   const leaseOf = (given: LeaseInput): FencedLease => {
     const lease = copyLease(given);
@@ -40,14 +42,17 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     return lease;
   };
 
-  // The copy has no listener, so only `observe` counts a rejection.
-  const transact = (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> =>
-    fence.run({ ...lease }, async (tx) => {
+  // `fenced` needs a function that older schemas lack, and the dispatcher must work before they are migrated.
+  const transact = (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> => {
+    const terms = { leases: [lease], limitMs: LIMIT_MS, isolation: 'read committed', reached: UNKNOWN };
+    const work = async (tx: FencedTransaction): Promise<Response> => {
       const response = await exchange(tx, rules, request);
       // Nobody would send these messages, and their claims would use up attempts.
       abandoned?.throwIfAborted();
       return response;
-    });
+    };
+    return withRetries(() => runAttempt(pool, terms, work));
+  };
 
   const reported = (done: Outcome<Response>): Outcome<Response> => {
     if (done.status === 'applied') for (const message of done.value.parked) onParked(message);
