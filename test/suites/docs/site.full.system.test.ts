@@ -19,7 +19,7 @@ const missing = releaseMissing ?? chromiumMissing;
 
 let site = '';
 let origin = '';
-const fileOf = (url: URL): string => join(site, url.pathname.replace(/\/$/, '/index.html'));
+const fileOf = (url: URL): string => join(site, decodeURIComponent(url.pathname).replace(/\/$/, '/index.html'));
 const htmlOf = (page: string): string => readFileSync(join(site, page), 'utf8');
 const pages = (): string[] =>
   readdirSync(site, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.html'));
