@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
 import { acquireOf, expectEqualStates, failureOf, granted } from '../helpers.js';
@@ -32,7 +33,7 @@ describe('the cluster version', () => {
   it.each([1, 3])('of a new cluster of %i is the latest before the first grant', async (nodes) => {
     const cluster = new MemoryCluster({ nodes });
     await granted(cluster, 'n1', acquireOf('d'));
-    expect(versions(cluster)).toContain(8);
+    expect(versions(cluster)).toContain(LATEST_CLUSTER_VERSION);
     expect(versionLines(cluster)).toEqual(['raising the cluster version of a new cluster']);
   });
 

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type * as fencepost from 'fencepost';
 import type * as guard from 'fencepost/guard/postgres';
 import { expect, test } from 'vitest';
+import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { execute } from '../../support/processes/child.js';
@@ -132,7 +133,8 @@ test(
     expect(await fencepost('status')).toMatch(/cluster version +1, held back by n1/);
     await restart(first, old.root);
     await restart(first, CURRENT.root);
-    await until('cluster version 8', async () => /cluster version +8\n/.test(await fencepost('status')));
+    const latest = new RegExp(`cluster version +${LATEST_CLUSTER_VERSION}\\n`);
+    await until('the latest cluster version', async () => latest.test(await fencepost('status')));
 
     // Back up, work on, and lose all machines.
     const backup = join(dirname(first.dataDir), 'fencepost.backup');

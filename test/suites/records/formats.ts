@@ -31,9 +31,8 @@ export async function unrecordedFormats(): Promise<Finding[]> {
   const recorded = await releasedFiles({ commit }, ...Object.keys(FORMATS));
   if (recorded.size === 0) return [{ missing: `the commit of format ${format}: git fetch --unshallow` }];
   const advice = [
-    `The newest fixture, format ${format}, lacks that. Commit the change, and then run`,
-    `npm run compat:record-data -- --format ${format + 1} --commit HEAD`,
-    '"Adding a format" in test/suites/compat/README.md has the steps.',
+    `The newest fixture, format ${format}, lacks that. Record format ${format + 1},`,
+    'as "Adding a format" in test/suites/compat/README.md describes.',
   ];
   return Object.keys(FORMATS).flatMap((file) => {
     const parts = newParts(file, recorded.get(file) ?? '', readFileSync(file, 'utf8'));

@@ -37,18 +37,20 @@ export async function main(args: readonly string[], say: (line: string) => void)
     return 2;
   }
   const policy = { write: values.write, forbidSkips: process.env['FENCEPOST_FORBID_SKIPS'] === '1' };
-  let exitCode = 0;
+  const failed = new Set<string>();
   for (const [name, draft] of Object.entries(RECORDS)) {
     if (positionals.length > 0 && !positionals.includes(name)) continue;
     const sayNamed = (line: string): void => {
       say(`${name}: ${line}`);
     };
     try {
-      for (const finding of await draft(values['accept-traces'])) if (!settle(finding, policy, sayNamed)) exitCode = 1;
+      for (const finding of await draft(values['accept-traces']))
+        if (!settle(finding, policy, sayNamed)) failed.add(name);
     } catch (error) {
       sayNamed(error instanceof Error ? (error.stack ?? error.message) : String(error));
-      exitCode = 1;
+      failed.add(name);
     }
   }
-  return exitCode;
+  if (failed.size > 0) say(`not in order: ${[...failed].join(', ')}`);
+  return failed.size === 0 ? 0 : 1;
 }
