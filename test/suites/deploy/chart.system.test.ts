@@ -1,12 +1,19 @@
 /** Renders the Helm chart with different values, and checks the result as Kubernetes and a node would read it. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { cpSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
+import { writeCertificates } from '../../../src/cli/cert/folder.js';
 import { loadConfig } from '../../../src/config/load.js';
 import { helm, NO_KUBERNETES } from '../../support/third-party/control-plane.js';
 import { checkSchema, type Manifest, NO_SCHEMAS, parseManifests } from '../../support/third-party/kubernetes.js';
-import { temporaryFolder } from '../../support/cleanup.js';
+import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
+import { FULL_TAG } from '../../support/gate.js';
+import { ProcessCluster } from '../../support/processes/cluster.js';
+import { probe } from '../../support/processes/http.js';
+import { fencepost } from '../../support/processes/package.js';
+import { until } from '../../support/until.js';
 
 interface Container {
   command: string[];
@@ -17,6 +24,7 @@ interface Template {
 }
 type Rendered = Manifest & { metadata: { name: string }; spec: Template & { jobTemplate: { spec: Template } } };
 
+const AS_ADMIN = '--cert-file admin/client.pem --key-file admin/client-key.pem';
 const BACKUP = { schedule: '17 * * * *', claim: 'backups', keep: 2 };
 
 function render(values: object, ...flags: string[]) {
@@ -34,6 +42,51 @@ function environmentOf({ spec }: Rendered): Record<string, string> {
   return Object.fromEntries(
     spec.template.spec.containers[0].env.map(({ name, value }) => [name, value ?? referenced[name] ?? '']),
   );
+}
+
+/** Runs the members as plain processes. They have the chart's settings, but their own names, addresses and folders. */
+async function members() {
+  const secrets = temporaryFolder();
+  const environment: Record<string, Record<string, string>> = {};
+  const cluster = endWithTest(await ProcessCluster.create({ environment }));
+  const hosts = cluster.nodes.map(({ name }) => ({ name, hosts: ['127.0.0.1'] as const }));
+  await writeCertificates(secrets, hosts, ['admin']);
+  const env = { FENCEPOST_ENDPOINTS: cluster.endpoints.join(), FENCEPOST_CA_FILE: 'admin/ca.pem' };
+  const run = (line: string) => fencepost(line.split(' '), { cwd: secrets, env }).result();
+  /** Sets what the members get at their next start. `bootstrapped` is the updater's record. */
+  const upgrade = (values: object, bootstrapped = true) => {
+    const settings = Object.entries(environmentOf(render(values).one('StatefulSet'))).filter(
+      ([variable]) => !/_(NODE_ID|MEMBERS|DATA_DIR|ADDRESS)$/.test(variable),
+    );
+    for (const { name } of cluster.nodes) {
+      const expand = (value: string) => value.replace('/etc/fencepost', secrets).replace('$(FENCEPOST_NODE_ID)', name);
+      environment[name] = {
+        ...Object.fromEntries(settings.map(([variable, value]) => [variable, expand(value)])),
+        FENCEPOST_REQUIRE_HOLD: String(bootstrapped),
+      };
+    }
+  };
+  const untilReady = (nodes = cluster.nodes) => {
+    const areReady = async () =>
+      (await Promise.all(nodes.map((node) => probe(node, '/readyz/voter')))).every((page) => page.startsWith('200'));
+    return until('ready members', areReady, { more: () => cluster.logs() });
+  };
+  const startEmpty = async () => {
+    await cluster.kill(...cluster.nodes);
+    for (const node of cluster.nodes) await cluster.wipe(node);
+    for (const node of cluster.nodes) cluster.start(node);
+  };
+  /** Restarts one member at a time, as the updater does. */
+  const update = async (afterEach?: () => Promise<void>) => {
+    for (const node of cluster.nodes) {
+      cluster.signal(node, 'SIGTERM');
+      await node.exited;
+      cluster.start(node);
+      await untilReady();
+      await afterEach?.();
+    }
+  };
+  return { cluster, secrets, run, upgrade, untilReady, startEmpty, update };
 }
 
 beforeEach((context) => {
@@ -281,4 +334,52 @@ it.each([
   [{ backup: { schedule: '@daily' } }, /needs backup.claim/],
 ])('rejects the values %j', (values, says) => {
   expect(() => render(values)).toThrow(says);
+});
+
+it('lets empty members bootstrap again only until the grant freeze is set to 0s', { tags: [FULL_TAG] }, async () => {
+  const { cluster, run, upgrade, untilReady, startEmpty, update } = await members();
+  const floor = Date.now() * 1_000;
+  upgrade({ form: true, env: { FENCEPOST_GRANT_FREEZE: '1s', FENCEPOST_FLOOR: String(floor) } });
+  await startEmpty();
+  await untilReady();
+  const { stdout: token } = await run(`acquire job --ttl 1h --wait 1m --token-only ${AS_ADMIN}`);
+
+  upgrade({ form: true, env: { FENCEPOST_GRANT_FREEZE: '0s', FENCEPOST_FLOOR: String(floor) } });
+  await update();
+  expect(await run(`verify job ${token.trim()} ${AS_ADMIN}`)).toMatchObject({ code: 0 });
+
+  await startEmpty();
+  const allReject = () => cluster.nodes.every(({ log }) => log.includes('requireHold says'));
+  await until('every member to reject the bootstrap', allReject, { more: () => cluster.logs() });
+  for (const node of cluster.nodes) expect(await probe(node, '/readyz/voter')).toMatch(/^503/);
+});
+
+it("keeps the operator's access by a bearer token when client certificates end", { tags: [FULL_TAG] }, async () => {
+  const { cluster, secrets, run, upgrade, untilReady, startEmpty, update } = await members();
+  const created = await run('token create ops --operator --out ops.token');
+  const [hash] = /sha256:\w+/.exec(created.stdout) ?? expect.unreachable(created.stderr);
+  const principals = [
+    { subject: 'CN=admin', operator: true },
+    { name: 'ops', tokenHashes: [hash], operator: true },
+  ];
+  mkdirSync(join(secrets, 'access'));
+  writeFileSync(join(secrets, 'access/access.json'), JSON.stringify({ principals }));
+  upgrade({ accessSecret: 'access' }, false);
+  await startEmpty();
+  await untilReady();
+  // Only the operators have a role, so nobody else may acquire.
+  const asOperator = (flags: string) => run(`acquire job/${randomUUID()} ${flags}`);
+  const withToken = '--bearer-token-file ops.token';
+  expect(await asOperator(AS_ADMIN)).toMatchObject({ code: 0 });
+
+  upgrade({ accessSecret: 'access', tls: { requireClientCertificates: false } });
+  // The members that are not yet updated still require the certificate, and the others ignore it.
+  await update(async () => {
+    for (const node of cluster.nodes) {
+      const result = await asOperator(`${AS_ADMIN} ${withToken} --endpoints ${node.clientAddress}`);
+      expect(result, node.name).toMatchObject({ code: 0 });
+    }
+  });
+  expect(await asOperator(withToken)).toMatchObject({ code: 0 });
+  expect((await asOperator(AS_ADMIN)).stderr).toContain('UNAUTHENTICATED');
 });
