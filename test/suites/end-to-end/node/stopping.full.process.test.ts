@@ -178,3 +178,21 @@ it('a leader with many clients resigns, sends them away and exits, and their lea
   await using observer = connectClient({ endpoints: cluster.endpoints });
   for (const { domain, token } of leases) expect((await observer.get(domain)).lease?.token).toBe(token);
 });
+
+it('all nodes stop in turn, also without a majority, and keep their leases when they start in another order', async () => {
+  const leader = await cluster.untilLeader();
+  const { outcome } = (await cluster.callUntilSuccess(leader, acquireOf('maintenance', { ttlMs: 600_000 }))).answer;
+  const { domain, token } = outcome.type === 'granted' ? outcome.lease : expect.unreachable();
+  // The leader is the last, so it finds no successor.
+  const order = [...cluster.others(leader), leader];
+  for (const node of order) await stop(node, `${node.name} of the whole cluster`);
+  // The node that stopped first has the oldest log, and waits alone.
+  const [first = leader] = order;
+  cluster.start(first);
+  await untilReadyz(first, '503 ');
+  for (const node of cluster.others(first).toReversed()) cluster.start(node);
+  for (const node of order) {
+    const { answer } = await cluster.callUntilSuccess(node, { type: 'renew', leases: [{ domain, token }] });
+    expect(answer.results).toMatchObject([{ type: 'live' }]);
+  }
+});
