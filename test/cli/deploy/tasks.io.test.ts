@@ -86,6 +86,15 @@ describe('a mistyped address', () => {
     expect(out).toMatch(/add n4 d.test:7201 --timeout 2m\n.*add n5 e.test.* \|\| fencepost member replace n5 e.test/s);
   });
 
+  it('at which a moved node has started leaves the other nodes their current data', async () => {
+    const { init } = await deployed();
+    await init('--started');
+    await init('--move --node n1=d.test --node n2=e.test --node n3=typo.test');
+    const { out } = await init('--move --node n1=d.test --node n2=e.test --node n3=f.test');
+    expect(stopsIn(out)).toEqual(['n1 on d.test', 'n2 on e.test', 'n3 on typo.test']);
+    expect(out.match(/root@\S+(?= tar )/g)).toEqual(['root@typo.test']);
+  });
+
   it('leaves the certificate and the steps with --drop-old, also after the correction', async () => {
     const { init, read } = await deployed();
     await init('--started');

@@ -27,7 +27,7 @@ function doubts({ nodes, task }: Plan): string[] {
         task?.type === 'move'
           ? `the data is not there, so do not go on: repeat this command with --mistyped ${host}`
           : `repeat this command with --mistyped ${host}, which also removes it from the certificate`;
-      return `The previous run gave ${name} the address ${host}. If that was mistyped, ${next}.`;
+      return `The previous run gave ${name} the address ${host}. If that was mistyped and the node never started there, ${next}.`;
     });
 }
 
