@@ -18,7 +18,9 @@ import fencepost
 ROOT = Path(__file__).parents[3]
 PAGES = ["docs/python/django.md", "docs/python/sqlalchemy.md", "docs/test-your-application.md"]
 RECIPES = "".join((ROOT / page).read_text() for page in PAGES)
-FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", RECIPES, re.M | re.S))
+# The files of a released edition replace today's.
+RELEASED = os.environ.get("RELEASED_RECIPES", "")
+FILES = dict(re.findall(r"^```python\n# (\S+)\n(.*?)^```$", f"{RECIPES}\n{RELEASED}", re.M | re.S))
 [MIGRATE] = re.findall(r"^.* python manage.py migrate$", RECIPES, re.M)
 [FIRST_EXAMPLE] = re.findall(r"^```python\n(import psycopg\nimport pytest\n.*?)^```$", RECIPES, re.M | re.S)
 PYTEST = f"FENCEPOST_TEST_COMMAND={SERVERS['cli'][-1]} python -m pytest -q"
@@ -152,8 +154,9 @@ def test_alembic_decides_what_a_failure_undoes(autocommit, tmp_path):
 def rollback_project(folder):
     """The page's first example supplies the fixture `client`."""
     project = Project(folder, POSTGRES)
+    [domain] = re.findall(r'(?:Grant|lease)\("(\w+)"', FILES["test_session.py"])
     with project.engine.connect() as db:
-        fencepost.migrate(db, protect={"account": "account"})
+        fencepost.migrate(db, protect={"account": domain})
     fixtures, marker, test = FIRST_EXAMPLE.partition("def test_")
     project.write("conftest.py", fixtures)
     project.write("test_stale.py", f"import fencepost, psycopg, pytest\n{marker}{test}")
@@ -171,7 +174,7 @@ def test_rollback_fixture(file, tmp_path):
     )
 
 
-def test_the_recipes_share_a_database_with_a_test_that_commits(tmp_path):
+def test_create_savepoint_and_plain_share_a_database_with_a_test_that_commits(tmp_path):
     project, rolled_back = rollback_project(tmp_path), "test_session.py test_connection.py"
     for file in rolled_back.split():
         project.write(file)

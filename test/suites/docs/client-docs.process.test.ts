@@ -55,8 +55,8 @@ describe('programs of earlier releases', () => {
   });
 
   it.for(ASSEMBLED_GUIDES)('the guide %s has no released program that goes untested', async (guide) => {
-    // The tests of the queue workers run every edition of the Celery code.
-    const python = guide === 'one-job-per-key' ? [] : ['python'];
+    // The tests of the queue workers and of the Python client run every edition of these guides' Python.
+    const python = ['one-job-per-key', 'migrations'].includes(guide) ? [] : ['python'];
     const editions = await editionsOf(`docs/guides/${guide}.md`, 'js', 'ts', 'go', 'java', ...python);
     const versions = editions.map(({ version }) => version);
     expect(versions, "make the guide's test run every result of editionsOf").toEqual([TODAY]);

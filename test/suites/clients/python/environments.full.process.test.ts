@@ -76,6 +76,11 @@ describe('the installed wheel', { timeout: TIMEOUT_MS }, () => {
   it.concurrent('follows the recipes for migrations and tests', async () => {
     await using installed = await installedWheel();
     expect(await pytest(installed.python, ['tests/test_recipes.py'])).toMatch(PASSED);
+    const [, ...released] = await editionsOf('docs/guides/migrations.md', 'python');
+    // Their stand-ins for a lease were not meant to share a database with a real one.
+    const args = ['tests/test_recipes.py', '-k', 'not share_a_database'];
+    for (const { version, text } of released)
+      expect(await pytest(installed.python, args, { RELEASED_RECIPES: text }), version).toMatch(PASSED);
   });
 
   it.concurrent('holds leases under Gunicorn, uWSGI and Celery', async () => {
