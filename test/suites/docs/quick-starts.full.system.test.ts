@@ -88,12 +88,18 @@ async function runSteps(context: TestContext, steps: readonly string[], variable
   return { ...(await shell.success()), server };
 }
 
-/** Runs the steps of a quick start, and checks its ledger. Returns the output. */
-async function expectPayments(context: TestContext, steps: readonly string[], variables: Variables): Promise<string> {
+/** Runs the steps of a quick start, and checks that its ledger has ten payments of each worker. Returns the output. */
+async function expectPayments(
+  context: TestContext,
+  steps: readonly string[],
+  variables: Variables,
+  workers = 1,
+): Promise<string> {
+  const payments = 10 * workers;
   const { stdout, stderr, server } = await runSteps(context, steps, variables);
-  expect(stdout.match(/^paid under token \d{16}$/gm), stdout + stderr).toHaveLength(10);
+  expect(stdout.match(/^paid under token \d{16}$/gm), stdout + stderr).toHaveLength(payments);
   const pool = server.pool({ database: 'shop' });
-  expect((await pool.query('table ledger')).rows).toEqual([{ balance: 100, payments: 10 }]);
+  expect((await pool.query('table ledger')).rows).toEqual([{ balance: 10 * payments, payments }]);
   await expect(pool.query('update ledger set balance = 0')).rejects.toThrow('protected');
   return stdout;
 }
@@ -123,30 +129,29 @@ function variablesFor(page: string): Variables {
   return { ...QUICK_JAVA, MAVEN_OPTS: `-Dmaven.repo.local=${repository}`, PATH: pathFor(page) };
 }
 
-it.for(QUICK_STARTS)('$page, with its drill', SLOW, async ({ page, missing }, context) => {
+/**
+ * Returns a script for each released worker of a quick start. The released commands would install that release, so today's
+ * steps save and run the worker, in today's project.
+ */
+async function releasedWorkers(page: string, language: string): Promise<string[]> {
+  const [, ...released] = await editionsOf(`docs/start/${page}.md`, language);
+  const [current = ''] = blocksIn(readFileSync(pathOf(page), 'utf8'), language);
+  const saveAndRun = stepsOf(pathOf(page)).slice(-3, -1).join('').replace('fencepost dev &\n', '');
+  expect(saveAndRun).toContain(current);
+  return released.map(({ version, text }) => {
+    const [worker = ''] = blocksIn(text, language);
+    return `echo 'The worker of ${version}:'\n${saveAndRun.replace(current, () => worker)}`;
+  });
+}
+
+it.for(QUICK_STARTS)('$page, with its released workers and its drill', SLOW, async (row, context) => {
+  const { page, language, missing } = row;
   if (missing !== undefined) context.skip(missing);
   const printed = stepsOf(pathOf(page));
   const steps = page === 'python' ? printed : withoutBuild(printed);
   const drill = `${steps.pop()?.trim() ?? ''} && grep -qi stale workers.log || { cat workers.log; exit 1; }`;
-  await expectPayments(context, [...steps, 'kill %1\n', drill], variablesFor(page));
-});
-
-const releasedWorkers = [];
-for (const { page, language, missing } of QUICK_STARTS) {
-  const [, ...released] = await editionsOf(`docs/start/${page}.md`, language);
-  releasedWorkers.push(...released.map((edition) => ({ ...edition, page, language, missing })));
-}
-
-it.for(releasedWorkers)('the $page worker of $version', SLOW, async ({ page, language, missing, text }, context) => {
-  if (missing !== undefined) context.skip(missing);
-  // The released commands would install that release, so today's steps run its worker.
-  const path = pathOf(page);
-  const [current = ''] = blocksIn(readFileSync(path, 'utf8'), language);
-  const [released = ''] = blocksIn(text, language);
-  const withoutDrill = withoutBuild(stepsOf(path).slice(0, -1));
-  const steps = withoutDrill.map((step) => step.replace(current, () => released));
-  expect(steps).not.toEqual(withoutDrill);
-  await expectPayments(context, [...steps, 'kill %1\n'], variablesFor(page));
+  const released = await releasedWorkers(page, language);
+  await expectPayments(context, [...steps, ...released, 'kill %1\n', drill], variablesFor(page), 1 + released.length);
 });
 
 /** Follows a quick start without Node. `install` replaces its first step, and `test` its drill. */
