@@ -20,6 +20,12 @@ const FIXTURES = readFixtures();
 /** The SQL schemas of earlier formats lack the routines of `fenced`. */
 const FIRST_FORMAT_WITH_FENCED = 8;
 
+/** Both calls read a fence in the same way, so each format needs both only if it brings the routines that they use. */
+function callsFor(format: number, hasStoredRoutines: boolean, isBetween: boolean): readonly Call[] {
+  if (hasStoredRoutines) return format < FIRST_FORMAT_WITH_FENCED ? ['run'] : CALLS;
+  return isBetween ? ['fenced'] : CALLS;
+}
+
 for (const fixture of FIXTURES) {
   describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
     test('every store in the fixture is checked', () => {
@@ -28,12 +34,15 @@ for (const fixture of FIXTURES) {
 
     // A fixture lacks a guard that is newer, and a schema that an earlier fixture has.
     for (const { title, kind, full } of KINDS.filter((each) => each.kind.name in fixture.stores)) {
-      // The gate checks each store's oldest and newest fixture.
-      const between = FIXTURES.filter(({ stores }) => kind.name in stores).slice(1, -1);
-      const isLeftOut = full || between.includes(fixture);
+      // The gate checks each store's oldest and newest fixture. Only these two run on further server versions.
+      const isBetween = FIXTURES.filter(({ stores }) => kind.name in stores)
+        .slice(1, -1)
+        .includes(fixture);
+      if (full && isBetween) continue;
+      const isLeftOut = full || isBetween;
       for (const migrate of kind.migrates === true ? [false, true] : [false]) {
-        const hasOldSchema = !migrate && kind.schemaFolder !== undefined && fixture.format < FIRST_FORMAT_WITH_FENCED;
-        const calls: readonly Call[] = hasOldSchema ? ['run'] : CALLS;
+        const hasStoredRoutines = !migrate && kind.schemaFolder !== undefined;
+        const calls = callsFor(fixture.format, hasStoredRoutines, isBetween);
         const state = migrate ? 'after fence migrate' : 'as stored';
         // The gate uses only the first call that the schema has.
         for (const call of calls)
