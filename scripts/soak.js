@@ -22,6 +22,15 @@ const PARTS = new Map([
   ['drill', () => vitest(['test/cli/drill/mistakes'], { ...LONG_AND_STRICT, FENCEPOST_DRILL_TABLE: 'full' })],
   ['endurance', () => vitest(['--project=soak', 'test/guard/outbox/endurance'], LONG_AND_STRICT)],
   ['history', () => vitest(['test/history/incidents'], { ...LONG_AND_STRICT, FENCEPOST_HISTORY_GRANTS: '1000000' })],
+  [
+    'year',
+    () =>
+      vitest(['test/suites/deploy/year'], {
+        ...LONG_AND_STRICT,
+        FENCEPOST_YEAR_SEEDS: '137',
+        FENCEPOST_YEAR_INIT_SSH_SEEDS: '137',
+      }),
+  ],
   ['bench', () => vitest(['test/suites/bench/bench'], { ...LONG_AND_STRICT, FENCEPOST_BENCH_SYSTEMS: 'all' })],
   ['model', () => vitest(['test/suites/model'], { ...LONG_AND_STRICT, FENCEPOST_MODEL: 'full' })],
   ['sim', (/** @type {string} */ seed) => script('sim', '--seeds', '10000', '--from', seed, '--all')],

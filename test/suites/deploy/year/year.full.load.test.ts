@@ -16,14 +16,15 @@ import { writePrograms } from './programs.js';
 import type { Programs } from './year.js';
 
 const WAYS = [
-  { way: 'printed', command: 'deploy', variable: 'FENCEPOST_YEAR_SEEDS', otherwise: '137' },
+  { way: 'printed', command: 'deploy', variable: 'FENCEPOST_YEAR_SEEDS', otherwise: '' },
   { way: 'ssh', command: 'deploy', variable: 'FENCEPOST_YEAR_SSH_SEEDS', otherwise: '339' },
-  { way: 'printed', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SEEDS', otherwise: '339' },
-  { way: 'ssh', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SSH_SEEDS', otherwise: '137' },
+  { way: 'printed', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SEEDS', otherwise: '137' },
+  { way: 'ssh', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SSH_SEEDS', otherwise: '' },
 ];
-/** The default seeds have most events between them. Seeds for one way turn off the defaults of the others. */
+/** The two default years have most events between them, both ways and both commands. Any chosen seed turns them off. */
+const defaults = WAYS.filter(({ otherwise }) => otherwise !== '');
 const chosen = WAYS.filter(({ variable }) => variable in process.env);
-const YEARS = (chosen.length > 0 ? chosen : WAYS).flatMap((way) =>
+const YEARS = (chosen.length > 0 ? chosen : defaults).flatMap((way) =>
   seedsFrom(way.variable, way.otherwise).map((seed) => ({ seed, ...way })),
 );
 const OPENSSH_BIN = process.env['FENCEPOST_OPENSSH_BIN'];
