@@ -164,13 +164,12 @@ def outdated_account(block, session, lease):
     return account
 
 
-@both_calls
 @pytest.mark.parametrize("balance", [100, 110, 600], ids=["old", "new", "current"])
-def test_a_later_call_reloads_all_but_the_version(block, balance, session, lease, warned):
-    account = outdated_account(block, session, lease)
-    with block(session, lease):
+def test_a_later_call_reloads_all_but_the_version(balance, session, lease, warned):
+    account = outdated_account(fencepost.fenced, session, lease)
+    with fencepost.fenced(session, lease):
         assert (account.balance, account.version, account.owner.id) == (600, 1, 2)
-    with pytest.raises(orm.exc.StaleDataError), block(session, lease):
+    with pytest.raises(orm.exc.StaleDataError), fencepost.fenced(session, lease):
         account.balance = balance
     assert warned("changed the version of an entity of the class ") == 1
 
@@ -180,6 +179,16 @@ def test_assigning_the_reloaded_reference_is_a_conflict(block, session, lease):
     account = outdated_account(block, session, lease)
     with pytest.raises(orm.exc.StaleDataError), block(session, lease):
         account.owner = session.get(Node, 2)
+
+
+@both_calls
+def test_assigning_an_unloaded_reference_to_the_reloaded_key_is_a_conflict(block, session, lease):
+    elsewhere("delete from accounts; insert into accounts values (1, 100, 1, null)")
+    with block(session, lease):
+        account, owner = session.get(Account, 1, options=[orm.lazyload(Account.owner)]), session.get(Node, 2)
+    elsewhere("update accounts set version = 2, owner_id = 2")
+    with pytest.raises(orm.exc.StaleDataError), block(session, lease):
+        account.owner = owner
 
 
 @both_calls
@@ -201,23 +210,19 @@ def test_the_first_fence_keeps_the_version_and_a_pending_change(session, lease):
     account = outdated_account(fence, session, lease)
     account.balance = 110
     fencepost.fence(session, replace(lease, token=6), reload_once=True)
-    assert (account.balance, account.version, account.owner_id) == (110, 1, 2)
+    assert (account.balance, account.version, account.owner_id) == (110, 1, 1)
     with pytest.raises(orm.exc.StaleDataError):
         session.commit()
 
 
 @pytest.mark.parametrize("token", [5, 6], ids=["later", "first"])
-@pytest.mark.parametrize("balance", [110, 600], ids=["new", "current"])
-def test_fence_keeps_a_version_that_it_cannot_reload(token, balance, session, lease):
-    account = outdated_account(fence, session, replace(lease, token=5))
-    session.execute(sqlalchemy.text("set local search_path = other_tenant"))
+def test_fence_leaves_a_versioned_entity_to_a_tenant_that_is_set_afterwards(token, session, lease):
+    with fence(session, replace(lease, token=5)):
+        elsewhere("delete from accounts; insert into accounts values (1, 100, 1, 1)")
+        account = session.get(Account, 1)
+    session.execute(sqlalchemy.text("create temporary table accounts as select 1 id, 7 balance, 1 version, 1 owner_id"))
     fencepost.fence(session, replace(lease, token=token))
-    session.execute(sqlalchemy.text("set local search_path = public"))
-    assert session.get(Account, 1) is account
-    assert (account.balance, account.version) == (600, 1)
-    account.balance = balance
-    with pytest.raises(orm.exc.StaleDataError):
-        session.commit()
+    assert account.balance == 100
 
 
 def test_a_later_fence_keeps_pending_changes(session, lease):

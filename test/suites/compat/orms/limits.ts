@@ -24,8 +24,11 @@ export const LIMITS = {
     orms: ['Hibernate'],
     warning: 'has changed the version',
   },
-  /** A reload would bring the previous limit to programs whose version check has always been complete. */
-  'advance skips a versioned entity': { orms: ['Hibernate'] },
+  /**
+   * In Java, a reload would bring the previous limit to programs whose version check has always been complete. In both
+   * languages, it would read another tenant's row in a program that sets its tenant after the fence.
+   */
+  'a joined transaction skips a versioned entity': { orms: ['SQLAlchemy', 'Hibernate'] },
   /** Django keeps no list of its instances, and has no signal for a read. */
   'Django reads an old instance': { orms: ['Django'] },
   /** The save is correct unless the row has changed, and the instance does not record the values that it has loaded. */

@@ -125,7 +125,7 @@ class Oracle {
   }
 
   #skipsVersioned(session: Session): boolean {
-    return this.#orm === 'Hibernate' && session.kind === 'joined';
+    return this.#orm !== 'Django' && session.kind === 'joined';
   }
 
   #access(session: Session, use: Use, current: Values): UseInCall {
@@ -180,7 +180,7 @@ class Oracle {
 
   #limitOfOldValues(session: Session, use: UseInCall): Limit | undefined {
     if (!use.isOld) return undefined;
-    if (this.#skipsVersioned(session) && isVersioned(use.row)) return 'advance skips a versioned entity';
+    if (this.#skipsVersioned(session) && isVersioned(use.row)) return 'a joined transaction skips a versioned entity';
     if (this.#orm !== 'Django') return undefined;
     if (use.action === 'read') return 'Django reads an old instance';
     return use.entity.lease === this.#lease ? 'Django saves an instance of an earlier call' : undefined;

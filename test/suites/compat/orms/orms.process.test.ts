@@ -20,7 +20,7 @@ const TIMEOUT_MS = 1_800_000;
 const MISTAKES: Record<string, Record<Orm['name'], Rule[]>> = {
   '0.5.0': { SQLAlchemy: ['worked on old values'], Hibernate: ['worked on old values'], Django: [] },
   '0.6.0': {
-    SQLAlchemy: ['passed the version check', 'worked on old values'],
+    SQLAlchemy: ['passed the version check'],
     Hibernate: ['passed the version check'],
     Django: [],
   },

@@ -6,8 +6,7 @@ from weakref import WeakSet
 
 from .driver import is_mysql
 from .entities import Loaded, loaded_entities, try_reload
-from .old_versions import keep_unread_version
-from .repeated_reload import others_than, reload_again, reload_changes
+from .repeated_reload import others_than, reload_again
 from .session_tokens import tokens_of
 from .sqlalchemy import connections_of
 from .support import warn_once
@@ -48,15 +47,13 @@ def refresh_entities(session: Any, domain: object, token: object, *, reload_once
     tokens = [(connection.engine, domain, token)]
     first = not seen.knows(tokens)
     older = loaded_entities(session, connection.engine, seen.older(session, everything=first or seen.written))
-    newer = [] if reload_once else others_than(older, session, connection.engine)
+    newer = [] if reload_once else _unversioned(others_than(older, session, connection.engine))
     seen.written = False
     # A savepoint's raise can be rolled back although the transaction commits.
     seen.remember([] if session.in_nested_transaction() else tokens, committed=False)
-    entities = [each for each in older if not _is_versioned(each)]
-    # The caller relies on an old version to report a conflict, so these entities need `reload_changes`.
-    versioned = [each for each in older if _is_versioned(each)]
-    seen.incomplete |= bool(versioned)
-    if not older and not newer:
+    entities = _unversioned(older)
+    seen.incomplete |= len(entities) < len(older)
+    if not entities and not newer:
         return
     # On MySQL, a read would fix the snapshot, and a later fence of another domain would miss its holder's last commit.
     if not is_mysql(connection.dialect.name):
@@ -67,17 +64,12 @@ def refresh_entities(session: Any, domain: object, token: object, *, reload_once
         if old_snapshot == "on":
             return
         reload_again(session, connection, newer)
-        reload_changes(session, connection, versioned)
-        for each in (*newer, *versioned):
-            keep_unread_version(session, each)
         if not entities or try_reload(session, connection, entities):
             return
     seen.incomplete |= bool(entities)
-    if entities:
-        warn_once(_OLD_ENTITIES)
-    elif not all(map(_is_versioned, newer)):
-        warn_once(_NO_RELOAD)
+    warn_once(_OLD_ENTITIES if entities else _NO_RELOAD)
 
 
-def _is_versioned(loaded: Loaded) -> bool:
-    return loaded.state.mapper.version_id_col is not None
+def _unversioned(entities: list[Loaded]) -> list[Loaded]:
+    """A reloaded version would hide the conflict that the caller expects it to report."""
+    return [each for each in entities if each.state.mapper.version_id_col is None]

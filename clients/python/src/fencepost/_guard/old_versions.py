@@ -34,15 +34,6 @@ def keep_old_version(session: Any, loaded: Loaded, old_references: dict[str, Any
     )
 
 
-def keep_unread_version(session: Any, loaded: Loaded) -> None:
-    """A failed reload leaves the columns to a later `Session.get`, which must not load the version either."""
-    _, state, values = loaded
-    name = version_name(state)
-    if name in values and name in state.expired_attributes:
-        state.expired_attributes.remove(name)
-        _remember(session, state, values)
-
-
 def _remember(session: Any, state: Any, values: dict[str, Any]) -> None:
     # After an earlier reload, `values` are already newer than the version.
     state.info[_OLD_VALUES] = values | _values_at_version(state)
@@ -63,7 +54,15 @@ def _force_updates(session: Any, *_: object) -> None:
         state = sys.modules["sqlalchemy"].inspect(entity)
         old_values = _values_at_version(state)
         changed = {name for name, old in old_values.items() if not equal(old, state.dict.get(name, old))}
-        was_assigned = not changed <= state.unmodified
+        was_assigned = not changed <= state.unmodified or not changed.isdisjoint(_keys_of_assigned_references(state))
         if was_assigned:
             for name in changed.intersection(state.mapper.column_attrs.keys()):
                 sys.modules["sqlalchemy.orm.attributes"].flag_modified(entity, name)
+
+
+def _keys_of_assigned_references(state: Any) -> set[str]:
+    """The assignment of a reference sets its foreign key only in the flush, so until then that key counts as unmodified."""
+    mapper = state.mapper
+    assigned = [each for each in mapper.relationships if not each.uselist and each.key not in state.unmodified]
+    columns = {column for each in assigned for column in each.local_columns}
+    return {each.key for each in mapper.column_attrs if not columns.isdisjoint(each.columns)}
