@@ -69,6 +69,15 @@ describe('validation before any query', () => {
     const mail = outboxDispatcher(pool, { queue: 'mail', deliver });
     await expect(mail.deliverDue(lease(5, D))).rejects.toThrow(/must be on outbox\/mail, not on orders\/eu/);
   });
+  it.each([{ token: '40 + 2' }, { token: 0n }, { cluster: undefined }])(
+    'rejects an invalid lease %#',
+    async (wrong) => {
+      const mail = outboxDispatcher(pool, { queue: 'mail', deliver });
+      const invalid = { ...mailer(5), ...wrong } as FencedLease;
+      await expect(mail.deliverDue(invalid)).rejects.toThrow(/^not a lease/);
+      await expect(mail.run(invalid, AbortSignal.timeout(1_000))).rejects.toThrow(/^not a lease/);
+    },
+  );
   it('warns of a number that JSON turns into null', () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     expect(enqueueStatement({ queue: 'pay', domain: D, payload: { sum: NaN } }).values).toContain('{"sum":null}');
@@ -108,6 +117,18 @@ describeEach(POSTGRES)('$name', (kind) => {
       outboxDispatcher(db.pool, { queue: 'mail', deliver, maxAttempts });
     const waiting = () => db.one("select count(*)::int from fencing.outbox where state = 'pending'");
     const due = () => db.pool.query('update fencing.outbox set retry_at = clock_timestamp()');
+
+    it('stores an error outside ASCII for a role that may not use PL/pgSQL', async () => {
+      await db.pool.query(`create role hardened login; revoke usage on language plpgsql from public;
+        grant usage on schema fencing to hardened; grant execute on all functions in schema fencing to hardened`);
+      onTestFinished(async () => {
+        await db.pool.query('grant usage on language plpgsql to public');
+      });
+      await put(5, 'a');
+      const deliver = () => Promise.reject(new Error('5 €…'));
+      await outboxDispatcher(db.server.pool({ user: 'hardened' }), { queue: 'mail', deliver }).deliverDue(mailer(5));
+      expect(await db.one('select error from fencing.outbox')).toBe('Error: 5 €…');
+    });
     const setAside = async (): Promise<unknown[]> =>
       (await db.pool.query<object>('select payload, state, error from fencing.outbox_set_aside')).rows;
     const applied = (value: number) => ({ status: 'applied', value, earlierIncarnation: undefined });

@@ -1,14 +1,14 @@
-import { copyLease } from '../../core/fence.js';
+import { checkLease } from '../../core/fence.js';
 import { UNKNOWN } from '../../core/moved-back.js';
 import { observerOf } from '../../core/observer.js';
 import { withRetries } from '../../core/retry.js';
 import { withTimeout } from '../../core/timeout.js';
 import type { FencedLease, LeaseInput, Outcome } from '../../core/types.js';
 import { runAttempt } from '../attempt.js';
-import { checkPool, type FencedTransaction, type PostgresPool, warnOfLostConnections } from '../transaction.js';
+import { checkPool, codeOf, type FencedTransaction, type PostgresPool, warnOfLostConnections } from '../transaction.js';
 import { senderOf, textOf } from './delivery.js';
 import { outboxDomain } from './enqueue.js';
-import { exchange, mayPass, type Request, type Response, type Rules } from './exchange.js';
+import { exchange, mayPass, type Request, type Response, type Rules, withAsciiErrors } from './exchange.js';
 import { payloadReader } from './large-payloads.js';
 import { PLACES, runLoop } from './loop.js';
 import { withGrace } from './stopping.js';
@@ -22,6 +22,8 @@ export const MAX_RETRY_MS = 365 * 86_400_000;
 const LIMIT_MS = 10_000;
 /** The server's limits do not end a wait on a connection to a host that has vanished. */
 export const SILENCE_MS = 3 * LIMIT_MS;
+/** The SQLSTATE of a character that the database's encoding lacks. */
+const UNTRANSLATABLE = '22P05';
 const WARNING_INTERVAL_MS = 60_000;
 
 /** Creates a dispatcher for one queue in the pool's database. Throws a TypeError if an option is invalid. */
@@ -37,13 +39,13 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   warnOfLostConnections(pool);
 
   const leaseOf = (given: LeaseInput): FencedLease => {
-    const lease = copyLease(given);
+    const lease = checkLease(given);
     if (lease.domain !== domain) throw new TypeError(`the lease must be on ${domain}, not on ${lease.domain}`);
     return lease;
   };
 
   // `fenced` needs a function that older schemas lack, and the dispatcher must work before they are migrated.
-  const transact = (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> => {
+  const attempt = (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> => {
     const terms = { leases: [lease], limitMs: LIMIT_MS, isolation: 'read committed', reached: UNKNOWN };
     const work = async (tx: FencedTransaction): Promise<Response> => {
       const response = await exchange(tx, rules, request);
@@ -52,6 +54,19 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
       return response;
     };
     return withRetries(() => runAttempt(pool, terms, work));
+  };
+
+  const transact = async (
+    lease: FencedLease,
+    request: Request,
+    abandoned?: AbortSignal,
+  ): Promise<Outcome<Response>> => {
+    try {
+      return await attempt(lease, request, abandoned);
+    } catch (error) {
+      if (codeOf(error) !== UNTRANSLATABLE) throw error;
+      return await attempt(lease, withAsciiErrors(request), abandoned);
+    }
   };
 
   const reported = (done: Outcome<Response>): Outcome<Response> => {

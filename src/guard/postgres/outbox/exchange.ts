@@ -86,18 +86,15 @@ function markOf({ queue, maxAttempts }: Rules, { claimed, failure }: Result): st
   const message = `${literal(queue)}, ${literal(claimed.id)}`;
   if (failure === undefined) return `select fencing.outbox_mark(${message})`;
   const options = setOptions({ retry_after_ms: failure.retryAfterMs, pause_ms: failure.pauseMs });
-  const mark = (error: string): string =>
-    `fencing.outbox_mark(${message}, ${error}, ${failure.park ? 0 : maxAttempts})`;
-  const ascii = asciiOf(failure.error);
-  if (ascii === failure.error) return `${options}; select ${mark(literal(ascii))}`;
-  // A database in another encoding would reject the whole query for one character that it cannot store.
-  const bytes = Buffer.from(failure.error).toString('hex');
-  const block = `begin
-    perform ${mark(`pg_catalog.convert_from(pg_catalog.decode('${bytes}', 'hex'), 'UTF8')`)};
-  exception when untranslatable_character then
-    perform ${mark(literal(ascii))};
-  end`;
-  return `${options}; do $mark$ ${block} $mark$`;
+  return `${options}; select fencing.outbox_mark(${message}, ${literal(failure.error)}, ${failure.park ? 0 : maxAttempts})`;
+}
+
+/** Returns the request with errors that a database in any encoding can store. */
+export function withAsciiErrors(request: Request): Request {
+  const results = request.results.map(({ claimed, failure }) =>
+    failure === undefined ? { claimed } : { claimed, failure: { ...failure, error: asciiOf(failure.error) } },
+  );
+  return { ...request, results };
 }
 
 /** Writes each character outside ASCII as its escape in JavaScript, except the mark of a shortened response. */
