@@ -37,7 +37,11 @@ export function isPgClient(value: unknown): value is EventEmitter {
 export function surviveLostConnections(client: EventEmitter): void {
   warnOfLostConnections(client);
   ignoreErrorsOfLent(client);
-  if (!client.listeners('acquire').includes(reclaimIfLost)) client.on('acquire', reclaimIfLost);
+}
+
+/** Makes a pool free the place of each lost connection. A borrower's `done` from the callback of `connect` then throws. */
+export function reclaimLostConnections(pool: EventEmitter): void {
+  if (!pool.listeners('acquire').includes(reclaimIfLost)) pool.on('acquire', reclaimIfLost);
 }
 
 function reclaimIfLost(connection: unknown): void {

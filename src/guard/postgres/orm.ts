@@ -2,13 +2,16 @@
 import { libraryOf, RECIPES, type TransactionFence } from '../core/adapter.js';
 import { adapterFor, type Orm, type OrmTransaction, poolOf } from '../core/orm.js';
 import { postgresTransactions, type PostgresTransactionsOptions } from './adapter.js';
-import { isPgClient } from './borrow.js';
+import { isPgClient, reclaimLostConnections } from './borrow.js';
 
 // An overload of `postgresTransactions` would keep released programs from passing that function to a generic one.
 /**
  * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize, Prisma or postgres.js. The work
  * gets the library's own transaction. The guard uses the same fences as {@link postgresFence}. Kysely also needs the
  * option `pool`. Prisma's transaction timeout does not apply, because the guard has its own limit.
+ *
+ * The guard returns each lost connection to a `pg` pool. Other code that borrows from that pool must therefore call
+ * `client.release`, and not the `done` of the callback form, which would throw after such a loss.
  *
  * Throws a TypeError if an option is invalid, or if `db` is a transaction, is for another database or has a driver
  * without transactions.
@@ -26,5 +29,8 @@ export function postgresOrm<Db extends Orm>(
         `postgresOrm(db, { pool }). For another driver, use postgresTransactions: see ${RECIPES}`,
     );
   }
-  return postgresTransactions(adapter, pool === undefined ? options : { ...options, pool });
+  if (pool === undefined) return postgresTransactions(adapter, options);
+  const guard = postgresTransactions(adapter, { ...options, pool });
+  reclaimLostConnections(pool);
+  return guard;
 }

@@ -56,9 +56,11 @@ export function checkPool(guard: string, pool: unknown, methods: readonly (keyof
     throw new TypeError(`${guard} takes a pg.Pool, not a pg.Client. For one connection, use new pg.Pool({ max: 1 })`);
 }
 
-/** `instanceof` would miss Neon's driver, which brings its own EventEmitter. */
+/** `instanceof` would miss Neon's driver, which brings its own EventEmitter. A test's mock has only the methods. */
 export function isEmitter(value: unknown): value is EventEmitter {
-  return hasMethod(value, 'on') && hasMethod(value, 'listeners');
+  return (
+    hasMethod(value, 'on') && hasMethod(value, 'listeners') && Array.isArray((value as EventEmitter).listeners('error'))
+  );
 }
 
 /** Keeps the loss of an idle connection from ending the process, as it does if a `pg` pool has no listener. */

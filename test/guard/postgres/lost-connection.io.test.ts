@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import pg from 'pg';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { readQueue } from '../../../src/cli/outbox/database.js';
-import { postgresFence } from '../../../src/guard/postgres/index.js';
+import { postgresFence, postgresTransactions } from '../../../src/guard/postgres/index.js';
 import { lease } from '../lease.js';
 
 function message(type: string, body: string) {
@@ -43,3 +43,21 @@ test.each(Object.entries(CALLS))(
     await expect(call(await poolOfStoppingServer())).rejects.toThrow(/not queryable/);
   },
 );
+
+test('a guard with an adapter leaves a lost connection to its borrower', async () => {
+  const pool = await poolOfStoppingServer();
+  postgresTransactions({ transaction: vi.fn(), execute: vi.fn() }, { pool });
+  const done = await new Promise<(destroy: boolean) => void>((resolve) => {
+    pool.connect((_error, _client, release) => {
+      resolve(release);
+    });
+  });
+  expect(() => {
+    done(true);
+  }).not.toThrow();
+});
+
+test('a guard accepts an automatic mock of a pool, whose methods return nothing', () => {
+  const pool = { connect: vi.fn(), query: vi.fn(), on: vi.fn(), listeners: vi.fn() };
+  expect(() => postgresFence(pool)).not.toThrow();
+});
