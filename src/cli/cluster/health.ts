@@ -39,7 +39,8 @@ export const spec: CommandSpec = {
 that a node reports about itself or the cluster, such as low disk space.
 
 The leader judges each member by 4 s of evidence. Right after a restart, an election or a hiccup, the command waits up to
-12 s for that evidence.
+12 s for that evidence. If you give a shorter --wait or --timeout, a cluster without a problem is healthy after that time,
+with a warning.
 
 The command also lists each domain that exceeds a limit in the setting monitoredDomains, such as a scheduled job
 that has not run in time. Those lines do not change the exit code.`,
@@ -51,7 +52,13 @@ the call.`,
     const connection = readEndpoints(input, io);
     const apiEndpoints = readApiEndpoints(input, io);
     input.finish();
-    const status = await untilHealthy(waitMs, () => withCluster(io, connection, queryCluster));
+    // A script that sets a short limit may have a deadline of its own, as a probe does.
+    const limitsMs = [
+      ...(input.has('wait-ms') ? [waitMs] : []),
+      ...(input.has('timeout-ms') ? [connection.timeoutMs] : []),
+    ];
+    const patienceMs = limitsMs.length > 0 ? Math.max(...limitsMs) : EVIDENCE_WAIT_MS;
+    const status = await untilHealthy(waitMs, patienceMs, () => withCluster(io, connection, queryCluster));
     const leader = leaderOf(status.nodes);
     const problems = problemsOf(status);
     const warnings = [
@@ -78,22 +85,28 @@ the call.`,
 
 /**
  * Returns the first healthy status, or the one after `waitMs`. If only evidence is missing, it waits for that too. A node
- * denies a new token until it has reloaded.
+ * denies a new token until it has reloaded. A cluster without any problem waits for evidence for at most `patienceMs`.
  */
-async function untilHealthy(waitMs: number, query: () => Promise<ClusterStatus>): Promise<ClusterStatus> {
+async function untilHealthy(
+  waitMs: number,
+  patienceMs: number,
+  query: () => Promise<ClusterStatus>,
+): Promise<ClusterStatus> {
   const waitEnd = performance.now() + waitMs;
-  let evidenceEnd: number | undefined;
+  let pendingSince: number | undefined;
   for (;;) {
     const askedAt = performance.now();
     try {
       const status = await query();
       if (problemsOf(status, true).length > 0) {
         if (askedAt >= waitEnd) return status;
-        evidenceEnd = undefined;
+        pendingSince = undefined;
       } else {
         if (pendingVerdicts(status).length === 0) return status;
-        evidenceEnd ??= askedAt + EVIDENCE_WAIT_MS;
-        if (askedAt >= evidenceEnd && (askedAt >= waitEnd || problemsOf(status).length === 0)) return status;
+        pendingSince ??= askedAt;
+        const pendingMs = askedAt - pendingSince;
+        if (problemsOf(status).length === 0 && pendingMs >= Math.min(patienceMs, EVIDENCE_WAIT_MS)) return status;
+        if (pendingMs >= EVIDENCE_WAIT_MS && askedAt >= waitEnd) return status;
       }
     } catch (error) {
       if (!(error instanceof FencepostError) || askedAt >= waitEnd) throw error;

@@ -297,6 +297,12 @@ describe("the leader's verdicts", () => {
     expect([code, out]).toEqual([0, expect.not.stringContaining('unproven')]);
   });
 
+  it.each(['--wait 0s', '--timeout-ms 1'])('are not awaited for longer than health %s allows', async (limit) => {
+    const rounds = [seen('unproven'), seen('unproven'), seen('working')];
+    const { code, out } = await run(`health ${limit} --endpoints a:1`, slowly(...rounds));
+    expect([code, out]).toEqual([0, expect.stringContaining('warning: n3 is unproven')]);
+  });
+
   /** Each poll gets the next list of peers, six seconds after the last one. */
   function slowly(...rounds: PeerStatus[][]): Replies {
     let nowMs = 0;
