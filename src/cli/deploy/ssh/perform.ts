@@ -151,18 +151,20 @@ async function installFrom(incoming: string, action: Install, stage: Stage): Pro
     const isAtStake = hasJoined && (isRunning || effect === 'new data');
     if (isAtStake) await requireSuccess(guard, stage, `${target.name} was left as it is`);
   }
-  const installer = [
-    'sh',
-    `${incoming}/folder/install.sh`,
-    ...(archive === undefined ? [] : [`${incoming}/archive.tar.gz`]),
+  // A backup is not encrypted, so it is deleted with the other files. It stays out of root's home, where the operator's own
+  // copy may be. `words` name it in the working directory.
+  const enterBackupFolder = (name: string): string[] => [
+    `mkdir ${incoming}/backup`,
+    `cd ${incoming}/backup`,
+    `mv ../file ${shellWord(`./${name}`)}`,
   ];
-  // A backup is not encrypted, so it does not stay on the host.
-  const copies = file === undefined ? [] : [shellWord(`./${basename(file)}`)];
+  const files = file === undefined ? incoming : '..';
+  const installer = ['sh', `${files}/folder/install.sh`, ...(archive === undefined ? [] : [`${files}/archive.tar.gz`])];
   const script = [
-    ...copies.map((copy) => `mv ${incoming}/file ${copy}`),
+    ...(file === undefined ? [] : enterBackupFolder(basename(file))),
     [...installer, ...words].map(shellWord).join(' '),
   ].join(' && ');
-  await runLocked(target.host, `${script}; status=$?; rm -rf ${[incoming, ...copies].join(' ')}; exit $status`, stage);
+  await runLocked(target.host, `(${script}); status=$?; rm -rf ${incoming}; exit $status`, stage);
 }
 
 async function stop(action: Stop, stage: Stage): Promise<void> {
