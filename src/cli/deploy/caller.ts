@@ -12,8 +12,11 @@ export interface Caller {
   readonly agreed: boolean;
   /** Whether names, ports, clocks and free space are checked before an installation. */
   readonly checksHosts: boolean;
-  /** Whether a renewal may leave out a host that is down. An unattended script would not notice that. */
-  readonly postponesRenewal: boolean;
+  /**
+   * Whether a task counts as done if it has left out a node whose host is down. An unattended script would not notice that.
+   * Otherwise a renewal does not begin, and another task fails after it has served the other hosts.
+   */
+  readonly succeedsWithoutHosts: boolean;
   /** Whether the cluster is called from a host, with the remembered user. Otherwise this machine calls it. */
   readonly needsOnlySsh: boolean;
   /** The words after `fencepost` that describe the task. They are shown to people, and never compared. */

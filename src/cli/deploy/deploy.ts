@@ -69,7 +69,7 @@ the cluster is not ready for the task, or a step failed. exec has the exit code 
       user,
       agreed: input.has('yes'),
       checksHosts: !input.has('skip-checks'),
-      postponesRenewal: true,
+      succeedsWithoutHosts: true,
       needsOnlySsh: true,
       command: commandOf(input, task),
       commandOf: (later) =>

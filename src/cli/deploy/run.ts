@@ -62,7 +62,9 @@ export async function readRun(caller: Caller, request: Request, problems: Proble
   if (latest === undefined || !isRepetition(request, latest.request)) return newRun(await planFrom(current));
 
   // The earlier attempt at a rebuild may have granted leases, so the next floor must exceed its floor.
-  const plan = await planFrom(latest.before && { ...latest.before, floor: current.floor });
+  const replanned = await planFrom(latest.before && { ...latest.before, floor: current.floor });
+  // A repeated first run must not turn on the repairs in a deployment of an earlier release.
+  const plan = { ...replanned, after: { ...replanned.after, repairs: current.repairs } };
   // A move retires the old data, so it can only continue with the copies that it has made.
   const continues = plan.task?.type === 'move' || plan.task?.type === 'readdress';
   const stamp = continues ? latest.stamp : timeStamp();

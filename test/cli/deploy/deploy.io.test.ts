@@ -1,7 +1,7 @@
 /** The subcommands of `deploy`. The other files test the tasks themselves, through the flags of `init`. */
 import { expect, it } from 'vitest';
 import { NOTHING, run } from '../kit.js';
-import { deployed } from './kit.js';
+import { deployed, FIRST } from './kit.js';
 
 const titleIn = (out: string): string => out.split('\n')[0] ?? '';
 
@@ -92,6 +92,14 @@ it('a new node repairs itself if the others were edited to do so, and not otherw
   for (const node of ['n1', 'n2', 'n3', 'n4']) edit(`${node}/node.yaml`, 'autoRepair: true\n', '');
   await deploy('add-node n5=e.test');
   expect(read('n5/node.yaml')).not.toContain('autoRepair');
+});
+
+it('a repeated first run leaves the repairs off in a directory of an earlier release', async () => {
+  const { init, edit, read } = await deployed();
+  edit('cluster.json', /"repairs": true,/, '');
+  for (const node of ['n1', 'n2', 'n3']) edit(`${node}/node.yaml`, 'autoRepair: true\n', '');
+  expect((await init(FIRST)).code).toBe(0);
+  expect(read('n1/node.yaml') + read('cluster.json')).not.toMatch(/autoRepair|"repairs"/);
 });
 
 it('the nodes learn the interval of the backups, and its end', async () => {

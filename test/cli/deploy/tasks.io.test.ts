@@ -95,6 +95,15 @@ describe('a mistyped address', () => {
     expect(out.match(/root@\S+(?= tar )/g)).toEqual(['root@typo.test']);
   });
 
+  it.for(['--drop-old', '--mistyped'])('of a move is corrected with %s, also after a replacement', async (flag) => {
+    const { init } = await deployed();
+    await init('--started');
+    await init('--node n3=d.test');
+    await init('--move --node n1=e.test --node n2=typo.test --node n3=g.test');
+    const { out } = await init(`--move --node n1=e.test --node n2=f.test --node n3=g.test ${flag} typo.test`);
+    expect(stopsIn(out)).toEqual(['n1 on a.test', 'n2 on b.test', 'n3 on d.test']);
+  });
+
   it('leaves the certificate and the steps with --drop-old, also after the correction', async () => {
     const { init, read } = await deployed();
     await init('--started');

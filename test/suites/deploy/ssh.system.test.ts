@@ -248,7 +248,7 @@ test('a bearer token is revoked while a host is down, and that host catches up l
   const { code, out } = await init('--revoke billing --ssh --yes', undefined, (command) =>
     Number(command.startsWith('health')),
   );
-  expect(code).toBe(0);
+  expect(code, 'a script must not take the token for revoked everywhere').toBe(3);
   expect(out).toMatch(
     /Left for you:.*still accepts the revoked bearer tokens of billing.*run: fencepost deploy sync --dir shop/s,
   );
@@ -271,4 +271,15 @@ test('what a login prints reaches no data, and a failed guard leaves no keys beh
   expect(await init('--move --node n3=d.test --ssh --yes')).toMatchObject({ code: 0 });
   const [copy = ''] = readdirSync(hosts.d.path('root'));
   expect(read(`d.test/root/${copy}/proof`)).toBe('the data');
+});
+
+test("a restore leaves no backup on a host, and keeps a host's own file of that name", async (context) => {
+  const { folder, hosts, read, init } = await emptySite(context);
+  // The fixture is a backup of the cluster "test".
+  await init(`${FIRST.replace('shop', 'test')} --ssh`);
+  cpSync('test/storage/backup/fixtures/format-1.backup', join(folder, 'shop.backup'));
+  writeFileSync(hosts.a.path('root/shop.backup'), 'mine');
+  const { code, out, err } = await init('--restore shop.backup --grant-freeze 62s --ssh --yes');
+  expect(code, out + err).toBe(0);
+  expect([read('a.test/root/shop.backup'), readdirSync(hosts.b.path('root'))]).toEqual(['mine', []]);
 });

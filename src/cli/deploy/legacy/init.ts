@@ -43,6 +43,7 @@ const TASK_OPTIONS: readonly OptionSpec[] = [
   { flag: 'floor', value: 'TOKEN', about: 'as in deploy restore' },
   { flag: 'move', about: 'as deploy move, to the machines in --node' },
   { flag: 'readdress', about: 'as deploy readdress, to the addresses in --node' },
+  repeatable('mistyped', 'ADDRESS', 'as in deploy, whose advice this command prints too'),
 ];
 
 /** These flags only list what exists, so a run with no other flag renews the certificates. */
@@ -82,7 +83,7 @@ the cluster is not ready for the task, or a step failed. Only --ssh exits with 1
       user,
       agreed: input.has('yes'),
       checksHosts: false,
-      postponesRenewal: false,
+      succeedsWithoutHosts: false,
       needsOnlySsh: false,
       command: `init ${flags}`.trimEnd(),
       commandOf: (later) => ['init', ...flagsFor(later)].join(' '),
@@ -103,7 +104,7 @@ function requestOf(input: Input, recorded: Recorded | undefined): Request {
   return {
     cluster: input.text('cluster'),
     nodes: input.texts('node').map((text) => readNode(input, text)),
-    droppedNames,
+    droppedNames: [...droppedNames, ...input.texts('mistyped')],
     emptied: input.texts('replace'),
     removed: input.texts('remove'),
     clients: input.texts('client').map((text) => readClient(input, text)),

@@ -46,7 +46,7 @@ export class Remote {
   /** The arguments that name the user. */
   readonly #login: readonly string[];
   /** Holds the sockets through which later calls of ssh share the first one's connection. Their paths must be short. */
-  readonly #sockets = mkdtempSync('/tmp/fencepost-ssh-');
+  readonly #sockets = makeSocketFolder();
   readonly #logins = new Map<string, { readonly socket: string; readonly session: Running }>();
   #loginCount = 0;
 
@@ -57,7 +57,8 @@ export class Remote {
 
   /** Opens the connection to `host`, unless it is open. Resolves with the outcome of a failed attempt. */
   async logIn(host: string): Promise<Outcome | undefined> {
-    if (this.#logins.has(host) || (await this.#hasUsersConnection(host))) return undefined;
+    if (this.#sockets === undefined || this.#logins.has(host) || (await this.#hasUsersConnection(host)))
+      return undefined;
     const socket = join(this.#sockets, `${this.#loginCount++}`);
     // The session ends with its input, and thus with this process. ControlPersist would hide the errors of a jump host.
     const session = this.#ssh(host, 'echo; cat >/dev/null', [
@@ -105,7 +106,7 @@ export class Remote {
       session.child.stdin.end();
       session.child.kill();
     }
-    rmSync(this.#sockets, { recursive: true, force: true });
+    if (this.#sockets !== undefined) rmSync(this.#sockets, { recursive: true, force: true });
   }
 
   /** The user may have opened a shared connection beforehand, because a login needs a second factor. */
@@ -128,6 +129,15 @@ export class Remote {
       ...running,
       output: Readable.from(betweenMarkers(running.output, Buffer.from(marker)), { objectMode: false }),
     };
+  }
+}
+
+/** Returns undefined if /tmp is not writable, as in some containers. Each script then logs in by itself. */
+function makeSocketFolder(): string | undefined {
+  try {
+    return mkdtempSync('/tmp/fencepost-ssh-');
+  } catch {
+    return undefined;
   }
 }
 

@@ -3,7 +3,7 @@ import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';
 import { printable } from '../../output/printable.js';
 import type { Caller } from '../caller.js';
-import type { Progress } from '../deployment.js';
+import { BACKUP, type Progress } from '../deployment.js';
 import type { Run } from '../run.js';
 import { dashboard, keeping, logSteps, warningsOf } from '../steps/report.js';
 import { withLines } from '../steps/shell.js';
@@ -74,7 +74,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
     survey,
     changes,
     cwd: io.folder,
-    postponesRenewal: caller.postponesRenewal,
+    succeedsWithoutHosts: caller.succeedsWithoutHosts,
   };
   const skipped = postponed(findings);
   const reminders = skipped.map((action) => describePostponed(action, findings, path));
@@ -127,11 +127,12 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
 
   const chores = steps.flatMap((step) => (step.type === 'chore' ? withLines(step.title, step.lines) : []));
   const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path)]);
-  return {
-    type: 'done',
-    chores: [...new Set([...attempt.progress.chores, ...reminders, ...unstopped(findings), ...chores, ...welcome])],
-    next,
-  };
+  const left = [...new Set([...attempt.progress.chores, ...reminders, ...unstopped(findings), ...chores, ...welcome])];
+  const hasSkippedNode = skipped.some(({ target }) => target.name !== BACKUP);
+  if (caller.succeedsWithoutHosts || !hasSkippedNode) return { type: 'done', chores: left, next };
+  io.out(`\nLeft for you:\n\n${left.join('\n\n')}`);
+  io.err('\nThe hosts that respond have their new files. The task is unfinished until the others have them too.');
+  return { type: 'ended', code: EXIT.failed };
 }
 
 function refuse(io: Io, problems: readonly string[], code: number): Ending {

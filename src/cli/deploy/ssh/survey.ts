@@ -25,7 +25,7 @@ export interface Findings {
   /** The directory, with the run's pending changes. */
   readonly changes: Changes;
   readonly cwd: string;
-  readonly postponesRenewal: boolean;
+  readonly succeedsWithoutHosts: boolean;
 }
 
 const LOGIN_ADVICE =
@@ -82,9 +82,9 @@ function isOptional(action: HostAction): boolean {
  * Whether an installation may wait until its host is back, so that a dead host blocks no revocation. A node must not miss a
  * task that involves every node, such as a stage of a change of the CAs.
  */
-function mayWait(action: HostAction, { plan, survey, actions, postponesRenewal }: Findings): action is Install {
+function mayWait(action: HostAction, { plan, survey, actions, succeedsWithoutHosts }: Findings): action is Install {
   if (action.type !== 'install' || action.effect !== 'none' || plan.before === undefined) return false;
-  if (plan.renews && !postponesRenewal) return false;
+  if (plan.renews && !succeedsWithoutHosts) return false;
   // If no host responds, the fault is more likely on this machine.
   if (!actions.some(({ target }) => survey.get(target.host)?.type === 'known')) return false;
   if (action.target.name === BACKUP && !isNode(action, plan)) return !plan.schedules;

@@ -126,7 +126,8 @@ function move(copies: boolean, nodes: NodeChanges, hosts: Hosts): Step[] {
   const flags = ['--members', membersOf(nodes.all)];
   // If a node leaves an address of the previous move that is not declared mistyped, that move has taken place. The other
   // nodes' data is then where that move has put it, and their old hosts have only retired copies.
-  const hasArrived = (node: Node): boolean => nodes.earlier.length > 0 && !nodes.changed.includes(node);
+  const hasTakenPlace = nodes.earlier.length > 0 && nodes.dropped.length === 0;
+  const hasArrived = (node: Node): boolean => hasTakenPlace && !nodes.changed.includes(node);
   const withData = (node: Node): Node => (copies && !hasArrived(node) ? formerly(nodes, node) : node);
   return [
     ...hosts.check(nodes.all.map(withData)),
