@@ -61,7 +61,7 @@ def _force_updates(session: Any, *_: object) -> None:
 
 
 def _keys_of_assigned_references(state: Any) -> set[str]:
-    """The assignment of a reference sets its foreign key only in the flush, so until then that key counts as unmodified."""
+    """An assigned reference sets its foreign key only in the flush, so until then that key counts as unmodified."""
     mapper = state.mapper
     assigned = [each for each in mapper.relationships if not each.uselist and each.key not in state.unmodified]
     columns = {column for each in assigned for column in each.local_columns}
