@@ -13,8 +13,9 @@ export interface Caller {
   /** Whether names, ports, clocks and free space are checked before an installation. */
   readonly checksHosts: boolean;
   /**
-   * Whether a task counts as done if it has left out a node whose host is down. An unattended script would not notice that.
-   * Otherwise a renewal does not begin, and another task fails after it has served the other hosts.
+   * Whether a task may exit with 0 although it has left out a node whose host is down. An unattended script would not
+   * notice that node. If this is false, a renewal does not begin, and any other task updates the hosts that respond and
+   * then exits with 3.
    */
   readonly succeedsWithoutHosts: boolean;
   /** Whether the cluster is called from a host, with the remembered user. Otherwise this machine calls it. */

@@ -55,7 +55,7 @@ function reclaimIfLost(connection: unknown): void {
 function reclaim(this: { release(error: Error): void }, error: Error): void {
   try {
     this.release(error);
-    // The pool makes this function anew for each borrower, and throws if it is called twice.
+    // The pool gives each borrower a new `release`, which throws at its second call.
     this.release = ignore;
   } catch {
     // The connection was idle, so the pool has removed it.

@@ -151,8 +151,8 @@ async function installFrom(incoming: string, action: Install, stage: Stage): Pro
     const isAtStake = hasJoined && (isRunning || effect === 'new data');
     if (isAtStake) await requireSuccess(guard, stage, `${target.name} was left as it is`);
   }
-  // A backup is not encrypted, so it is deleted with the other files. It stays out of root's home, where the operator's own
-  // copy may be. `words` name it in the working directory.
+  // A backup is not encrypted, so it is deleted with the other files. Root's home may have the operator's own copy under the
+  // same name. The installer therefore runs in a separate folder, because `words` refer to the backup as `./NAME`.
   const enterBackupFolder = (name: string): string[] => [
     `mkdir ${incoming}/backup`,
     `cd ${incoming}/backup`,
