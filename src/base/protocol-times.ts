@@ -121,6 +121,11 @@ export const MIN_MARGIN_MS = 50;
 /** An attempt to acquire or renew is overdue after a sixth of the TTL, but within these bounds. */
 export const MIN_LEASE_ATTEMPT_MS = { typescript: 400, python: 400, go: 400, java: 100 } as const;
 export const MAX_LEASE_ATTEMPT_MS = 2_000;
+/**
+ * An overdue renewal stays open for at least half the TTL, up to this long. It may include a slow link's handshake, and only
+ * its response ends the redialling. The handshakes of the other clients continue without a call.
+ */
+export const LATE_RENEWAL_MS = { python: 20_000, java: 20_000 } as const;
 /** The pause after a renewal's second failure in a row. It then doubles. The first failure is retried at once. */
 export const RENEW_BACKOFF_MS = 50;
 export const MAX_RENEW_BACKOFF_MS = 1_000;

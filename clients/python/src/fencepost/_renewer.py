@@ -19,6 +19,8 @@ _MAX_BATCH = 1_000
 _BATCH_WINDOW = 1 / 24
 # Up to this many denied leases are split again at each retry, because the role for some may have returned.
 _MAX_SPLIT_AGAIN = 32
+# An overdue renewal stays open until it has taken at least this many times as long.
+_LATE_FACTOR = 5
 
 
 @dataclass
@@ -105,8 +107,9 @@ class Renewer:
         # The attempt allows for the duration of the last one, so that a slow cluster gets no extra calls.
         usual = self._transport.overdue_after(usual=_clock.attempt_timeout(ttl), ttl=ttl)
         due = max(usual, min(1.5 * self._last_took, ttl / 3))
+        timeout = max(_LATE_FACTOR * due, min(ttl / 2, _times.LATE_RENEWAL))
         try:
-            reply = await self._transport.renew(request, due, retry)
+            reply = await self._transport.renew(request, due, timeout, retry)
         except FencepostError as error:
             retry(error)
             return

@@ -32,8 +32,6 @@ Response = TypeVar(
 )
 
 _TRAITS = Traits(multiplexes=True, redials=False)
-# An overdue renewal stays open until it has taken this many times as long.
-_LATE_FACTOR = 5
 # This many attempts of each method are in flight at a time. A larger burst would spend its timeouts in the node's
 # queue and delay the renewals. Four such windows fit into the 2 048 operations at which a node stops reading a stream.
 _WINDOW = 500
@@ -169,7 +167,7 @@ class Transport:
         return self._policy.overdue_after_ms(usual_ms=1000 * usual, ttl_ms=1000 * ttl) / 1000
 
     async def renew(
-        self, request: pb.RenewRequest, due: float, overdue: Callable[[FencepostError], object]
+        self, request: pb.RenewRequest, due: float, timeout: float, overdue: Callable[[FencepostError], object]
     ) -> Reply[pb.RenewResponse]:
         """Makes a single attempt. After `due` seconds it calls `overdue` for a retry, but still accepts a response.
 
@@ -179,7 +177,7 @@ class Transport:
         endpoint = self._endpoints[self._policy.choose(sent_at_ms, is_renewal=True)]
         timer = asyncio.get_running_loop().call_later(due, lambda: overdue(endpoint.note_overdue(sent_at_ms)))
         try:
-            return await self._attempt(endpoint, request, pb.RenewResponse, _LATE_FACTOR * due, unary=True)
+            return await self._attempt(endpoint, request, pb.RenewResponse, timeout, unary=True)
         finally:
             timer.cancel()
 

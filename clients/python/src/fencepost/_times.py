@@ -31,6 +31,7 @@ WITHDRAW: float = 30
 MIN_MARGIN: float = 0.05
 MIN_LEASE_ATTEMPT: float = 0.4
 MAX_LEASE_ATTEMPT: float = 2
+LATE_RENEWAL: float = 20
 RENEW_BACKOFF: float = 0.05
 MAX_RENEW_BACKOFF: float = 1
 CLOCK_CHECK: float = 1

@@ -20,7 +20,7 @@ import { largeFleet } from './fleet.js';
 import { fullQuota, GROUP_RULES } from './groups.js';
 import { LIFELINE_FAULTS, outlast } from './lifelines.js';
 import { outcomes } from './outcomes.js';
-import { cutOffAddress, keepsLeaseThroughPicks, manyWaiters } from './one-address.js';
+import { cutOffAddress, cutOnSlowLink, keepsLeaseThroughPicks, manyWaiters } from './one-address.js';
 import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
 import { serviceAccounts } from './service-accounts.js';
@@ -148,6 +148,12 @@ for (const row of SURVIVED_PICKS)
       });
     },
   );
+
+describe.concurrent('a connection breaks on a slow link', { tags: [FULL_TAG] }, () => {
+  it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
+    await cutOnSlowLink(cluster, subjects.get(name) ?? context.skip(missing));
+  });
+});
 
 for (const [title, scenario] of [...Object.entries(transport), ...Object.entries({ tokenCallback })])
   describe.concurrent(

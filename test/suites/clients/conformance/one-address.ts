@@ -96,6 +96,21 @@ export async function keepsLeaseThroughPicks(
   }
 }
 
+/** The holder's connection breaks on a link so slow that a new connection's first response takes over 10 s. */
+export async function cutOnSlowLink(cluster: ProcessCluster, { command, port }: Subject): Promise<void> {
+  const [ttlMs, roundTripMs] = [45_000, 7_500];
+  const link = await TcpProxy.start(Number(cluster.node()[port].split(':')[1]));
+  try {
+    await using adapter = await Adapter.start(command, [link.address], {});
+    const lease = await adapter.hold(`conformance/${randomUUID()}`, ttlMs);
+    link.delay(roundTripMs / 2);
+    link.reset();
+    for (let renewals = 0; renewals < 2; renewals++) await adapter.untilRenewed(lease, ttlMs);
+  } finally {
+    await link.close();
+  }
+}
+
 /** A holder's process also has more waiters for that domain than its proxy allows streams. */
 export async function manyWaiters(cluster: ProcessCluster, { command, port }: Subject): Promise<void> {
   const address = await freeAddress();

@@ -20,7 +20,7 @@ final class Renewer {
   private static final int MAX_BATCH = 1_000;
   /** Up to this many denied leases are split again at each retry, because the role for some may have returned. */
   private static final int MAX_SPLIT_AGAIN = 32;
-  /** An overdue attempt stays open until it has taken this many times as long. */
+  /** An overdue attempt stays open until it has taken at least this many times as long. */
   private static final int LATE_FACTOR = 5;
 
   private static final class Entry {
@@ -146,7 +146,7 @@ final class Renewer {
       onError(batch, FencepostException.unreachable(endpoint.address + ": no response in " + dueMs + " ms."));
     });
     try {
-      renew(batch, endpoint, LATE_FACTOR * dueMs);
+      renew(batch, endpoint, Math.max(LATE_FACTOR * dueMs, Math.min(ttlMs / 2, Times.LATE_RENEWAL_MS)));
       lastTookMs = Clock.ms() - sentAt;
       if (!settled.getAndSet(true)) onSuccess(batch);
     } catch (FencepostException error) {

@@ -31,6 +31,7 @@ final class Times {
   static final long MIN_MARGIN_MS = 50;
   static final long MIN_LEASE_ATTEMPT_MS = 100;
   static final long MAX_LEASE_ATTEMPT_MS = 2000;
+  static final long LATE_RENEWAL_MS = 20000;
   static final long RENEW_BACKOFF_MS = 50;
   static final long MAX_RENEW_BACKOFF_MS = 1000;
   static final long CLOCK_CHECK_MS = 1000;
