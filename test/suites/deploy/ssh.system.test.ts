@@ -222,14 +222,17 @@ test('a host that responds is never taken for dead, and a later release is never
     const { code, err } = await init(rebuild);
     expect([code, err, starts()]).toEqual([
       3,
-      expect.stringContaining('c.test, the host of n3, cannot be asked'),
+      expect.stringMatching(/c\.test, the host of n3, cannot be asked.*--print-steps/s),
       [1, 1, 1, 0],
     ]);
   }
   const behindJumpHost =
     'channel 0: open failed: connect failed: No route to host\nConnection closed by UNKNOWN port 65535\n';
-  writeFileSync(hosts.c.path('refusal'), behindJumpHost);
-  expect((await init(rebuild.replace(' --yes', ''))).out).toContain('c.test counts as down');
+  const hung = 'Connection timed out during banner exchange\nConnection to c.test port 22 timed out\n';
+  for (const failure of [behindJumpHost, hung]) {
+    writeFileSync(hosts.c.path('refusal'), failure);
+    expect((await init(rebuild.replace(' --yes', ''))).out).toContain('c.test counts as down');
+  }
 
   rmSync(hosts.c.path('refusal'));
   rmSync(hosts.b.path('usr/local/bin/fencepost'));

@@ -143,7 +143,8 @@ function makeSocketFolder(): string | undefined {
 
 /**
  * Whether ssh could not connect to the host, which may therefore be down. ssh has one exit code for all its failures, so only
- * its text tells. Any other failure, such as an unknown host key or a dead jump host, says nothing about the host's node.
+ * its text tells. A hung host counts too, although its kernel still accepts the TCP connection. Any other failure, such as an
+ * unknown host key or a dead jump host, says nothing about the host's node.
  */
 export function couldNotConnect({ code, errors }: Outcome): boolean {
   if (code !== NO_CONNECTION) return false;
@@ -151,7 +152,7 @@ export function couldNotConnect({ code, errors }: Outcome): boolean {
   const isIndirect = /UNKNOWN port|kex_exchange_identification/.test(errors);
   const failure = isIndirect
     ? /open failed: connect failed|Connection to UNKNOWN port \d+ timed out/
-    : /ssh: (connect to host \S+ port \d+|Could not resolve hostname \S+):/;
+    : /ssh: (connect to host \S+ port \d+|Could not resolve hostname \S+):|timed out during banner exchange/;
   return failure.test(errors);
 }
 

@@ -30,6 +30,8 @@ export interface Findings {
 
 const LOGIN_ADVICE =
   'Check that ssh logs in there without a question, as root or as a user who may use sudo without a password; --ssh-user names the user';
+const HIDDEN_DEATH_ADVICE =
+  'If you know that the host is dead, which a proxy command can hide, run the task with deploy --print-steps';
 
 export function onHosts(actions: readonly Action[]): HostAction[] {
   return actions.filter((action) => 'target' in action);
@@ -149,7 +151,8 @@ function unknownProblem(action: HostAction, { isDown }: Unknown, findings: Findi
   const cannotAsk = `${host}, the host of ${name}, cannot be asked what it runs`;
   // No membership change retires the old nodes of a rebuilt cluster, so a host that is up must really stop its node.
   const mustStop = (action.type === 'stop' || action.type === 'uninstall') && plan.task !== undefined;
-  if (!isDown) return isOptional(action) && !mustStop ? undefined : `${cannotAsk}. ${LOGIN_ADVICE}`;
+  if (!isDown && mustStop) return `${cannotAsk}. ${LOGIN_ADVICE}. ${HIDDEN_DEATH_ADVICE}`;
+  if (!isDown) return isOptional(action) ? undefined : `${cannotAsk}. ${LOGIN_ADVICE}`;
   if (isOptional(action) || mayWait(action, findings)) return undefined;
   const isOldHost = plan.before?.nodes.some((node) => node.name === name && sshHostOf(node) === host) === true;
   const next = isOldHost
