@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import { build, checkNode, install, installServers, root } from './prepare.js';
 import { vitest } from './vitest.js';
 
-const LONG_AND_STRICT = { FENCEPOST_EXTENDED: '1', FENCEPOST_FORBID_SKIPS: '1' };
+const LONG_AND_STRICT = { FENCEPOST_EXTENDED: '1', FENCEPOST_SOAK: '1', FENCEPOST_FORBID_SKIPS: '1' };
 
 /**
  * Each part takes the first seed and returns an exit code.
@@ -19,6 +19,8 @@ const PARTS = new Map([
     () => vitest(['test/suites/deploy/docker/attack'], { ...LONG_AND_STRICT, FENCEPOST_LEADER_KILLS: '50' }),
   ],
   ['languages', () => vitest(['test/suites/examples/languages'], { ...LONG_AND_STRICT, FENCEPOST_HOLD_SECONDS: '60' })],
+  ['queues', () => vitest(['test/suites/examples/queues'], LONG_AND_STRICT)],
+  ['compat', () => vitest(['test/suites/compat/orms', 'test/suites/compat/application/application'], LONG_AND_STRICT)],
   ['drill', () => vitest(['test/cli/drill/mistakes'], { ...LONG_AND_STRICT, FENCEPOST_DRILL_TABLE: 'full' })],
   ['endurance', () => vitest(['--project=soak', 'test/guard/outbox/endurance'], LONG_AND_STRICT)],
   ['history', () => vitest(['test/history/incidents'], { ...LONG_AND_STRICT, FENCEPOST_HISTORY_GRANTS: '1000000' })],
@@ -28,6 +30,7 @@ const PARTS = new Map([
       vitest(['test/suites/deploy/year'], {
         ...LONG_AND_STRICT,
         FENCEPOST_YEAR_SEEDS: '137',
+        FENCEPOST_YEAR_INIT_SEEDS: '137',
         FENCEPOST_YEAR_INIT_SSH_SEEDS: '137',
       }),
   ],

@@ -9,6 +9,9 @@ export const EXTENDED_TAG = 'extended';
 /** The full run sets this variable. */
 export const IS_EXTENDED = process.env['FENCEPOST_EXTENDED'] === '1';
 
+/** The soak run sets this variable. */
+export const IS_SOAK = process.env['FENCEPOST_SOAK'] === '1';
+
 /** Chooses how much work a test does. The test needs {@link EXTENDED_TAG}, or the full run would not repeat it. */
 export function sized<Size>(usual: Size, extended: Size): Size {
   return IS_EXTENDED ? extended : usual;

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../../../src/base/random.js';
 import { doctor } from '../../../cli/fence/support.js';
 import { lease } from '../../../guard/lease.js';
+import { IS_SOAK } from '../../../support/gate.js';
 import { describeEach } from '../../../support/matrix.js';
 import { MARIADB, MYSQL } from '../../../support/third-party/mariadb.js';
 import { POSTGRES } from '../../../support/third-party/postgres.js';
@@ -92,7 +93,7 @@ describeEach(PRODUCTS)('$name', ({ isMissing, start }) => {
     });
     afterAll(() => product[Symbol.asyncDispose]());
 
-    for (const release of RELEASES.slice(-2)) {
+    for (const release of RELEASES.slice(IS_SOAK ? -2 : -1)) {
       const options = { ...runOfRelease(release), timeout: 600_000 };
       it.for(SEEDS)(`of ${release.version} survives the upgrade, with seed %i`, options, async (seed, context) => {
         const old = await buildRelease(release, context);

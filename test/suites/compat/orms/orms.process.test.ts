@@ -1,7 +1,7 @@
 /** Runs generated ORM programs, and judges them by the rules of oracle.ts. Run this before you change what a guard reloads. */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { EXTENDED_TAG, FULL_TAG, sized } from '../../../support/gate.js';
+import { FULL_TAG, IS_SOAK } from '../../../support/gate.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
 import { CURRENT } from '../build.js';
 import { buildRelease } from '../history.js';
@@ -80,9 +80,9 @@ describe.skipIf(kind === undefined).for(ORMS)('programs in $name', { timeout: TI
   });
   afterAll(() => server[Symbol.asyncDispose]());
 
-  it('keep the rules', { tags: [EXTENDED_TAG] }, async (context) => {
+  it('keep the rules', async (context) => {
     if (orm.missing !== undefined) context.skip(orm.missing);
-    const bugs = bugsOf(await run(CURRENT.root, CHOSEN_SEEDS ?? sized(FIXED_SEEDS, '1-2000')), orm);
+    const bugs = bugsOf(await run(CURRENT.root, CHOSEN_SEEDS ?? (IS_SOAK ? '1-2000' : FIXED_SEEDS)), orm);
     const examples = bugs.slice(0, 3).map(({ trace, at, rule }) => report(trace, at, rule));
     expect(bugs.length, examples.join('\n\n')).toBe(0);
   });
@@ -106,7 +106,7 @@ describe.skipIf(kind === undefined).for(ORMS)('programs in $name', { timeout: TI
     expect(breaches.filter(({ limit }) => limit === undefined)).not.toHaveLength(0);
   });
 
-  const releases = RELEASES.filter(({ version }) => version in MISTAKES);
+  const releases = RELEASES.filter(({ version }) => version in MISTAKES).slice(IS_SOAK ? 0 : -2);
   it.for(releases)(
     'show the mistakes of $version, and keep its correct calls',
     { tags: [FULL_TAG] },

@@ -18,10 +18,10 @@ import type { Programs } from './year.js';
 const WAYS = [
   { way: 'printed', command: 'deploy', variable: 'FENCEPOST_YEAR_SEEDS', otherwise: '' },
   { way: 'ssh', command: 'deploy', variable: 'FENCEPOST_YEAR_SSH_SEEDS', otherwise: '339' },
-  { way: 'printed', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SEEDS', otherwise: '137' },
+  { way: 'printed', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SEEDS', otherwise: '' },
   { way: 'ssh', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SSH_SEEDS', otherwise: '' },
 ];
-/** The two default years have most events between them, both ways and both commands. Any chosen seed turns them off. */
+/** Any chosen seed turns the default year off. */
 const defaults = WAYS.filter(({ otherwise }) => otherwise !== '');
 const chosen = WAYS.filter(({ variable }) => variable in process.env);
 const YEARS = (chosen.length > 0 ? chosen : defaults).flatMap((way) =>

@@ -6,6 +6,7 @@ import { createRandom, nextInt } from '../../../../src/base/random.js';
 import { connect } from '../../../../src/client/index.js';
 import { startTestCluster, type TestCluster } from '../../../../src/testing/cluster.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
+import { IS_SOAK } from '../../../support/gate.js';
 import { blocksIn } from '../../../support/snippets.js';
 import { pythonWith } from '../../clients/python/environment.js';
 import { editionsOf } from '../../compat/editions.js';
@@ -18,7 +19,7 @@ import { type Payment, Shop } from './shop.js';
 
 const SEED = Number(process.env['FENCEPOST_QUEUE_SEED'] ?? 1);
 const GUIDE = 'docs/guides/one-job-per-key.md';
-const JOBS = 2_000;
+const JOBS = IS_SOAK ? 2_000 : 600;
 const KEYS = 50;
 
 beforeAll(async () => {
@@ -130,7 +131,7 @@ describe(`under the faults of seed ${SEED}`, () => {
 });
 
 // Side by side, the drills would starve each other of CPU, and overtake too few holders for a result.
-describe('the drill', () => {
+function drills(): void {
   const seeded = (commands: string): string => commands.replace(' drill ', ` drill --seed ${SEED} `);
 
   it.for(QUEUE_EXAMPLES)('passes $name', async (example, context) => {
@@ -158,7 +159,9 @@ describe('the drill', () => {
     context.expect(drill.lines.at(-1), drill.output).toMatch(/^FAILED/);
     context.expect(drill.output).toMatch(/repeated: [1-9]\d*, wrong balances: 0/);
   });
-});
+}
+
+if (IS_SOAK) describe('the drill', drills);
 
 // `npm run check` covers the TypeScript example.
 it('the sources pass their linters and type checks', async ({ expect }) => {
