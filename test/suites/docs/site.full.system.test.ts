@@ -15,6 +15,8 @@ const TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 const PHONE = { width: 375, height: 700 };
+/** Loading every page takes over a minute on a busy machine. */
+const EVERY_PAGE = { timeout: 600_000 };
 const missing = releaseMissing ?? chromiumMissing;
 
 let site = '';
@@ -93,7 +95,7 @@ const CLIPPED_TEXTS = `(() => {
   return clipped;
 })()`;
 
-it.each([PHONE.width, 1280, 1440, 1536, 1920])('clips no text in a window of %i px', async (width) => {
+it.each([PHONE.width, 1280, 1440, 1536, 1920])('clips no text in a window of %i px', EVERY_PAGE, async (width) => {
   await using tab = await openTab(origin, { viewport: { width, height: 900 } });
   // A phone has the most pages with a word that is too wide, and a laptop the same sidebar on all of them.
   for (const page of width === PHONE.width ? pages() : ['index.html', 'docs/guides/sql.html', 'docs/commands.html']) {
