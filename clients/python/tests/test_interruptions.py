@@ -44,6 +44,20 @@ def test_a_handler_can_end_a_lease_at_any_line(node, case):
     assert done.returncode == 0, done.stderr
 
 
+SLOW_HANDLER = """
+import signal, sys, time, fencepost
+with fencepost.Client(sys.argv[1]) as client:
+    lease = client.acquire("a", ttl=3600)
+    signal.signal(signal.SIGALRM, lambda *_: time.sleep(0.3))
+    signal.setitimer(signal.ITIMER_REAL, 0.1)
+    assert not lease.wait_ended(0.2)
+"""
+
+
+def test_a_wait_ends_if_its_time_runs_out_in_a_handler(node):
+    subprocess.run([sys.executable, "-c", SLOW_HANDLER, node.address], check=True, timeout=LIMIT)
+
+
 def test_release_and_close_return_while_the_engine_is_blocked(node, pool, monkeypatch):
     monkeypatch.setattr(_times, "CLOSE_CLEANUP", 0.1)
     client, unblock = fencepost.Client(node.address), threading.Event()

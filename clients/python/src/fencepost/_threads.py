@@ -4,7 +4,6 @@ The engine needs a native thread. As a greenlet it would stall whenever the prog
 seem to be running in every other greenlet. So that thread uses nothing that gevent replaces.
 """
 
-import _queue
 import asyncio
 import contextlib
 import contextvars
@@ -158,7 +157,7 @@ def urgent_context() -> contextvars.Context:
 class Latch:
     """An event that is set once. Threads, greenlets and tasks can wait for it.
 
-    The class holds no lock, because a signal handler may interrupt any method and then set the latch.
+    No lock guards its state, because a signal handler may interrupt any method and then set the latch.
     """
 
     def __init__(self) -> None:
@@ -184,13 +183,13 @@ class Latch:
             event = importlib.import_module("gevent.event").Event()
             wake, block = functools.partial(hub.loop.run_callback_threadsafe, event.set), event.wait
         else:
-            wake_ups: _queue.SimpleQueue[None] = _queue.SimpleQueue()
-            wake, block = functools.partial(wake_ups.put, None), wake_ups.get
+            # Before Python 3.13, SimpleQueue.get waits for ever if its time runs out early, as in a signal handler.
+            unwoken = native("_thread", "allocate_lock")()
+            unwoken.acquire()
+            wake, block = unwoken.release, unwoken.acquire
         try:
             self.listen(wake)
             block(timeout=timeout)
-        except _queue.Empty:
-            pass
         finally:
             self._listeners.pop(wake, False)
         return self.is_set
