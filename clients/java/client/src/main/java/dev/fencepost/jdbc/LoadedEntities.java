@@ -333,7 +333,8 @@ final class LoadedEntities {
       var kept = new ArrayList<>(edited);
       if (hasOtherVersionThan(copy)) {
         // The program may have computed new values from the old ones, and relies on the flush to report the conflict.
-        kept.add(persister.getVersionProperty());
+        // Hibernate 7 has renamed getVersionProperty.
+        kept.add(persister.getVersionMapping().getVersionAttribute().getStateArrayPosition());
         Guards.warnOnce("Another writer has changed the version of an entity of the class " + persister.getEntityName()
             + ". Only its other columns were refreshed, so a change fails the optimistic lock, unless it assigns the row's "
             + "current values. To change it, call EntityManager.refresh in the work, and compute the new values there.");
