@@ -19,6 +19,9 @@ import { describeEach } from '../../support/matrix.js';
 
 type Server = (typeof SERVERS)[number];
 
+/** With empty caches, a build first downloads and compiles its libraries. */
+const BUILD_LIMIT_MS = 900_000;
+
 export interface Language extends Program {
   readonly port: 'clientAddress' | 'apiAddress';
   /** The values of `GUARD_LIBRARY`. The gate has only the first library of a database, which also runs the migration. */
@@ -68,7 +71,7 @@ export function guardSuite(
     beforeAll(async () => {
       program = await build();
       cluster = await ProcessCluster.started({ nodes: 1 });
-    });
+    }, BUILD_LIMIT_MS);
     afterAll(async () => {
       await program[Symbol.asyncDispose]?.();
       await cluster[Symbol.asyncDispose]();
