@@ -2,6 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nextInt, type Random } from '../../../../src/base/random.js';
 import type { TestCluster } from '../../../../src/testing/cluster.js';
+import { until } from '../../../support/until.js';
+import type { Worker } from '../worker.js';
 import type { Shop } from './shop.js';
 
 const WORKERS = 3;
@@ -20,11 +22,26 @@ export function shuffledFaults(random: Random): Fault[] {
   return shuffled;
 }
 
+function hasGivenUp(worker: Worker | undefined): boolean {
+  return /Connection to broker lost.*Unrecoverable error/s.test(worker?.output ?? '');
+}
+
 /** Starts the workers. The returned function injects one fault, and repairs it. */
 export function startFleet(shop: Shop, cluster: TestCluster, random: Random): (fault: Fault) => Promise<void> {
-  const workers = Array.from({ length: WORKERS }, () => shop.startWorker(cluster));
+  const workers: Worker[] = [];
+  const start = (index: number): void => {
+    const worker = shop.startWorker(cluster);
+    workers[index] = worker;
+    // The README asks for a supervisor, because Celery can exit when it loses Redis.
+    void worker.exited.then((code) => {
+      if (typeof code === 'number' && workers[index] === worker && hasGivenUp(worker)) start(index);
+    });
+  };
+  for (let index = 0; index < WORKERS; index++) start(index);
+
   return async (fault) => {
     const index = nextInt(random, 0, WORKERS - 1);
+    await until('the supervisor', () => !hasGivenUp(workers[index]));
     const victim = workers[index];
     if (victim?.running !== true) throw new Error(`a worker has exited by itself: ${victim?.output ?? ''}`);
     switch (fault) {
@@ -35,13 +52,13 @@ export function startFleet(shop: Shop, cluster: TestCluster, random: Random): (f
         break;
       case 'kill':
         await victim.kill();
-        workers[index] = shop.startWorker(cluster);
+        start(index);
         break;
       case 'restart':
         // Only the top process gets the signal, because Celery stops its children itself.
         victim.process.kill('SIGTERM');
         await victim.untilExit();
-        workers[index] = shop.startWorker(cluster);
+        start(index);
         break;
       case 'killLeader': {
         const killed = await cluster.killLeader();
