@@ -42,7 +42,7 @@ export async function largeFleet(subjects: readonly Subject[]): Promise<void> {
         inCrowd(stage, balanced).catch((error: unknown) => failures.push(`${name}: ${String(error)}`)),
       ),
     );
-    expect(failures).toEqual([]);
+    expect(failures, failures.join('\n')).toEqual([]);
     const stages = runs.filter(({ balanced }) => !balanced).map(({ stage }) => stage);
     await absentWaiters(cluster, stages);
   } finally {
