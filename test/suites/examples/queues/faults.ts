@@ -33,8 +33,8 @@ export function startFleet(shop: Shop, cluster: TestCluster, random: Random): (f
     const worker = shop.startWorker(cluster);
     workers[index] = worker;
     // The README asks for a supervisor, because Celery can exit when it loses Redis.
-    void worker.exited.then((code) => {
-      if (typeof code === 'number' && workers[index] === worker && hasGivenUp(worker)) start(index);
+    worker.process.once('close', (code) => {
+      if (code !== null && workers[index] === worker && hasGivenUp(worker)) start(index);
     });
   };
   for (let index = 0; index < WORKERS; index++) start(index);
