@@ -122,8 +122,8 @@ export const MIN_MARGIN_MS = 50;
 export const MIN_LEASE_ATTEMPT_MS = { typescript: 400, python: 400, go: 400, java: 100 } as const;
 export const MAX_LEASE_ATTEMPT_MS = 2_000;
 /**
- * An overdue renewal stays open for at least half the TTL, up to this long. It may include a slow link's handshake, and only
- * its response ends the redialling. The handshakes of the other clients continue without a call.
+ * An overdue renewal stays open for at least this long, or for half the TTL if that is shorter. On a slow link, the renewal
+ * first waits for a handshake. The client keeps dialling until a late response arrives.
  */
 export const LATE_RENEWAL_MS = { python: 20_000, java: 20_000 } as const;
 /** The pause after a renewal's second failure in a row. It then doubles. The first failure is retried at once. */
