@@ -49,9 +49,14 @@ it('a disk is replaced although the leader is killed after each step', async () 
   await killAt(cluster, replace, 'the new disk to be listed', (members) => members.some(isNew));
   await killAt(cluster, replace, 'it to vote', (members) => members.some((each) => isNew(each) && each.voter));
   await killAt(cluster, replace, 'the old disk to be gone', (members) => members.length === 3 && members.some(isNew));
-  await member(cluster.nodes, ...replace);
+  const answer = JSON.parse(await member(cluster.nodes, ...replace, '--json')) as { readonly members: unknown[] };
+  expect(answer.members).toHaveLength(3);
   await cluster.untilAllServe();
-  const { members } = await cluster.status(lost);
+  // A majority completes the change, so this node may get its last entry after the command has ended.
+  const members = await until(`${lost.name} to leave the joint configuration`, async () => {
+    const status = await cluster.status(lost);
+    return status.members.length === 3 && status.members;
+  });
   expect(members.map((each) => [each.node, each.voter, isNew(each)])).toEqual(
     cluster.nodes.map((node) => [node.name, true, node === lost]),
   );
