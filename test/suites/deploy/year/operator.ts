@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellWord } from '../../../../src/base/shell-word.js';
 import { Child, type Result } from '../../../support/processes/child.js';
 import { deployWords } from './commands.js';
 import { note } from './note.js';
@@ -105,17 +106,32 @@ export class Operator {
     this.plannedOutages = [];
     const attempt = (): Promise<Result> => this.try(`PATH=${REAL_SSH}:$PATH ${init} --yes`);
     let result: Result | undefined;
+    let returnedHost: string | undefined;
     for (const outage of outages) {
-      const { value, hasStruck } = (await this.#outages?.during(outage, attempt)) ?? assert.fail('no outages');
-      result = hasStruck && value.code !== 0 ? undefined : value;
-      if (result !== undefined) break;
+      const { value, struckHost } = (await this.#outages?.during(outage, attempt)) ?? assert.fail('no outages');
+      if (struckHost !== undefined && value.code !== 0) continue;
+      result = value;
+      returnedHost = struckHost;
+      break;
     }
     const printed = outputOf(init, result ?? (await attempt()));
     this.#keepCopy();
-    for (const [chore] of (printed.split('Left for you:')[1] ?? '').matchAll(/^Give each client.*/gm))
+    const chores = (printed.split('Left for you:')[1] ?? '').split('\n');
+    if (returnedHost !== undefined) await this.#catchUp(returnedHost, chores);
+    for (const chore of chores.filter((each) => each.startsWith('Give each client')))
       await this.#giveFolders(chore.includes('restart'));
     const [, next] = /^Once every client has them, run: (.*)/m.exec(printed) ?? [];
     return next === undefined ? 1 : 1 + (await this.#throughSsh(next));
+  }
+
+  /** A task can succeed without a host that is down. It then says what to run when that host has returned. */
+  async #catchUp(host: string, chores: readonly string[]): Promise<void> {
+    for (const chore of chores.filter((each) => each.startsWith(`${host} `))) {
+      const [, task] = /, run: (.*)/.exec(chore) ?? [];
+      if (task !== undefined) await this.#throughSsh(task);
+      const [, command] = /, run there as root: (.*)/.exec(chore) ?? [];
+      if (command !== undefined) await this.run(`ssh root@${host} ${shellWord(command)}`);
+    }
   }
 
   /** Returns the flags that the corrected command needs besides the right address. */

@@ -8,6 +8,13 @@ import { CONNECTIONS } from './sshd.js';
 
 type Repair = () => Promise<void> | void;
 
+/** The process ids of an ssh and of the command that started it, and the address of its host. */
+interface Connection {
+  readonly ssh: string;
+  readonly init: string;
+  readonly address: string;
+}
+
 export class Outages {
   readonly #network: Network;
   readonly #mostVoters: () => number;
@@ -18,26 +25,27 @@ export class Outages {
     this.#mostVoters = mostVoters;
   }
 
-  /** Runs `attempt`, and ends the outage afterwards. */
-  async during<T>(outage: Outage, attempt: () => Promise<T>): Promise<{ value: T; hasStruck: boolean }> {
+  /** Runs `attempt`, and ends the outage afterwards. `struckHost` is undefined if the attempt ended before the outage. */
+  async during<T>(outage: Outage, attempt: () => Promise<T>): Promise<{ value: T; struckHost: string | undefined }> {
     writeFileSync(CONNECTIONS, '');
     const connections = (): string[] => readFileSync(CONNECTIONS, 'utf8').match(/.+/g) ?? [];
     const ended = new AbortController();
-    const strikeInTime = async (): Promise<Repair | undefined> => {
+    const strikeInTime = async (): Promise<{ host: string; repair: Repair } | undefined> => {
       while (!ended.signal.aborted && connections().length < outage.connection) await sleep(20);
       await sleep(outage.delayMs);
-      return ended.signal.aborted ? undefined : this.#strike(outage.type, connections().at(-1) ?? '');
+      if (ended.signal.aborted) return undefined;
+      const [ssh = '', init = '', host = ''] = (connections().at(-1) ?? '').split(' ');
+      return { host, repair: this.#strike(outage.type, { ssh, init, address: host }) };
     };
     const struck = strikeInTime();
     const value = await attempt();
     ended.abort();
-    const repair = await struck;
-    await repair?.();
-    return { value, hasStruck: repair !== undefined };
+    const strike = await struck;
+    await strike?.repair();
+    return { value, struckHost: strike?.host };
   }
 
-  #strike(type: Outage['type'], connection: string): Repair {
-    const [ssh = '', init = '', address] = connection.split(' ');
+  #strike(type: Outage['type'], { ssh, init, address }: Connection): Repair {
     const machine = this.#network.machines.find((each) => each.address === address && existsSync(each.path('run')));
     if (machine !== undefined && type === 'host dies' && this.#canSpare(machine)) {
       note(`OUTAGE ${machine.address} dies`);
@@ -51,7 +59,7 @@ export class Outages {
         machine.signalAll('SIGCONT', 'sshd-session');
       };
     }
-    note(`OUTAGE ${type === 'init killed' ? 'init is killed' : `the connection to ${address ?? ''} drops`}`);
+    note(`OUTAGE ${type === 'init killed' ? 'init is killed' : `the connection to ${address} drops`}`);
     for (const pid of type === 'init killed' ? [init, ssh] : [ssh])
       if (existsSync(`/proc/${pid}`)) process.kill(Number(pid), 'SIGKILL');
     return () => undefined;
