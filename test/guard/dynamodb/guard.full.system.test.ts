@@ -376,6 +376,8 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
           data.write(made.put('a', 'one', 'kept'));
         });
         expect(await raised).toMatchObject({ status: 'applied' });
+        // DynamoDB Local replies while its commit is still queued, so a stop could lose it. A read waits in that queue.
+        expect(await made.read('a', 'one')).toBe('kept');
         made.db.destroy();
       }
       await using second = await DynamoServer.start(folder);
