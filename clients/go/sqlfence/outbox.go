@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // OutboxEntry is a message for the outbox, which needs PostgreSQL. `fencepost outbox run` delivers it after the commit.
@@ -52,8 +51,7 @@ func EnqueueStatement(entry OutboxEntry) (Statement, error) {
 		return Statement{}, fmt.Errorf("sqlfence: the Payload has no JSON form: %w", err)
 	}
 	if raw, _ := entry.Payload.(json.RawMessage); raw == nil {
-		// Marshal writes this escape only in place of a byte that is not UTF-8.
-		if text := strings.ReplaceAll(string(payload), `\\`, ""); text == "null" || strings.Contains(text, `\ufffd`) {
+		if string(payload) == "null" || replacedBytes(entry.Payload, payload) {
 			return Statement{}, errors.New("sqlfence: the Payload is nil, or has a string that is not UTF-8: correct the value")
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 func TestEnqueueStatementRejectsWhatMarshalWouldChange(t *testing.T) {
 	for valid, payloads := range map[bool][]any{
-		false: {nil, []byte("{}"), math.NaN(), (*int)(nil), json.RawMessage(nil), "grün"[:3]},
+		false: {nil, []byte("{}"), math.NaN(), (*int)(nil), json.RawMessage(nil), "grün"[:3], map[string]int{"\xc3": 1}},
 		true:  {json.RawMessage("null"), "\ufffd", `\ufffd`},
 	} {
 		for _, payload := range payloads {

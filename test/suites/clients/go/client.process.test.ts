@@ -80,6 +80,16 @@ describe('the Go client', () => {
     expect(passed).toContain(MANY_WAITERS);
   });
 
+  // `sqlfence` has a file that only older toolchains compile.
+  it('builds with the oldest Go, and passes the tests of sqlfence there', { tags: ['full'] }, async (context) => {
+    const folder = process.env['FENCEPOST_GO_OLDEST_BIN'] ?? context.skip('needs FENCEPOST_GO_OLDEST_BIN');
+    const go = (...words: string[]) =>
+      run([join(folder, 'go'), ...words], MODULE, { GOROOT: '', GOTOOLCHAIN: 'local' });
+    expect(await go('version')).toContain('go1.23.');
+    await go('build', './...');
+    expect(await go('test', '-count=1', './sqlfence')).toMatch(/^ok/);
+  });
+
   it('passes gofmt and go vet, and requires no other module', async () => {
     expect(
       await run(['gofmt', '-l', '.', '../../scripts/bench', '../../test/cli/drill', TELEMETRY, import.meta.dirname]),
