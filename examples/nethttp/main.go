@@ -45,11 +45,9 @@ func run() error {
 	s := newService(pool, client)
 
 	var jobs sync.WaitGroup
-	jobs.Add(1)
-	go func() {
-		defer jobs.Done()
+	jobs.Go(func() {
 		s.reportEvery(ctx, time.Duration(seconds)*time.Second)
-	}()
+	})
 	defer jobs.Wait()
 
 	address := "127.0.0.1:" + cmp.Or(os.Getenv("PORT"), "8000")

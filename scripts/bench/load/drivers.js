@@ -42,7 +42,7 @@ export function buildGo(name, build = root) {
   const go = (/** @type {string[]} */ ...args) => {
     const env = { ...process.env, GOWORK: 'off' };
     const { error, status, stdout, stderr } = spawnSync('go', args, { cwd, env, encoding: 'utf8' });
-    if (error) throw new Error('Go is missing (put Go 1.26 or later on the path)');
+    if (error) throw new Error('Go is missing (put Go 1.27 or later on the path)');
     if (status !== 0) throw new Error(`go ${args[0]} failed: ${stderr.trim()}`);
     return stdout.trim();
   };

@@ -11,7 +11,7 @@ const RANGES = {
   'github.com/redis/go-redis/v9': ['9.5.5', '9.24.1'],
   'gorm.io/gorm': ['1.25.10', '1.31.2'],
   'gorm.io/driver/postgres': ['1.5.9', '1.6.3'],
-  'gorm.io/driver/mysql': ['1.5.7', '1.6.0'],
+  'gorm.io/driver/mysql': ['1.5.7', '1.6.1'],
 } as const;
 const modulesAt = (end: 0 | 1): string[] => Object.entries(RANGES).map(([path, range]) => `${path}@v${range[end]}`);
 

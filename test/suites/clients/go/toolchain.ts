@@ -25,7 +25,7 @@ export const goMissing: string | undefined = findMissing();
 function findMissing(): string | undefined {
   const runs = (program: string, word: string): boolean =>
     spawnSync(program, [word], { env: GO_ENVIRONMENT }).status === 0;
-  if (!runs('go', 'version')) return 'no Go: put Go 1.23 or later on the path';
+  if (!runs('go', 'version')) return 'no Go: put Go 1.27 or later on the path';
   if (!runs('gcc', '--version')) return 'no C compiler for Go: apt-get install gcc libc6-dev';
   return undefined;
 }
