@@ -1,6 +1,5 @@
 """Leases in the workers of real application servers."""
 
-import importlib.metadata
 import json
 import os
 import re
@@ -15,7 +14,8 @@ from support import ENDPOINTS, LIMIT, until
 
 GUNICORN = [sys.executable, "-m", "gunicorn", "--bind=fd://{fd}", "--no-control-socket", "served_app"]
 CELERY = [sys.executable, "-m", "celery", "--app=served_app:tasks", "worker", "--concurrency=1"]
-UWSGI = [str(file.locate().resolve()) for file in importlib.metadata.files("uwsgi") if file.name == "uwsgi"]
+# Only the environment of requirements-uwsgi.txt has this program.
+UWSGI = [os.environ.get("PATH_OF_UWSGI", "uwsgi")]
 UWSGI += ["--http-socket=fd://{fd}", "--master", "--need-app", f"--virtualenv={sys.prefix}", "--module=served_app"]
 COMMANDS = {
     "gunicorn sync": [*GUNICORN, "--preload"],

@@ -69,7 +69,7 @@ class BaseClient:
                 _open_engines.add(engine)
                 engine.closed.listen(lambda: _open_engines.discard(engine))
                 # The program's own exit handlers may still use the client.
-                weakref.finalize(self, engine.close_when_idle).atexit = False  # type: ignore[misc]
+                weakref.finalize(self, engine.close_when_idle).atexit = False
             return self._engines[process]
 
     def __getstate__(self) -> dict[str, object]:

@@ -1,7 +1,7 @@
 /** Tests the wheel on other versions of Python and of its libraries. With an empty cache, pip installs each set first. */
 import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import { blocksIn } from '../../../support/snippets.js';
 import { RedisServer } from '../../../support/third-party/redis.js';
@@ -9,7 +9,7 @@ import { editionsOf } from '../../compat/editions.js';
 import { releasedFiles } from '../../compat/history.js';
 import { RELEASES } from '../../compat/releases.js';
 import { generateMessages } from '../../records/python-messages.js';
-import { installedWheel, output, PACKAGE, pythonMissing } from './environment.js';
+import { installedWheel, output, PACKAGE, pythonMissing, pythonWith } from './environment.js';
 import { MAIN_SUITE, PASSED, pytest, TIMEOUT_MS } from './pytest.js';
 import { serversMissing } from './servers.js';
 
@@ -59,16 +59,21 @@ describe('the installed wheel', { timeout: TIMEOUT_MS }, () => {
     {
       libraries: 'the oldest libraries',
       requirements: 'requirements-oldest-guards.txt',
+      onOldestPython: true,
       args: ['tests/test_recipes.py', '-k', 'not create_savepoint'],
     },
     {
       libraries: 'the oldest libraries under OpenTelemetry',
       requirements: 'requirements-oldest-guards.txt',
+      onOldestPython: true,
       args: TRACED,
     },
     { libraries: 'the newest libraries under OpenTelemetry', requirements: 'requirements.txt', args: TRACED },
-  ])('guards $libraries', async ({ requirements, args }) => {
-    await using installed = await installedWheel(requirements);
+  ])('guards $libraries', async ({ requirements, onOldestPython, args }, context) => {
+    await using installed = await installedWheel(
+      requirements,
+      onOldestPython ? pythonOf('OLDEST', context) : undefined,
+    );
     const files = GUARD_TESTS.map((name) => `tests/test_${name}.py`);
     expect(await pytest(installed.python, [...files, ...args])).toMatch(/^\d+ passed/m);
   });
@@ -83,13 +88,23 @@ describe('the installed wheel', { timeout: TIMEOUT_MS }, () => {
       expect(await pytest(installed.python, args, { RELEASED_RECIPES: text }), version).toMatch(PASSED);
   });
 
-  it.concurrent('holds leases under Gunicorn, uWSGI and Celery', async () => {
+  it.concurrent('holds leases under uWSGI', async (context) => {
+    const base = pythonOf('OLDEST', context);
+    await using installed = await installedWheel('requirements-uwsgi.txt', base);
+    const PATH_OF_UWSGI = join(dirname(await pythonWith('requirements-uwsgi.txt', base)), 'uwsgi');
+    expect(await pytest(installed.python, ['tests/test_servers.py', '-k', 'uwsgi'], { PATH_OF_UWSGI })).toMatch(
+      /^2 passed/m,
+    );
+  });
+
+  it.concurrent('holds leases under Gunicorn and Celery', async () => {
     await using installed = await installedWheel('requirements-servers.txt');
     const [, ...released] = await editionsOf('docs/guides/coming-from.md', 'python');
     const RELEASED_PAGES = JSON.stringify(Object.fromEntries(released.map(({ version, text }) => [version, text])));
     await using broker = await RedisServer.start(['--appendonly', 'no']);
     const BROKER_URL = `redis://127.0.0.1:${broker.port}`;
-    expect(await pytest(installed.python, ['tests/test_servers.py'], { RELEASED_PAGES, BROKER_URL })).toMatch(PASSED);
+    const args = ['tests/test_servers.py', '-k', 'not uwsgi'];
+    expect(await pytest(installed.python, args, { RELEASED_PAGES, BROKER_URL })).toMatch(PASSED);
   });
 
   it('works from a git URL, on the newest dependencies', async (context) => {
