@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -173,6 +174,7 @@ final class FencedTest {
   }
 
   @Test
+  @Timeout(120) // Without the limit, the work never ends.
   void aDeclaredTimeoutIsTheLimit() {
     var own = new JdbcTemplate(new DriverManagerDataSource(url));
     SpringFence.Work<Void, InterruptedException> endless = () -> {

@@ -11,15 +11,13 @@ final class OpenTransaction {
       select 'transaction' where pg_current_xact_id_if_assigned() is not null union all
       select case locktype when 'advisory' then 'unknown' else 'transaction' end from pg_locks
       where pid = pg_backend_pid() and locktype in ('advisory', 'relation') and mode not in ('AccessShareLock', 'SIReadLock')""";
-  /** It is null without pgjdbc. */
-  private static final Class<?> PGJDBC = findPgjdbc();
 
   private OpenTransaction() {}
 
   /** Rejects every transaction that the driver reports. Where a wrapper hides the driver, it also asks the server. */
   static void requireNone(Connection connection) throws SQLException {
     if (isReported(connection)) throw rejection();
-    if (Sql.isPostgres(connection) && !showsDriver(connection) && !connection.getAutoCommit()) {
+    if (Sql.isPostgres(connection) && !Pgjdbc.isVisibleIn(connection) && !connection.getAutoCommit()) {
       requireOnlyReads(connection);
       // The query has begun a transaction, whose isolation level could not change.
       connection.commit();
@@ -31,7 +29,7 @@ final class OpenTransaction {
     if (connection.getAutoCommit()) return;
     if (!Sql.isPostgres(connection)) {
       if (isReported(connection)) warn();
-    } else if (!showsDriver(connection) || isReported(connection)) {
+    } else if (!Pgjdbc.isVisibleIn(connection) || isReported(connection)) {
       var held = Sql.column(connection, HELD);
       if (held.contains("transaction")) throw rejection();
       if (!held.isEmpty()) warn();
@@ -42,9 +40,8 @@ final class OpenTransaction {
   private static boolean isReported(Connection connection) throws SQLException {
     try {
       if (Sql.isPostgres(connection)) {
-        // A pool may skip a call that changes nothing, and a proxy may unwrap a Connection to itself.
-        Class<?> type = showsDriver(connection) ? PGJDBC : Connection.class;
-        var inner = connection.unwrap(type) instanceof Connection found ? found : connection;
+        // A pool may skip a call that changes nothing.
+        var inner = Pgjdbc.unwrap(connection);
         inner.setReadOnly(inner.isReadOnly());
       } else {
         Sql.execute(connection, "set transaction read write");
@@ -53,18 +50,6 @@ final class OpenTransaction {
     } catch (SQLException error) {
       if (Sql.hasState(error, "25001")) return true;
       throw error;
-    }
-  }
-
-  private static boolean showsDriver(Connection connection) throws SQLException {
-    return PGJDBC != null && connection.isWrapperFor(PGJDBC);
-  }
-
-  private static Class<?> findPgjdbc() {
-    try {
-      return Class.forName("org.postgresql.PGConnection");
-    } catch (ClassNotFoundException absent) {
-      return null;
     }
   }
 

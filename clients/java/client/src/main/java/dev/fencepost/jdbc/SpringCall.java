@@ -165,7 +165,7 @@ class SpringCall {
   }
 
   private void cancel(Connection connection, String kill) throws SQLException {
-    connection.abort(Runnable::run);
+    Sql.abort(connection);
     if (kill == null) return;
     // MySQL would finish a running write. A full pool has a connection only after the work has returned its own.
     Deadline.inBackground(() -> {

@@ -92,9 +92,19 @@ final class Sql {
   /** Closes a connection whose state is unknown, so that no pool reuses it. */
   static void abort(Connection connection, Throwable cause) {
     try {
-      connection.abort(Runnable::run);
+      abort(connection);
     } catch (SQLException broken) {
       cause.addSuppressed(broken);
+    }
+  }
+
+  /** Closes the physical connection, even while another thread uses it. */
+  static void abort(Connection connection) throws SQLException {
+    try {
+      connection.abort(Runnable::run);
+    } catch (SecurityException denied) {
+      // Older versions of pgjdbc, such as 42.7.3, check a permission, which always fails from Java 24 on.
+      Pgjdbc.unwrap(connection).close();
     }
   }
 }

@@ -29,6 +29,7 @@ final class WorkConnection implements AutoCloseable {
     return value;
   }
 
+  @SuppressWarnings("ReferenceEquality") // This method implements the proxy's equals.
   private Object invoke(Object proxy, Method method, Object[] args) throws Throwable {
     String name = method.getName();
     if (name.equals("equals")) return proxy == args[0];
@@ -65,7 +66,7 @@ final class WorkConnection implements AutoCloseable {
         // The statement is closed. Asking first would wait for the driver's lock.
       }
     }
-    connection.abort(Runnable::run);
+    Sql.abort(connection);
   }
 
   @Override
