@@ -28,6 +28,8 @@ function librariesOf(command: readonly string[]): string {
   return command.at(-1)?.replace(/^.*?:/, '') ?? '';
 }
 
+const isOurs = (jar: string): boolean => jar.includes('/clients/java/');
+
 /** Moves the tests into the package `released`, prunes them, and returns the folder of their classes. */
 async function compileTests(cwd: string, libraries: string): Promise<string> {
   const javac = (...words: string[]): Child =>
@@ -86,7 +88,13 @@ test("the last release's Java tests pass", { timeout: LIMIT_MS }, async (context
   const released = librariesOf(await javaCommand((await buildRelease(LAST_RELEASE, context)).root));
   const current = await javaCommand();
   const [java = '', ...flags] = current.slice(0, -1);
-  flags.push(`${await compileTests(join(checkout.root, 'clients/java'), released)}:${librariesOf(current)}`);
+  // A program that upgrades Fencepost keeps its other libraries.
+  const classPath = [
+    await compileTests(join(checkout.root, 'clients/java'), released),
+    ...librariesOf(current).split(':').filter(isOurs),
+    ...released.split(':').filter((jar) => !isOurs(jar)),
+  ];
+  flags.push(classPath.join(':'));
 
   // A class whose tests all use private names is empty by now.
   const files = edited.filter((file) => HAS_TESTS.test(readFileSync(join(checkout.root, file), 'utf8')));

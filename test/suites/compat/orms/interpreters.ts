@@ -44,8 +44,9 @@ async function interpretInPython(orm: string, root: string, args: readonly strin
 
 async function interpretInJava(root: string, args: readonly string[]): Promise<string> {
   const [java = '', ...flags] = await javaCommand(root);
-  // The release's classes come first, so today's build supplies only the interpreter.
-  const classPath = `${flags.pop()}:${(await javaCommand()).at(-1)}`;
+  // Today's build supplies only the interpreter, because two versions of Hibernate cannot share a class path.
+  const [testClasses] = (await javaCommand()).at(-1)?.split(':') ?? [];
+  const classPath = `${flags.pop()}:${testClasses}`;
   return (await execute(java, [...flags, classPath, 'dev.fencepost.orms.Interpreter', ...args])).stdout;
 }
 

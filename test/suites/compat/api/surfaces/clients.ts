@@ -22,7 +22,10 @@ export async function observeJava(root: string): Promise<string[]> {
       .filter((file) => file.endsWith('.class') && !/\/(?:v1|internal)\//.test(file))
       .map((file) => join(folder, file)),
   );
-  const text = (await linesOf('javap', '-protected', ...files)).join('\n').replaceAll('java.lang.', '');
+  const printed = (await linesOf('javap', '-protected', ...files)).join('\n');
+  // The records are from javap 17, which wrote the exceptions of a method that throws a type variable with slashes.
+  const withSlashes = printed.replaceAll(/(?<= throws )[\w.$, ]+, [A-Z](?=;)/g, (list) => list.replaceAll('.', '/'));
+  const text = withSlashes.replaceAll('java.lang.', '');
   const bases = new Map([...text.matchAll(/class ([\w.]+) extends ([\w.]+)/g)].map(([, name, base]) => [name, base]));
   return [...text.matchAll(/^(public .*?(?:class|interface) ([\w.$]+).*) \{\n([^}]*)/gm)].flatMap(
     ([, header = '', name, body = '']) => [
