@@ -8,6 +8,7 @@ const NODE = '/usr/local/bin/node';
 const RUNTIME = '/opt/fencepost/runtime';
 /** Before version 2.34, glibc loads these libraries lazily, at the first name lookup. */
 const RESOLVERS = ['libnss_files.so.2', 'libnss_dns.so.2', 'libresolv.so.2'];
+const LIBRARY_INDEX = '/etc/ld.so.cache';
 
 /**
  * Writes the build context of the base image.
@@ -24,6 +25,8 @@ export async function writeBaseContext(context) {
   mkdirSync(join(files, dirname(NODE)), { recursive: true });
   if (node !== NODE) symlinkSync(node, join(files, NODE));
   mkdirSync(join(files, 'etc'));
+  // The dynamic linker needs this index to find a library outside of its default folders.
+  if (existsSync(LIBRARY_INDEX)) cpSync(LIBRARY_INDEX, join(files, LIBRARY_INDEX));
   writeFileSync(join(files, 'etc/nsswitch.conf'), 'hosts: files dns\n');
   writeFileSync(join(context, 'Dockerfile'), 'FROM scratch\nCOPY files /\n');
 }
