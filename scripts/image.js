@@ -35,8 +35,10 @@ let base = chosenBase;
 if (base === undefined && process.platform === 'linux') {
   base = LOCAL_BASE;
   if (parseInt(process.versions.node) < 24) {
-    console.log(`The image gets this Node.js, ${process.version}. Node 24 is faster: run this command with it,`);
-    console.log('or add: -- --base-image node:24-slim');
+    console.log(
+      `The image gets this Node.js, ${process.version}. Node 24 and later are faster: run this command with one,`,
+    );
+    console.log('or add: -- --base-image node:26-slim');
   }
   await writeBaseContext(join(home, 'base'));
   buildImage(base, join(home, 'base'), []);
@@ -75,7 +77,7 @@ function buildImage(name, folder, flags) {
   if (status !== 0) {
     console.error(`${stdout}${stderr}docker build of ${name} failed.`);
     if (base === LOCAL_BASE)
-      console.error('If the local Node.js does not run in the image, try: npm run image -- --base-image node:24-slim');
+      console.error('If the local Node.js does not run in the image, try: npm run image -- --base-image node:26-slim');
     process.exit(1);
   }
   const bytes = execFileSync('docker', ['image', 'inspect', '--format', '{{.Size}}', name], { encoding: 'utf8' });

@@ -7,6 +7,8 @@ import { runtimeLicences } from './runtime-licences.js';
 
 /** The libraries that every glibc distribution has. Python's manylinux policy allows them too. */
 const SYSTEM = /^(ld-linux.*|ld64|lib(c|m|dl|rt|pthread|resolv|stdc\+\+|gcc_s))\.so/;
+/** Official builds of Node 26 need this library, and do not include it. A minimal system may lack it. */
+const ATOMIC = /^libatomic\.so/;
 const DESCRIBE = `const { header, sharedObjects } = process.report.getReport();
 JSON.stringify({
   executable: process.execPath,
@@ -22,7 +24,7 @@ JSON.stringify({
  * Writes `bin/node`, `lib` and `LICENSE`. Throws, and leaves no folder, if the copy would not run on another machine.
  * @param {string} node the path of the executable
  * @param {string} to a new folder
- * @returns {{ version: string, copied: string[] }} the version, and the original paths of the copied files
+ * @returns {{ version: string, copied: string[], needsLibatomic: boolean }} `copied` has the original paths of the files
  */
 export function writeRuntime(node, to) {
   try {
@@ -37,13 +39,13 @@ export function writeRuntime(node, to) {
     put(join(to, 'bin/node'), readFileSync(executable), 0o755);
     for (const path of own) put(join(to, 'lib', basename(path)), readFileSync(path));
 
-    const foreign = describe(join(to, 'bin/node')).libraries.filter(
-      (path) => !path.startsWith(realpathSync(to)) && !SYSTEM.test(basename(path)),
-    );
+    const outside = describe(join(to, 'bin/node')).libraries.filter((path) => !path.startsWith(realpathSync(to)));
+    const needsLibatomic = outside.some((path) => ATOMIC.test(basename(path)));
+    const foreign = outside.filter((path) => !SYSTEM.test(basename(path)) && !ATOMIC.test(basename(path)));
     if (foreign.length > 0) throw new Error(`its copy still needs ${foreign.join(', ')}`);
     const copied = [executable, ...own];
     put(join(to, 'LICENSE'), runtimeLicences(prefix, copied));
-    return { version, copied };
+    return { version, copied, needsLibatomic };
   } catch (cause) {
     rmSync(to, { recursive: true, force: true });
     const reason = cause instanceof Error ? cause.message : String(cause);

@@ -26,17 +26,27 @@ exec "\${1%/*/*}${path}/runtime/bin/node" "\${1%/*/*}${path}/dist/cli/main.js" "
 /**
  * Starts the server's folder with its runtime. Throws if that Node.js cannot be bundled.
  * @param {string} server
- * @param {string | undefined} chosen the default is the `node` in FENCEPOST_NODE_24_BIN, or else the running one
+ * @param {string | undefined} chosen the default is the `node` in FENCEPOST_NODE_26_BIN, or else the running one
  * @returns {string[]} warnings
  */
 export function writeServerRuntime(server, chosen) {
-  const node24 = process.env['FENCEPOST_NODE_24_BIN'];
-  const node = chosen ?? (node24 === undefined ? process.execPath : join(node24, 'node'));
-  const remedy = 'On Linux, name the bin/node of an official or conda-forge Node 24 with --runtime.';
+  // Build scripts that were written for 0.7.0 set the second variable.
+  const folder = process.env['FENCEPOST_NODE_26_BIN'] ?? process.env['FENCEPOST_NODE_24_BIN'];
+  const node = chosen ?? (folder === undefined ? process.execPath : join(folder, 'node'));
+  const remedy = 'On Linux, name the bin/node of an official or conda-forge Node 26 with --runtime.';
   try {
-    const bundled = writeRuntime(node, join(server, 'runtime')).version;
-    if (parseInt(bundled) >= 24) return [];
-    return [`The server has Node ${bundled}. Node 24 is faster, and SQLite needs 22.13 or newer. ${remedy}`];
+    const { version: bundled, needsLibatomic } = writeRuntime(node, join(server, 'runtime'));
+    const warnings = [];
+    if (parseInt(bundled) < 24)
+      warnings.push(
+        `The server has Node ${bundled}. Node 24 and later are faster, and SQLite needs 22.13 or newer. ${remedy}`,
+      );
+    if (needsLibatomic)
+      warnings.push(
+        `The server has Node ${bundled}, which needs libatomic on each host. Install the package libatomic1 (Debian, Ubuntu) ` +
+          "or libatomic (Red Hat) there, or name conda-forge's build of Node with --runtime.",
+      );
+    return warnings;
   } catch (cause) {
     throw new Error(`${messageOf(cause)} ${remedy}`, { cause });
   }

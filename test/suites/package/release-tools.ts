@@ -10,9 +10,9 @@ import { hashOfFiles, LIST_SOURCES } from '../../support/file-hash.js';
 
 export const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 
-const NODE_24 = process.env['FENCEPOST_NODE_24_BIN'];
+const NODE_26 = process.env['FENCEPOST_NODE_26_BIN'];
 /** The Node.js that the tests bundle. */
-export const RUNTIME = NODE_24 === undefined ? process.execPath : join(NODE_24, 'node');
+export const RUNTIME = NODE_26 === undefined ? process.execPath : join(NODE_26, 'node');
 
 /** Why the server archive cannot be built, or undefined if it can. */
 export const archiveMissing: string | undefined = process.platform === 'linux' ? undefined : 'needs Linux';

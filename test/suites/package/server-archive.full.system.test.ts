@@ -19,7 +19,7 @@ import { Child, type ChildOptions, execute } from '../../support/processes/child
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { archiveMissing, pathWithoutNode, RUNTIME, serverArchive } from './release-tools.js';
 
-const IS_NODE_24 = process.env['FENCEPOST_NODE_24_BIN'] !== undefined;
+const IS_NODE_26 = process.env['FENCEPOST_NODE_26_BIN'] !== undefined;
 /** Makes the server read-only even for root, and hides the installation that its runtime came from. */
 const MOUNTS = 'mount --bind -o ro "$1" "$1"; mount -t tmpfs none "$2"; shift 2; exec "$@"';
 
@@ -59,7 +59,7 @@ beforeAll(async () => {
   symlinkSync(join(server, 'bin/fencepost'), join(home, 'links/current'));
   symlinkSync('../links/current', join(path, 'fencepost'));
   const unshare = ['--mount', 'sh', '-ec', MOUNTS, 'isolate', server, resolve(RUNTIME, '../..')];
-  if (IS_NODE_24 && spawnSync('unshare', [...unshare, 'true']).status === 0) isolation = ['unshare', ...unshare];
+  if (IS_NODE_26 && spawnSync('unshare', [...unshare, 'true']).status === 0) isolation = ['unshare', ...unshare];
   return async () => {
     await execute('chmod', ['-R', 'u+w', server]);
     rmSync(home, { recursive: true });
@@ -102,7 +102,7 @@ it('has the licences of the packages, the runtime and their libraries', () => {
   for (const text of ['node_modules/@grpc/grpc-js ', 'The LevelDB Authors']) expect(packages).toContain(text);
   const runtime = readFileSync(join(server, 'runtime/LICENSE'), 'utf8');
   expect(runtime).toContain('Node.js is licensed');
-  if (IS_NODE_24)
+  if (IS_NODE_26)
     for (const text of ['===== openssl', 'GCC RUNTIME LIBRARY EXCEPTION']) expect(runtime).toContain(text);
 });
 
@@ -157,7 +157,7 @@ it('has the SQL files and the completion', async () => {
 });
 
 it('migrates SQLite without a package', async (context) => {
-  context.skip(!IS_NODE_24, 'needs FENCEPOST_NODE_24_BIN');
+  context.skip(!IS_NODE_26, 'needs FENCEPOST_NODE_26_BIN');
   writeFileSync(join(home, 'orders.db'), '');
   await fencepost('fence migrate --at sqlite:orders.db');
   expect(readFileSync(join(home, 'orders.db'), 'latin1')).toContain('fencepost_fence');

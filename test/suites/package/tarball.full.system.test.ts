@@ -122,7 +122,7 @@ describe('npm run release', () => {
 
   it('rejects a runtime that is not Node.js', async () => {
     expect(await failedRelease('other', {}, '--runtime', '/bin/true')).toMatch(
-      /\/bin\/true cannot be bundled.*Node 24/,
+      /\/bin\/true cannot be bundled.*Node 26/,
     );
   });
 
@@ -132,7 +132,7 @@ describe('npm run release', () => {
     const env = {
       ...process.env,
       PATH: `${folder}:${process.env['PATH'] ?? ''}`,
-      FENCEPOST_NODE_24_BIN: folder,
+      FENCEPOST_NODE_26_BIN: folder,
       FENCEPOST_KUBERNETES_BIN: folder,
     };
     const { stderr } = await execute('npm', ['run', 'release', '--', join(folder, 'release')], { env });
@@ -144,7 +144,7 @@ describe('npm run release', () => {
   });
 
   it('fails if Maven cannot build', { timeout: 300_000 }, async () => {
-    const variables = { MAVEN_OPTS: '-Dmaven.compiler.release=1', FENCEPOST_NODE_24_BIN: project.home };
+    const variables = { MAVEN_OPTS: '-Dmaven.compiler.release=1', FENCEPOST_NODE_26_BIN: project.home };
     expect(await failedRelease('other', variables)).toMatch(/`mvn .* failed/);
   });
 

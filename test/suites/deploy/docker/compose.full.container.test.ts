@@ -121,15 +121,15 @@ it('the image has the manual, and says where', async () => {
   expect(readFileSync(join(copy, 'docs/operations/containers.md'), 'utf8')).toMatch(/^# /);
 });
 
-it('the image builds and runs with Node 24', async (context) => {
+it('the image builds and runs with Node 26', async (context) => {
   const bin =
-    process.env['FENCEPOST_NODE_24_BIN'] ?? context.skip('set FENCEPOST_NODE_24_BIN to the folder of Node 24');
-  const image = `${RUN}:node-24`;
+    process.env['FENCEPOST_NODE_26_BIN'] ?? context.skip('set FENCEPOST_NODE_26_BIN to the folder of Node 26');
+  const image = `${RUN}:node-26`;
   await output(`${bin}/node`, ['scripts/image.js', '--tag', image]);
   context.onTestFinished(async () => {
     await docker('image', 'rm', image);
   });
-  expect(await docker('run', '--rm', '--network=none', '--entrypoint=node', image, '--version')).toMatch(/^v24\./);
+  expect(await docker('run', '--rm', '--network=none', '--entrypoint=node', image, '--version')).toMatch(/^v26\./);
   expect(await docker('run', '--rm', '--network=none', image, '--version')).toMatch(/\d+\.\d+\.\d+/);
 });
 
