@@ -1,6 +1,7 @@
 /** The limits and the shutdown of the API port. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
 import { BACKLOG_LIMITS } from '../../../src/server/admission/backlog.js';
 import { Intake } from '../../../src/server/admission/intake.js';
@@ -21,6 +22,15 @@ async function socketTo(port: number): Promise<Socket> {
   return socket.resume();
 }
 
+/** Sends up to 50 000 chunks of one byte. Each waits for a turn of the event loop, because Node joins those of one read. */
+async function trickle(socket: Socket, isEnough: () => boolean): Promise<void> {
+  socket.setNoDelay();
+  for (let sent = 0; sent < 50_000 && !isEnough(); sent++) {
+    socket.write('1\r\n \r\n');
+    await setImmediate();
+  }
+}
+
 it.each([{}, { 'transfer-encoding': 'chunked' }])('rejects a body of more than 1 MiB (%j)', async (headers) => {
   const { url, events, server } = await withApi(await serve(ANSWERING));
   const { status, json } = await post(url + ACQUIRE, ' '.repeat(2 ** 20 + 1), { ...JSON_TYPE, ...headers });
@@ -39,7 +49,7 @@ it.each([
     `POST ${STATUS} HTTP/1.1\r\nhost: localhost\r\ncontent-type: ${type}\r\ntransfer-encoding: chunked\r\n\r\n${first}`,
   );
   if (type !== 'application/json') await once(socket, 'data');
-  socket.write('1\r\n \r\n'.repeat(10_000));
+  await trickle(socket, () => socket.destroyed);
   // The limit is below the idle timeout, which would close the connection too.
   await until('the connection to close', () => socket.closed && server.backlog.requests === 0, { limitMs: 25_000 });
   expect(events).toEqual([]);
@@ -48,8 +58,10 @@ it.each([
 it('charges each chunk for its heap, and not only for its bytes', async () => {
   const { apiPort, server } = await withApi(await serve(ANSWERING));
   const socket = await socketTo(apiPort);
-  socket.write(head(0).replace('content-length: 0', 'transfer-encoding: chunked') + '1\r\n \r\n'.repeat(1_000));
-  await until('the charge', () => server.backlog.requests > 400_000);
+  socket.write(head(0).replace('content-length: 0', 'transfer-encoding: chunked'));
+  const isCharged = (): boolean => server.backlog.requests > 400_000;
+  await trickle(socket, isCharged);
+  await until('the charge', isCharged);
 });
 
 it('charges a compressed body for the size that it may reach', async () => {
