@@ -95,6 +95,7 @@ input.on('line', async (line) => {
     JSON.parse(line)
   );
   try {
+    // oxlint-disable-next-line typescript/no-unsafe-never -- the parent's types match each command with its argument
     console.log(JSON.stringify({ id, result: await COMMANDS[command](argument) }));
   } catch (error) {
     console.log(JSON.stringify({ id, error: String(error) }));

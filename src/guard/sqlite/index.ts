@@ -1,5 +1,5 @@
 /**
- * A guard for a SQLite file, through `better-sqlite3` 12 or `node:sqlite`. Like those drivers, the guard is
+ * A guard for a SQLite file, through `better-sqlite3` 12 or 13, or `node:sqlite`. Like those drivers, the guard is
  * synchronous.
  *
  * The fences are stored in a table in the same file. Each guarded operation is one immediate transaction, which takes

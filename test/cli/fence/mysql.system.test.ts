@@ -244,7 +244,9 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
         report: { fences: null, floors: [] },
       });
       await db.pool.query('grant select on app.* to app');
-      const app = at.replace('root@', 'app:p%40%3A%2Fss@');
+      // Without TLS, a first login to MySQL needs the server's key.
+      const withKey = `${at}?allowPublicKeyRetrieval=true`;
+      const app = withKey.replace('root@', 'app:p%40%3A%2Fss@');
       expect((await fence(`show --at ${app}`)).code).toBe(0);
       await open(5n);
       for (const line of ['doctor', 'migrate', 'reset orders/eu 5 --note x']) {
@@ -252,7 +254,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
         expect(code).toBe(3);
         expect(err).toMatch(/^REFUSED: fence: .*denied.*; connect as the owner of the fencing procedures/);
       }
-      expect((await fence(`show --at ${at.replace('root@', 'app:wrong@')}`)).err).toMatch(
+      expect((await fence(`show --at ${withKey.replace('root@', 'app:wrong@')}`)).err).toMatch(
         /cannot be reached: Access denied/,
       );
     });

@@ -182,8 +182,8 @@ describe('a request at the limits', () => {
   it('is accepted: a Renew with a thousand of the longest domains', async () => {
     const { address, events } = await serve(({ id, call }, calls) => {
       const results = call.type === 'renew' ? call.leases.map(() => ({ type: 'live', ttlMs: 1 }) as const) : [];
-      const header = { cluster: 'c', incarnation: '', revision: 1, node: 'n1', leader: undefined } as never;
-      calls.answer(id, header, { type: 'answer', answer: { type: 'renew', results }, revision: 1 as never });
+      const header = { cluster: 'c', incarnation: '', revision: 1, node: 'n1', leader: undefined };
+      calls.answer(id, header as never, { type: 'answer', answer: { type: 'renew', results }, revision: 1 as never });
     });
     const leases = Array.from({ length: 1_000 }, () => ({
       domain: 'd'.repeat(255),

@@ -31,15 +31,17 @@ const INSTRUMENTED = {
   ...Object.fromEntries(
     ['pg', 'mysql2', 'ioredis', 'redis'].map((name) => [name, packages[`node_modules/${name}`]?.version]),
   ),
-  // Later instrumentations need Node 22.
-  '@opentelemetry/api': '1.9.1',
-  '@opentelemetry/instrumentation-pg': '0.76.0',
-  '@opentelemetry/instrumentation-mysql2': '0.69.0',
-  '@opentelemetry/instrumentation-ioredis': '0.71.0',
-  '@opentelemetry/instrumentation-redis': '0.71.0',
-  '@opentelemetry/sdk-trace-node': '2.12.2',
+  '@opentelemetry/api': '1.10.0',
+  '@opentelemetry/instrumentation-pg': '0.80.0',
+  '@opentelemetry/instrumentation-mysql2': '0.73.0',
+  '@opentelemetry/instrumentation-ioredis': '0.75.0',
+  '@opentelemetry/instrumentation-redis': '0.75.0',
+  '@opentelemetry/context-async-hooks': '3.2.0',
+  '@opentelemetry/sdk-trace': '3.2.0',
 };
-const INSTRUMENT = `new (require('@opentelemetry/sdk-trace-node').NodeTracerProvider)().register();
+const INSTRUMENT = `const { context, trace } = require('@opentelemetry/api');
+trace.setGlobalTracerProvider(new (require('@opentelemetry/sdk-trace').TracerProvider)());
+context.setGlobalContextManager(new (require('@opentelemetry/context-async-hooks').AsyncLocalStorageContextManager)());
 const options = { addSqlCommenterCommentToQueries: true, requireParentSpan: false };
 new (require('@opentelemetry/instrumentation-pg').PgInstrumentation)(options);
 new (require('@opentelemetry/instrumentation-mysql2').MySQL2Instrumentation)(options);
