@@ -140,7 +140,7 @@ function buildArtefacts(from, to) {
   if (hasJavaToolchain()) {
     console.log('Building the Maven repository …');
     buildMavenRepository(from, to);
-  } else warnings.push('The Maven repository is LEFT OUT. It needs Maven and JDK 17 or newer.');
+  } else warnings.push('The Maven repository is LEFT OUT. It needs Maven 3.10 and JDK 25, or newer ones.');
 
   console.log('Building the site …');
   buildSite(from, join(to, 'site'));

@@ -21,16 +21,23 @@
   </modules>
 
   <properties>
+    <!-- Applications on Java 17 use the libraries, and install them with that JDK. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <grpc.version>1.85.1</grpc.version>
-    <hibernate.version>6.6.29.Final</hibernate.version>
-    <jedis.version>6.0.0</jedis.version>
-    <junit.version>5.13.4</junit.version>
-    <lettuce.version>6.6.0.RELEASE</lettuce.version>
-    <opentelemetry.version>1.49.0</opentelemetry.version>
-    <spring.version>6.2.11</spring.version>
-    <spring-boot.version>3.5.6</spring-boot.version>
+    <grpc.version>1.86.0</grpc.version>
+    <opentelemetry.version>1.69.1</opentelemetry.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <shedlock.version>7.12.0</shedlock.version>
+    <!--
+      Applications provide these libraries. Code that is compiled for a newer major version can link to methods that
+      an older one lacks, so each stays on a major version of Spring Boot 3.5. The tests use the latest releases.
+    -->
+    <hibernate.version>6.6.59.Final</hibernate.version>
+    <jedis.version>6.2.0</jedis.version>
+    <junit.version>5.14.5</junit.version>
+    <lettuce.version>6.9.0.RELEASE</lettuce.version>
+    <spring.version>6.2.19</spring.version>
+    <spring-boot.version>3.5.16</spring-boot.version>
   </properties>
 
   <dependencies>
@@ -44,12 +51,40 @@
     <dependency>
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
-      <version>1.0.0</version>
+      <version>1.0.1</version>
       <scope>provided</scope>
     </dependency>
   </dependencies>
 
   <build>
+    <pluginManagement>
+      <plugins>
+        <plugin>
+          <artifactId>maven-enforcer-plugin</artifactId>
+          <version>3.8.0</version>
+          <executions>
+            <!-- The profiles "check" and "release" bind this to a phase. An installation also works with older tools. -->
+            <execution>
+              <id>toolchain</id>
+              <phase>none</phase>
+              <goals>
+                <goal>enforce</goal>
+              </goals>
+              <configuration>
+                <rules>
+                  <requireJavaVersion>
+                    <version>25</version>
+                  </requireJavaVersion>
+                  <requireMavenVersion>
+                    <version>3.10</version>
+                  </requireMavenVersion>
+                </rules>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+      </plugins>
+    </pluginManagement>
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
@@ -57,11 +92,11 @@
       </plugin>
       <plugin>
         <artifactId>maven-install-plugin</artifactId>
-        <version>3.1.4</version>
+        <version>3.2.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
-        <version>3.4.2</version>
+        <version>3.5.1</version>
         <configuration>
           <archive>
             <manifestEntries>
@@ -73,11 +108,11 @@
       </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.4</version>
+        <version>3.7.0</version>
       </plugin>
     </plugins>
   </build>
@@ -89,12 +124,21 @@
       <build>
         <plugins>
           <plugin>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>toolchain</id>
+                <phase>validate</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
             <artifactId>maven-deploy-plugin</artifactId>
-            <version>3.1.4</version>
+            <version>3.2.0</version>
           </plugin>
           <plugin>
             <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.11.2</version>
+            <version>3.12.0</version>
             <configuration>
               <excludePackageNames>dev.fencepost.internal:dev.fencepost.v1</excludePackageNames>
               <!-- The profile "check" lints the comments. -->
@@ -111,7 +155,7 @@
           </plugin>
           <plugin>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.3.1</version>
+            <version>3.5.0</version>
             <executions>
               <execution>
                 <goals>
@@ -132,10 +176,20 @@
       <build>
         <plugins>
           <plugin>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>toolchain</id>
+                <phase>validate</phase>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
               <compilerArgs>
-                <arg>-Xlint:all</arg>
+                <!-- The code that protoc generates fails these two checks. Error Prone finds a fall-through in ours. -->
+                <arg>-Xlint:all,-fallthrough,-serial</arg>
                 <arg>-Werror</arg>
                 <arg>-Xdoclint:all,-missing</arg>
                 <arg>-Xdoclint/package:-dev.fencepost.v1</arg>
@@ -148,13 +202,12 @@
                 <path>
                   <groupId>com.google.errorprone</groupId>
                   <artifactId>error_prone_core</artifactId>
-                  <!-- Newer versions need JDK 21. -->
-                  <version>2.42.0</version>
+                  <version>2.54.0</version>
                 </path>
                 <path>
                   <groupId>com.uber.nullaway</groupId>
                   <artifactId>nullaway</artifactId>
-                  <version>0.12.10</version>
+                  <version>0.14.4</version>
                 </path>
               </annotationProcessorPaths>
             </configuration>

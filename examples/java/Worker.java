@@ -15,7 +15,7 @@ final class Worker {
   private static final LeaseOptions OPTIONS =
       new LeaseOptions().withTtl(Duration.ofSeconds(6)).withWait(Duration.ofMinutes(10));
 
-  public static void main(String[] args) throws SQLException, InterruptedException {
+  static void main(String[] args) throws SQLException, InterruptedException {
     if (args.length != 2 || !args[1].matches("\\d{1,9}")) {
       System.err.println("usage: Worker DOMAIN STEPS");
       System.exit(2);
@@ -41,7 +41,7 @@ final class Worker {
   /** Returns whether every step was written. */
   private static boolean work(Connection db, Lease lease, int steps) throws SQLException, InterruptedException {
     try {
-      Fence.fenced(db, lease, tx -> null); // Read your state here. Earlier holders are locked out from now on.
+      Fence.fenced(db, lease, _ -> null); // Read your state here. Earlier holders are locked out from now on.
       for (int step = 1; step <= steps; step++) {
         if (!lease.isHeld()) return false;
         System.out.println("step " + step + " under token " + lease.token());

@@ -8,12 +8,14 @@ const QUICK_JAVA = '-XX:TieredStopAtLevel=1';
 /** Relative to the parent module, because Maven misreads a file URL with characters outside ASCII. */
 const STAGE = 'target/repository';
 
-/** Returns whether Maven runs on JDK 17 or newer. A JRE has no compiler. */
+/** Returns whether Maven and its JDK are new enough for the profile "release". A JRE has no compiler. */
 export function hasJavaToolchain() {
   const { status, stdout } = spawnSync('mvn', ['--batch-mode', '--version'], { encoding: 'utf8' });
   if (status !== 0) return false;
   const [, major, home = ''] = /^Java version: (\d+).*runtime: (.*)$/m.exec(stdout) ?? [];
-  return Number(major) >= 17 && existsSync(join(home, 'bin/javac'));
+  const [, maven = '0'] = /Apache Maven ([\d.]+)/.exec(stdout) ?? [];
+  const isNewMaven = maven.localeCompare('3.10', 'en', { numeric: true }) >= 0;
+  return isNewMaven && Number(major) >= 25 && existsSync(join(home, 'bin/javac'));
 }
 
 /**

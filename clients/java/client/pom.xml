@@ -34,6 +34,13 @@
       <version>${grpc.version}</version>
       <optional>true</optional>
     </dependency>
+    <!-- gRPC asks for protobuf 3, whose use of sun.misc.Unsafe makes JDK 24 and later print a warning. -->
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+      <version>${protobuf.version}</version>
+      <optional>true</optional>
+    </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-jdbc</artifactId>
@@ -98,7 +105,6 @@
       <!-- Maven skips a missing folder of resources, and the guards of such a jar would fail only at run time. -->
       <plugin>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.5.0</version>
         <executions>
           <execution>
             <goals>
@@ -128,11 +134,9 @@
       <plugin>
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <!-- Newer versions need Maven 3.9. -->
-        <version>3.10.3</version>
+        <version>5.1.14</version>
         <configuration>
-          <!-- Generated code fails on an older runtime, so this is the version of gRPC's protobuf-java. -->
-          <protocVersion>3.25.9</protocVersion>
+          <protoc>${protobuf.version}</protoc>
           <sourceDirectories>
             <sourceDirectory>${project.basedir}/../../../proto/fencepost/v1</sourceDirectory>
           </sourceDirectories>
@@ -140,13 +144,13 @@
             <include>lease.proto</include>
           </includes>
           <ignoreProjectDependencies>true</ignoreProjectDependencies>
-          <binaryMavenPlugins>
-            <binaryMavenPlugin>
+          <plugins>
+            <plugin kind="binary-maven">
               <groupId>io.grpc</groupId>
               <artifactId>protoc-gen-grpc-java</artifactId>
               <version>${grpc.version}</version>
-            </binaryMavenPlugin>
-          </binaryMavenPlugins>
+            </plugin>
+          </plugins>
         </configuration>
         <executions>
           <execution>
@@ -166,7 +170,7 @@
       <!-- A private copy of gRPC and protobuf cannot conflict with the versions of an application. -->
       <plugin>
         <artifactId>maven-shade-plugin</artifactId>
-        <version>3.6.0</version>
+        <version>3.6.2</version>
         <configuration>
           <dependencyReducedPomLocation>${project.build.directory}/published-pom.xml</dependencyReducedPomLocation>
           <artifactSet>

@@ -23,7 +23,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
-      <version>7.10.1</version>
+      <version>${shedlock.version}</version>
     </dependency>
   </dependencies>
 </project>

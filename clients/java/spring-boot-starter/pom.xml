@@ -35,7 +35,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
-      <version>7.10.1</version>
+      <version>${shedlock.version}</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
@@ -61,7 +61,7 @@
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-annotations</artifactId>
-      <version>2.19.2</version>
+      <version>2.23</version>
       <scope>provided</scope>
     </dependency>
     <dependency>

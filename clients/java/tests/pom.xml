@@ -12,6 +12,13 @@
 
   <properties>
     <module.name>fencepost.tests</module.name>
+    <maven.compiler.release>25</maven.compiler.release>
+    <hibernate.version>7.4.18.Final</hibernate.version>
+    <jedis.version>8.0.2</jedis.version>
+    <junit.version>6.1.3</junit.version>
+    <lettuce.version>7.9.0.RELEASE</lettuce.version>
+    <spring.version>7.1.1</spring.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
   </properties>
 
   <dependencies>
@@ -39,7 +46,7 @@
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-console</artifactId>
-      <version>1.13.4</version>
+      <version>${junit.version}</version>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
@@ -54,7 +61,7 @@
     <dependency>
       <groupId>org.mariadb.jdbc</groupId>
       <artifactId>mariadb-java-client</artifactId>
-      <version>3.5.11</version>
+      <version>4.0.0</version>
     </dependency>
     <dependency>
       <groupId>com.mysql</groupId>
@@ -91,12 +98,12 @@
     <dependency>
       <groupId>org.springframework.data</groupId>
       <artifactId>spring-data-jpa</artifactId>
-      <version>3.5.4</version>
+      <version>4.2.1</version>
     </dependency>
     <dependency>
       <groupId>com.zaxxer</groupId>
       <artifactId>HikariCP</artifactId>
-      <version>6.3.3</version>
+      <version>7.1.0</version>
     </dependency>
     <dependency>
       <groupId>org.hibernate.orm</groupId>
@@ -106,7 +113,7 @@
     <dependency>
       <groupId>com.github.ben-manes.caffeine</groupId>
       <artifactId>jcache</artifactId>
-      <version>3.2.2</version>
+      <version>3.3.1</version>
     </dependency>
     <dependency>
       <groupId>dev.fencepost</groupId>
@@ -120,7 +127,7 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator</artifactId>
+      <artifactId>spring-boot-health</artifactId>
       <version>${spring-boot.version}</version>
     </dependency>
     <dependency>
@@ -131,7 +138,7 @@
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-annotations</artifactId>
-      <version>2.19.2</version>
+      <version>2.23</version>
     </dependency>
     <dependency>
       <groupId>io.opentelemetry</groupId>

@@ -6,7 +6,7 @@ import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
 import { javaCommand, QUICK_JAVA } from './toolchain.js';
 
-export const BOOT = { oldest: '3.3.0', newest: '4.2.1' };
+export const BOOT = { oldest: '3.3.0', oldestForStarter: '3.5.6', newest: '4.2.1' };
 /** As one of the further libraries, it instruments the program. */
 export const AGENT = 'io.opentelemetry.javaagent:opentelemetry-javaagent:2.34.0';
 export const JUNIT = [
@@ -56,8 +56,8 @@ export async function resolveJars(boot: string, libraries: readonly string[]): P
     'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath',
     '-Dmdep.outputFile=path',
   ];
-  // The tests need a newer JUnit than the oldest Spring Boot has.
-  if (boot === BOOT.oldest) words.push('-Djunit-jupiter.version=5.13.4');
+  // The tests are compiled for a newer JUnit than Spring Boot 3 has.
+  if (boot !== BOOT.newest) words.push('-Djunit-jupiter.version=6.1.3');
   const cwd = await mkdtemp(join(tmpdir(), 'fencepost-jars-'));
   try {
     await writeFile(join(cwd, 'pom.xml'), pom);

@@ -33,7 +33,9 @@ export async function startDatabases(started: AsyncDisposable[]): Promise<string
     const server = await MariadbServer.start(kind);
     started.push(server);
     server.apply(`${await schema('mysql')} create database bare;`);
-    urls.push(urlOf(kind.product.toLowerCase(), server));
+    const driver = kind.product.toLowerCase();
+    // MariaDB's driver requires TLS by default.
+    urls.push(urlOf(driver, server) + (driver === 'mariadb' ? '&sslMode=disable' : ''));
   }
   return urls;
 }

@@ -12,7 +12,8 @@ const SOURCES = ['clients/java', 'proto'];
 /** The jar's SQL and Lua, and the example. An earlier release may lack these folders. */
 const NEWER_SOURCES = ['clients/go/sqlfence/fencing', 'clients/go/redisfence/fencing', 'examples/java'];
 
-function sourcesIn(root: string): string[] {
+/** Returns the folders that the build reads, relative to `root`. */
+export function sourcesIn(root: string): string[] {
   return [...SOURCES, ...NEWER_SOURCES.filter((folder) => existsSync(join(root, folder)))];
 }
 
@@ -20,7 +21,7 @@ function sourcesIn(root: string): string[] {
 export const javaMissing =
   spawnSync('bash', ['-c', 'hash javac mvn flock']).status === 0
     ? undefined
-    : 'no Java: apt-get install default-jdk-headless maven util-linux';
+    : 'no Java: install JDK 25, Maven 3.10 and util-linux';
 
 /** Passes {@link QUICK_JAVA_FLAGS} to a JVM that another program starts. */
 export const QUICK_JAVA = { JAVA_TOOL_OPTIONS: QUICK_JAVA_FLAGS.join(' ') };
@@ -53,15 +54,20 @@ cd java/clients/java
 # The example gets the same checks. The linter requires a package.
 test ! -e ../../examples ||
   sed '1s/^/package dev.fencepost.example; /' ../../examples/java/Worker.java >tests/src/test/java/Worker.java
+# Another release's linter may not run on this JDK, and a newer javac has more warnings.
+test "$4" = lint || sed -i '/<compilerArgs>/,/<.compilerArgs>/d; /<annotationProcessorPaths>/,/<.annotationProcessorPaths>/d' pom.xml
 mvn --batch-mode --no-transfer-progress -Pcheck package -DskipTests
 touch "../../$2"`;
 
-/** Compiles and lints all modules and their tests. Returns a `java` command that has them on its class path. */
+/**
+ * Compiles all modules and their tests, and lints those of this checkout. Returns a `java` command that has them on its
+ * class path.
+ */
 export async function javaCommand(root = ROOT): Promise<string[]> {
   const cwd = join(root, '.cache');
   mkdirSync(cwd, { recursive: true });
   const env = { ...process.env, ...QUICK_JAVA };
-  const operands = [root, sourceHash(root), sourcesIn(root).join(' ')];
+  const operands = [root, sourceHash(root), sourcesIn(root).join(' '), root === ROOT ? 'lint' : 'compile'];
   await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', ...operands], { cwd, env });
   const target = join(cwd, 'java/clients/java/tests/target');
   const classPath = `${join(target, 'test-classes')}:${readFileSync(join(target, 'classpath'), 'utf8')}`;

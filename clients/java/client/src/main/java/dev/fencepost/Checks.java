@@ -2,6 +2,7 @@ package dev.fencepost;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.errorprone.annotations.FormatMethod;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.regex.Pattern;
@@ -15,6 +16,7 @@ final class Checks {
 
   private Checks() {}
 
+  @FormatMethod
   static void require(boolean condition, String format, Object... values) {
     if (!condition) throw new IllegalArgumentException(String.format(Locale.ROOT, format, values));
   }

@@ -462,7 +462,7 @@ final class ConnectionPolicy {
       endpoint.quietTicks = 0;
       moves.add(from);
     }
-    return moves;
+    return List.copyOf(moves);
   }
 
   /** Returns the first of the next {@code candidates} endpoints that has no check in flight, or -1. */

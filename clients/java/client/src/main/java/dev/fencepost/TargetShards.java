@@ -54,6 +54,7 @@ final class TargetShards {
     publish();
   }
 
+  @SuppressWarnings("ReferenceEquality") // A future has only its identity.
   private synchronized void onTimer(CompletableFuture<Void> fired) {
     if (fired != timer) return;
     timer = null;

@@ -247,6 +247,7 @@ final class LoadedEntities {
       return IntStream.range(0, state.length).filter(at -> differs(at, state[at])).boxed().toList();
     }
 
+    @SuppressWarnings("ReferenceEquality") // Hibernate's placeholders have only their identity.
     private boolean differs(int at, Object value) {
       if (!persister.getPropertyCheckability()[at] || value == original[at] || value == UNFETCHED_PROPERTY) return false;
       var type = persister.getPropertyTypes()[at];
@@ -347,6 +348,7 @@ final class LoadedEntities {
     }
 
     /** Returns whether a value has changed. The properties in {@code kept} are not copied. */
+    @SuppressWarnings("ReferenceEquality") // Hibernate's placeholders have only their identity.
     private boolean copyColumns(Object copy, List<Integer> kept) {
       var fresh = persister.getValues(Hibernate.unproxy(copy));
       // A read-only entity has no state for the flush.

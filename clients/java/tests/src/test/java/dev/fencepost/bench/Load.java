@@ -56,15 +56,15 @@ final class Load {
         return closedLoop(argument);
       }
       case "join" -> {
-        var client = connect(argument.endpoints().get(0), argument);
+        var client = connect(argument.endpoints().getFirst(), argument);
         new Member(client, argument.name(), argument.watches(), Duration.ofMillis(argument.ttlMs())).start();
       }
       case "tally" -> {
         return Member.tally();
       }
-      case "keep" -> Pulse.keep(clients.get(0), argument.name());
+      case "keep" -> Pulse.keep(clients.getFirst(), argument.name());
       case "pulse" -> {
-        THREADS.execute(() -> Pulse.cycle(clients.get(0), argument.name(), argument.filler()));
+        THREADS.execute(() -> Pulse.cycle(clients.getFirst(), argument.name(), argument.filler()));
         return Pulse.counts();
       }
       default -> throw new IllegalArgumentException("unknown command " + command);

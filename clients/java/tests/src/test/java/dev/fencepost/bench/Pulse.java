@@ -26,7 +26,7 @@ final class Pulse {
       var lease = client.acquire(name, new LeaseOptions().withMetadata(Map.of("filler", filler)));
       GRANTED.incrementAndGet();
       lease.close();
-    } catch (FencepostException ignored) {
+    } catch (FencepostException _) {
       // A cycle that fails shows as a missing grant.
     } catch (InterruptedException interrupted) {
       Thread.currentThread().interrupt();

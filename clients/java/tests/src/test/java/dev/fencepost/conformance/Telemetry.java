@@ -40,7 +40,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
-import redis.clients.jedis.JedisPool;
+import redis.clients.jedis.RedisClient;
 
 /** Runs the steps of telemetry.process.test.ts. */
 @SuppressWarnings("try") // A scope is only closed.
@@ -106,7 +106,7 @@ public final class Telemetry {
       work();
     }
     try (var all = client.acquireAll(List.of(PREFIX + "first", PREFIX + "second"), LONG);
-        var scope = listener.aroundWork(all.leases().get(0))) {
+        var scope = listener.aroundWork(all.leases().getFirst())) {
       work();
     }
     client.elect(PREFIX + "elect", LONG, lease -> {
@@ -124,10 +124,10 @@ public final class Telemetry {
     var stale = client.acquire(PREFIX + "fenced", LONG);
     stale.close();
     var current = client.acquire(PREFIX + "fenced", LONG);
-    try (var pool = new JedisPool("127.0.0.1", Integer.parseInt(System.getenv("REDIS_PORT")));
+    try (var redis = RedisClient.create("127.0.0.1", Integer.parseInt(System.getenv("REDIS_PORT")));
         var db = DriverManager.getConnection("jdbc:" + System.getenv("DATABASE_URL"))) {
-      JedisFence.of(pool).fenced(current, List.of());
-      assertThrows(FenceRejectedException.class, () -> JedisFence.of(pool).fenced(stale, List.of()));
+      JedisFence.of(redis.getPool()).fenced(current, List.of());
+      assertThrows(FenceRejectedException.class, () -> JedisFence.of(redis.getPool()).fenced(stale, List.of()));
       Fence.fenced(db, current, tx -> 0);
       assertThrows(FenceRejectedException.class, () -> Fence.fenced(db, stale, tx -> 0));
       db.setAutoCommit(false);
@@ -150,7 +150,7 @@ public final class Telemetry {
       lease.reportFailure(error);
     }
     try (var all = client.acquireAll(List.of(PREFIX + "failed/first", PREFIX + "failed/second"), LONG)) {
-      all.leases().get(0).reportFailure(error);
+      all.leases().getFirst().reportFailure(error);
     }
     assertThrows(ExecutionException.class, () -> client.elect(PREFIX + "failed/elect", LONG, lease -> {
       throw error;

@@ -97,6 +97,7 @@ final class GuardAdapter {
   private Library library;
   private RedisFence redis;
 
+  @SuppressWarnings("deprecation") // The oldest supported Jedis lacks the successors of JedisPool and JedisCluster.
   private GuardAdapter(String name, String url) throws SQLException {
     var address = new HostAndPort(URI.create(url).getHost(), URI.create(url).getPort());
     switch (name) {
@@ -130,8 +131,10 @@ final class GuardAdapter {
   private static String jdbcUrl(String url) throws SQLException {
     String rest = url.replaceFirst("\\w+://(\\w+)@(.*)", "://$2?user=$1");
     if (url.startsWith("postgres")) return "jdbc:postgresql" + rest;
-    try (var connection = DriverManager.getConnection("jdbc:mariadb" + rest)) {
-      return "jdbc:" + connection.getMetaData().getDatabaseProductName().toLowerCase(Locale.ROOT) + rest;
+    // MariaDB's driver requires TLS by default.
+    String mariadb = "jdbc:mariadb" + rest + "&sslMode=disable";
+    try (var connection = DriverManager.getConnection(mariadb)) {
+      return connection.getMetaData().getDatabaseProductName().equals("MariaDB") ? mariadb : "jdbc:mysql" + rest;
     }
   }
 
@@ -258,7 +261,7 @@ final class GuardAdapter {
         case "swallow" -> {
           try {
             library.execute(step.getValue().getAsString());
-          } catch (SQLException | DataAccessException ignored) {
+          } catch (SQLException | DataAccessException _) {
             // The guard must notice the error by itself.
           }
         }

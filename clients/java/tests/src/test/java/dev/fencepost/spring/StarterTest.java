@@ -34,20 +34,19 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
-import org.springframework.boot.actuate.health.HealthIndicator;
-import org.springframework.boot.actuate.health.Status;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.core.io.UrlResource;
+import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 import org.springframework.transaction.PlatformTransactionManager;
 
-/** Tests the starter on Spring Boot 3.5. The application of the manual runs on Spring Boot 4. */
+/** Tests the starter on Spring Boot 4. The full run repeats these tests on Spring Boot 3.5. */
 final class StarterTest {
   private static final FencepostCluster CLUSTER = FencepostCluster.shared(1);
 
@@ -71,11 +70,18 @@ final class StarterTest {
         .toList();
   }
 
+  /** Names no type of the health API, whose package depends on the version of Spring Boot. */
+  private static String healthOf(ConfigurableApplicationContext context) {
+    var indicator = context.getBean("fencepostHealthIndicator");
+    return new SpelExpressionParser().parseExpression("health().status.code").getValue(indicator, String.class);
+  }
+
   @Test
   void eachBeanBacksOff() {
     var full = app.withBean(PlatformTransactionManager.class, () -> manager);
     full.run(context -> assertEquals(4, beans(context).size()));
-    full.withClassLoader(new FilteredClassLoader("net.javacrumbs", "org.springframework.jdbc", "org.springframework.boot.actuate"))
+    full.withClassLoader(new FilteredClassLoader(
+            "net.javacrumbs", "org.springframework.jdbc", "org.springframework.boot.actuate", "org.springframework.boot.health"))
         .run(context -> assertEquals(List.of("fencepostClient"), beans(context)));
     full.withBean("ownClient", FencepostClient.class, FencepostClient::connect)
         .withBean("ownGuard", FenceTemplate.class, () -> new FenceTemplate(manager))
@@ -91,7 +97,7 @@ final class StarterTest {
         .setTracerProvider(SdkTracerProvider.builder().addSpanProcessor(SimpleSpanProcessor.create(spans)).build()).build());
     traced.run(context -> {
       context.getBean(FencepostClient.class).acquire("traced").close();
-      assertEquals("fencepost.acquire", spans.getFinishedSpanItems().get(0).getName());
+      assertEquals("fencepost.acquire", spans.getFinishedSpanItems().getFirst().getName());
     });
     List<String> events = new CopyOnWriteArrayList<>();
     traced.withBean(LeaseListener.class, () -> event -> events.add(event.type() + " " + event.reason()))
@@ -227,11 +233,10 @@ final class StarterTest {
   @Test
   void healthIsDownWhileTheClusterIsPaused() {
     connected().run(context -> {
-      var indicator = context.getBean(HealthIndicator.class);
-      while (!indicator.health().getStatus().equals(Status.UP)) Thread.sleep(10);
+      while (!healthOf(context).equals("UP")) Thread.sleep(10);
       CLUSTER.pause("n1");
       try {
-        assertEquals(Status.DOWN, indicator.health().getStatus());
+        assertEquals("DOWN", healthOf(context));
       } finally {
         CLUSTER.resume("n1");
         CLUSTER.leader();
