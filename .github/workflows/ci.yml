@@ -31,7 +31,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache: false
       - uses: mamba-org/setup-micromamba@v3
         with:
@@ -49,7 +49,7 @@ jobs:
             --volume "$PWD:/checkout:ro" \
             --volume "$(go env GOROOT):/usr/local/go:ro" \
             --volume "$RUNNER_TEMP/bin/micromamba:/usr/local/bin/micromamba:ro" \
-            node:20-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $PART'
+            node:26-bookworm bash -c 'cp -r /checkout /fencepost && PATH=/usr/local/go/bin:$PATH /fencepost/.ci/run $PART'
       - name: Report the seconds of each test file
         if: ${{ !cancelled() }}
         run: |
@@ -71,8 +71,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
-      - run: npm run image -- --base-image node:24-slim --tag "$KUBE_TEST_IMAGE"
+          node-version-file: .node-version
+      - run: npm run image -- --base-image node:26-slim --tag "$KUBE_TEST_IMAGE"
       # The runner's image has kind, kubectl and Helm.
       - name: Start kind
         run: |
