@@ -188,8 +188,7 @@
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
               <compilerArgs>
-                <!-- The code that protoc generates fails these two checks. Error Prone finds a fall-through in ours. -->
-                <arg>-Xlint:all,-fallthrough,-serial</arg>
+                <arg>-Xlint:all</arg>
                 <arg>-Werror</arg>
                 <arg>-Xdoclint:all,-missing</arg>
                 <arg>-Xdoclint/package:-dev.fencepost.v1</arg>
