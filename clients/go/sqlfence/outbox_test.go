@@ -9,7 +9,7 @@ import (
 func TestEnqueueStatementRejectsWhatMarshalWouldChange(t *testing.T) {
 	for valid, payloads := range map[bool][]any{
 		false: {nil, []byte("{}"), math.NaN(), (*int)(nil), json.RawMessage(nil), "grün"[:3], map[string]int{"\xc3": 1}},
-		true:  {json.RawMessage("null"), "\ufffd", `\ufffd`},
+		true:  {json.RawMessage("null"), "\ufffd", `\ufffd`, []any{"\ufffd", json.RawMessage(`"\ud83d"`)}},
 	} {
 		for _, payload := range payloads {
 			if _, err := EnqueueStatement(OutboxEntry{Payload: payload}); (err == nil) != valid {
