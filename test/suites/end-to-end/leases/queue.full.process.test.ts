@@ -220,7 +220,11 @@ async function cancelInTheMoment(client: Client, domain: string, random: Random)
     await until('the waiters', async () => (await client.get(domain)).queueLength === GIVEN_UP);
     const next = client.acquire(domain, patient);
     // The first cancel races with the release. The others race with the handoffs along the queue.
-    if (nextInt(random, 0, 1) === 0) aborts[0]?.abort();
+    if (nextInt(random, 0, 1) === 0) {
+      aborts[0]?.abort();
+      // The client withdraws in the background, so without a pause the release would nearly always be sent first.
+      await sleep(nextInt(random, 0, 5));
+    }
     const released = holder.release();
     for (const abort of aborts) {
       abort.abort();
