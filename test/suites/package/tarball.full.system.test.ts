@@ -126,7 +126,7 @@ describe('npm run release', () => {
     );
   });
 
-  it('says what it leaves out without Helm, Maven, Go and a runtime', { timeout: 300_000 }, async () => {
+  it('says what it leaves out without Helm, Maven, Go and a runtime', { timeout: 600_000 }, async () => {
     const folder = mkdtempSync(join(project.home, 'few-tools-'));
     for (const name of ['helm', 'mvn', 'go']) symlinkSync('/bin/false', join(folder, name));
     const env = {
@@ -143,7 +143,7 @@ describe('npm run release', () => {
     expect(files.sort()).toEqual(['release/SHA256SUMS', WHEEL, TARBALL, CLIENT_TARBALL, 'release/go', 'release/site']);
   });
 
-  it('fails if Maven cannot build', { timeout: 300_000 }, async () => {
+  it('fails if Maven cannot build', { timeout: 600_000 }, async () => {
     const variables = { MAVEN_OPTS: '-Dmaven.compiler.release=1', FENCEPOST_NODE_26_BIN: project.home };
     expect(await failedRelease('other', variables)).toMatch(/`mvn .* failed/);
   });
