@@ -63,3 +63,9 @@ for (const name of PROFILES)
       expect(second).toEqual(first);
     },
   );
+
+it('a run without client machines leaves out the faults of clients', async () => {
+  const seed = 270_108_240;
+  expect(profileOf(seed).name).toBe('history under wrong clocks');
+  expect((await workers[0].run(seed)).failure).toBeUndefined();
+});

@@ -226,6 +226,11 @@ export class Clients {
     return host.client;
   }
 
+  /** Whether the run has no client machine that a fault could hit. */
+  get isEmpty(): boolean {
+    return this.#hosts.length === 0;
+  }
+
   /** Pauses the process of a random client for `ms`. Its messages are deferred until it resumes. */
   pause(random: Random, ms: number): void {
     const { client, machine } = pick(random, this.#hosts);

@@ -47,6 +47,8 @@ export class FaultInjector {
     const random = createRandom(fault.seed);
     const member = pick(random, world.members);
     world.trace.record(`fault ${fault.number}: ${kind} ${member.node} ${Math.round(ms)} ms`);
+    // A scripted scenario may run without any client machine.
+    if (kind.startsWith('client ') && world.clients.isEmpty) return;
     switch (kind) {
       case 'kill':
         this.#kill(member, { lose: 'none', inFlight: pick(random, ['lost', 'torn', 'kept']) }, ms);
