@@ -24,7 +24,7 @@ const ORIGINAL_LOCATIONS = {
 
 checkNode();
 install();
-// The record of the exported types is made from `dist`.
+// The check of the docstrings reads `dist`.
 build();
 process.chdir(root);
 

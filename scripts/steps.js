@@ -14,6 +14,8 @@ import { checkNode, install, installForChecks, root } from './prepare.js';
 const TSC = 'node node_modules/@typescript/native/bin/tsc';
 // The example's types exist only after its own installation. Its test lints it.
 const OXLINT = 'oxlint --ignore-pattern examples/nextjs';
+/** The last release's clients stay connected while the nodes are upgraded. */
+const BUF_BREAKING = 'buf breaking --against proto/baseline/last-release.binpb';
 
 /** @type {Readonly<Record<string, Step>>} */
 export const CHECKS = {
@@ -24,7 +26,7 @@ export const CHECKS = {
   unused: { command: 'knip' },
   proto: { command: 'buf lint' },
   generated: { command: 'node scripts/generate.js --check' },
-  breaking: { command: 'node scripts/breaking.js' },
+  breaking: { command: BUF_BREAKING },
   records: { command: 'node scripts/records.js' },
   docs: { command: 'typedoc --emit none' },
   site: { command: `${TSC} -p site` },
@@ -37,7 +39,7 @@ export const CHECKS = {
  */
 export const FIXES = {
   version: { command: 'node scripts/version.js --write' },
-  breaking: { command: 'node scripts/breaking.js' },
+  breaking: { command: BUF_BREAKING },
   generated: { command: 'node scripts/generate.js', after: 'breaking' },
   records: { command: 'node scripts/records.js --write' },
   lint: { command: `${OXLINT} --fix` },

@@ -22,14 +22,14 @@ const FINDINGS = 100;
 async function breaks(before: string, after: string): Promise<boolean> {
   expect(text.split(before)).toHaveLength(2);
   await writeFile(file(), text.replace(before, after));
-  const against = ['--against', 'proto/baseline/proto-v1.binpb', '--error-format', 'json'];
+  const against = ['--against', 'proto/baseline/last-release.binpb', '--error-format', 'json'];
   const { code, stdout, stderr } = await buf('breaking', home, ...against);
   expect([0, FINDINGS], stderr).toContain(code);
   expect(stdout).not.toContain('"COMPILE"');
   return code === FINDINGS;
 }
 
-describe('a client that was built from proto-v1', () => {
+describe('a client that was built from the last release', () => {
   it.each([
     ['a field has another number', 'uint32 wait_ms = 5;', 'uint32 wait_ms = 15;'],
     ['a field has another name in JSON', 'uint32 wait_ms = 5;', 'uint32 waiting_ms = 5;'],

@@ -6,7 +6,7 @@ import { cachedFolder, USER_CACHE } from '../../support/cache.js';
 import { execute } from '../../support/processes/child.js';
 import { ROOT } from '../../support/processes/package.js';
 import { Build } from './build.js';
-import { LAST_RELEASE, type Release } from './releases.js';
+import type { Release } from './releases.js';
 
 /** The full id of a commit. Undefined when this checkout lacks it, as a shallow clone or a source archive does. */
 export async function findCommit(name: string): Promise<string | undefined> {
@@ -42,11 +42,6 @@ export async function releasedFiles(
   for (const path of (await git('ls-tree', '-r', '--name-only', commit, '--', ...paths)).match(/.+/g) ?? [])
     files.set(path, await git('show', `${commit}:${path}`));
   return files;
-}
-
-/** The text that the last release has at `path`. Undefined if it has none, or if this checkout lacks the release. */
-export async function lastReleasedText(path: string): Promise<string | undefined> {
-  return (await releasedFiles(LAST_RELEASE, path)).get(path);
 }
 
 /** The examples of 0.4.0 and earlier name their guard `fence`. Today's name lets them share today's setup. */

@@ -15,6 +15,7 @@ export const RELEASES = [
   { version: '0.5.0', commit: 'f1b77961661b31966cafff6af7449177e0d7a281' },
   { version: '0.6.0', commit: '5464c455b9654257c947346ea588a6dd319f0479' },
   { version: '0.7.0', commit: '7d07b5b1bd2153060d0a4caf2793e5a2c5b85213' },
+  { version: '0.8.0', commit: 'eb9c640c426d397df27dd7ccf1468fedb4aea368' },
 ] as const satisfies readonly Release[];
 
 export const LAST_RELEASE: Release = RELEASES.reduce((_, later) => later);

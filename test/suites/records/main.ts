@@ -6,12 +6,8 @@ type Drafter = (acceptsTraces: boolean) => Promise<readonly Finding[]>;
 
 /** Each module is loaded on demand, so that a run for one record does not pay for the others. */
 const RECORDS: Readonly<Record<string, Drafter>> = {
-  types: async () => [await (await import('../compat/api/unreleased-types.js')).draftTypes()],
-  // The record `python` reads these messages.
+  docstrings: async () => (await import('./docstrings.js')).undocumentedExports(),
   messages: async () => (await import('./python-messages.js')).draftPythonMessages(),
-  python: async () => [await (await import('../compat/api/unreleased.js')).draftClient('python')],
-  go: async () => [await (await import('../compat/api/unreleased.js')).draftClient('go')],
-  java: async () => [await (await import('../compat/api/unreleased.js')).draftClient('java')],
   commands: async () => [await (await import('../docs/references/commands.js')).draftCommands()],
   settings: async () => (await import('../docs/references/settings.js')).draftSettings(),
   errors: async () => [await (await import('../docs/references/errors.js')).draftErrors()],

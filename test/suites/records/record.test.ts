@@ -1,10 +1,9 @@
-/** `npm run fix` records every change but the loss of a released part. `npm run check` fails on each, and writes nothing. */
+/** `npm run fix` rewrites an outdated record. `npm run check` fails on it, and writes nothing. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { draftPage } from '../../support/generated-docs.js';
-import { draftFacts } from '../compat/api/facts.js';
 import { newParts } from './formats.js';
 import { type Draft, settle } from './record.js';
 
@@ -17,51 +16,24 @@ async function outcomeOf(recorded: string, write: boolean, draft: (file: string)
   return { passed, text: readFileSync(file, 'utf8'), said: said.join('\n') };
 }
 
-describe("a client's declarations", () => {
-  const declaring = (current: string[]) => (file: string) =>
-    draftFacts(file, { released: ['old'], recorded: ['merged'], current });
+describe('a reference', () => {
+  const pageOf = (part: string): string => `Prose.\n\n<!-- flags: generated -->\n\n${part}\n\n<!-- /flags -->\n`;
 
   it.each([
-    ['check passes without a change', false, ['old', 'merged'], true, 'merged\n', /^$/],
-    ['check finds an addition', false, ['old', 'merged', 'new'], false, 'merged\n', /npm run fix.*added: new/s],
-    ['fix records an addition', true, ['old', 'merged', 'new'], true, 'merged\nnew\n', /wrote/],
-    ['check finds an addition that is taken back', false, ['old'], false, 'merged\n', /taken back: merged/],
-    ['fix takes back an unreleased one', true, ['old', 'new'], true, 'new\n', /wrote/],
-    [
-      'fix refuses the removal of a released one',
-      true,
-      ['merged', 'new'],
-      false,
-      'merged\n',
-      /removed or changed: old/,
-    ],
-  ])('%s', async (_, write, current, passed, text, said) => {
-    const outcome = await outcomeOf('merged\n', write, declaring(current));
-    expect(outcome).toMatchObject({ passed, text });
+    ['check passes without a change', false, 'Old.', true, 'Old.', /^$/],
+    ['check finds a change', false, 'New.', false, 'Old.', /npm run fix.*and becomes: New/s],
+    ['fix records a change', true, 'New.', true, 'New.', /wrote/],
+  ])('%s', async (_, write, flags, passed, part, said) => {
+    const outcome = await outcomeOf(pageOf('Old.'), write, (file) => draftPage(file, { flags }));
+    expect(outcome).toMatchObject({ passed, text: pageOf(part) });
     expect(outcome.said).toMatch(said);
   });
 });
 
-describe('a reference', () => {
-  const pageOf = (part: string): string => `Prose.\n\n<!-- flags: generated -->\n\n${part}\n<!-- /flags -->\n`;
-  const section = (command: string, flag: string, meaning: string): string =>
-    `### ${command}\n\n| Flag  | Use  |\n| ----- | ---- |\n| \`${flag}\` | ${meaning} |\n`;
-  const [get, list] = [section('get', '--a', 'Old.'), section('list', '--a', 'Old.')];
-  const released = `${get}\n${list}`;
-  const recorded = `${released}\n${section('merged', '--a', 'New.')}`;
-
-  it.each([
-    ['new wording', `${section('get', '--a', 'New.')}\n${list}`, true],
-    ['a new command', `${recorded}\n${section('put', '--b', 'New.')}`, true],
-    ['an unreleased command that is taken back', released, true],
-    ['a removed command', get, false],
-    ['a flag that only another command keeps', `${section('get', '--b', 'Old.')}\n${list}`, false],
-  ])('fix judges %s', async (_, flags, passed) => {
-    const outcome = await outcomeOf(pageOf(recorded), true, (file) =>
-      draftPage(file, { flags }, () => Promise.resolve(pageOf(released))),
-    );
-    expect(outcome).toMatchObject({ passed, text: pageOf(passed ? flags : recorded) });
-  });
+it('fix writes nothing if the draft has an objection', async () => {
+  const outcome = await outcomeOf('old', true, (file) => ({ file, text: 'new', objections: ['a trace has changed'] }));
+  expect(outcome).toMatchObject({ passed: false, text: 'old' });
+  expect(outcome.said).toContain('a trace has changed');
 });
 
 it.each([false, true])('a missing toolchain is reported, and fails if skips are forbidden: %s', (forbidSkips) => {

@@ -5,10 +5,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 export interface Draft {
   readonly file: string;
   readonly text: string;
-  /** The reasons why `text` must not be written, such as a removal from an API. */
+  /** The reasons why `text` must not be written, such as a changed trace. */
   readonly objections?: readonly string[];
-  /** What makes the committed file outdated. The default is the first line that differs. */
-  readonly changes?: readonly string[];
 }
 
 /** This machine cannot make a draft. */
@@ -28,12 +26,6 @@ export type Finding = Draft | Mismatch | Missing;
 export interface Policy {
   readonly write: boolean;
   readonly forbidSkips: boolean;
-}
-
-/** Returns the objections to a draft that lacks the `lost` parts of a released API. */
-export function removals(lost: readonly string[], advice = 'Restore it, because a release offers it.'): string[] {
-  if (lost.length === 0) return [];
-  return [...lost.map((part) => `removed or changed: ${part}`), `npm run fix never records that. ${advice}`];
 }
 
 /** Reports a finding, or writes it if the policy and the draft allow that. Returns whether the record is in order. */
@@ -58,8 +50,7 @@ export function settle(finding: Finding, { write, forbidSkips }: Policy, say: (l
     say(`wrote ${file}`);
     return true;
   }
-  const { changes = firstDifference(recorded, text) } = finding;
-  return changes.length === 0 || report('is outdated. If the change is intended, run npm run fix.', changes);
+  return report('is outdated. If the change is intended, run npm run fix.', firstDifference(recorded, text));
 }
 
 /** Describes the first line in which two different texts differ. */

@@ -1,12 +1,10 @@
 /** Generates the table of docs/operations/configuration.md, and the JSON Schema of a configuration file. */
-import { readFileSync } from 'node:fs';
 import { FIELD_NAMES, FIELDS } from '../../../../src/config/fields.js';
 import type { NodeConfig } from '../../../../src/config/types.js';
 import { draftPage, formatted } from '../../../support/generated-docs.js';
 import { asCode, asSentence, markdownTable } from '../../../support/markdown.js';
-import { lastReleasedText } from '../../compat/history.js';
 import { settingsSchema } from '../../deploy/settings-schema.js';
-import { type Draft, removals } from '../../records/record.js';
+import type { Draft } from '../../records/record.js';
 
 const PAGE = 'docs/operations/configuration.md';
 const SCHEMA = 'cluster/config.schema.json';
@@ -26,16 +24,7 @@ function settingsTable(): string {
   return markdownTable([['Setting', 'Default', 'Meaning'], ...rows]);
 }
 
-const keysIn = (schema: string): string[] => Object.keys((JSON.parse(schema) as { properties: object }).properties);
-
-async function draftSchema(): Promise<Draft> {
-  const text = await formatted(SCHEMA, JSON.stringify(settingsSchema()));
-  const current = keysIn(text);
-  const released = (await lastReleasedText(SCHEMA)) ?? readFileSync(SCHEMA, 'utf8');
-  const lost = keysIn(released).filter((key) => !current.includes(key));
-  return { file: SCHEMA, text, objections: removals(lost) };
-}
-
 export async function draftSettings(): Promise<Draft[]> {
-  return [await draftPage(PAGE, { settings: settingsTable() }), await draftSchema()];
+  const schema = { file: SCHEMA, text: await formatted(SCHEMA, JSON.stringify(settingsSchema())) };
+  return [await draftPage(PAGE, { settings: settingsTable() }), schema];
 }
