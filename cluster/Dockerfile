@@ -11,7 +11,7 @@ RUN ["node", "/source/scripts/image/assemble.js", "/assembled"]
 
 FROM ${BASE_IMAGE}
 LABEL org.opencontainers.image.title="Fencepost" \
-      org.opencontainers.image.version="0.8.0" \
+      org.opencontainers.image.version="0.9.0" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=assembly /assembled/program /opt/fencepost
 COPY --from=assembly /assembled/bin /usr/local/bin

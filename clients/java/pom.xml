@@ -4,7 +4,7 @@
 
   <groupId>dev.fencepost</groupId>
   <artifactId>fencepost-parent</artifactId>
-  <version>0.8.0</version>
+  <version>0.9.0</version>
   <packaging>pom</packaging>
 
   <licenses>

@@ -8,7 +8,7 @@ enabled: true
 commonLabels: {}
 
 # Replace this with your pushed image. The placeholder is invalid, so that no stranger's image can be pulled.
-image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.8.0
+image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.9.0
 imagePullPolicy: ''
 imagePullSecrets: []
 

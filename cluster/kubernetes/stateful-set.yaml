@@ -56,7 +56,7 @@ spec:
               app.kubernetes.io/name: fencepost
       containers:
         - name: fencepost
-          image: "YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.8.0"
+          image: "YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.9.0"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -87,7 +87,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: fencepost
-          image: "YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.8.0"
+          image: "YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.9.0"
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

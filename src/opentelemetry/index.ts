@@ -26,7 +26,7 @@ export interface OpenTelemetryOptions {
   readonly meterProvider?: MeterProvider;
 }
 
-const VERSION = '0.8.0';
+const VERSION = '0.9.0';
 const LOSS = 'The lease was lost before its release.';
 
 /** The SDK's default buckets suit milliseconds, not seconds. */

@@ -4,7 +4,7 @@ module fencepost.invalid/fencepost/otelfencepost
 go 1.23.0
 
 require (
-	fencepost.invalid/fencepost v0.8.0
+	fencepost.invalid/fencepost v0.9.0
 	go.opentelemetry.io/otel v1.38.0
 	go.opentelemetry.io/otel/metric v1.38.0
 	go.opentelemetry.io/otel/trace v1.38.0

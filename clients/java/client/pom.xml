@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.fencepost</groupId>
     <artifactId>fencepost-parent</artifactId>
-    <version>0.8.0</version>
+    <version>0.9.0</version>
   </parent>
   <artifactId>fencepost</artifactId>
   <description>The Fencepost client and its guards</description>

@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.fencepost</groupId>
     <artifactId>fencepost-parent</artifactId>
-    <version>0.8.0</version>
+    <version>0.9.0</version>
   </parent>
   <artifactId>fencepost-spring-boot-starter</artifactId>
   <description>The client, the guard, the ShedLock provider and a health indicator for Spring Boot 3.5 and 4</description>

@@ -41,7 +41,7 @@ from ._settings import Tls
 from ._sql import fence, fence_async
 from ._views import Change, DomainInfo, DomainSummary, Ended, Granted, LeaseInfo, Observation, QueueChanged, Successor
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 __all__ = [
     "AbortedError",

@@ -3,7 +3,7 @@ module fencepost.invalid/telemetry
 go 1.27.0
 
 require (
-	fencepost.invalid/fencepost v0.8.0
+	fencepost.invalid/fencepost v0.9.0
 	fencepost.invalid/fencepost/otelfencepost v0.0.0
 	github.com/lib/pq v1.12.3
 	github.com/redis/go-redis/v9 v9.24.1

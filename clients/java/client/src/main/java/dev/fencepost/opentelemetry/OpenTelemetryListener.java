@@ -28,7 +28,7 @@ import org.jspecify.annotations.NullUnmarked;
 /** Turns the events of a client into the spans and metrics of docs/guides/telemetry.md. Several clients may share it. */
 @NullMarked
 public final class OpenTelemetryListener implements LeaseListener {
-  private static final String VERSION = "0.8.0";
+  private static final String VERSION = "0.9.0";
   private static final String LOSS = "The lease was lost before its release.";
   /** The SDK's default buckets suit milliseconds, not seconds. */
   private static final List<Double> BUCKETS =
