@@ -2,7 +2,7 @@
 #
 #     npm run build && docker build --file cluster/Dockerfile --tag fencepost .
 #
-# The base image only needs `node` (20.19 or newer) on its PATH. No step uses a shell, npm or the network.
+# The base image only needs `node` (26 or newer) on its PATH. No step uses a shell, npm or the network.
 ARG BASE_IMAGE=node:26-slim
 
 FROM ${BASE_IMAGE} AS assembly

@@ -21,7 +21,7 @@ await bundle({
   build: {
     ssr: true,
     outDir: out,
-    target: 'node20',
+    target: 'node26',
     rolldownOptions: {
       input: ['main', 'worker', 'resource'].map((name) => join(chaos, `${name}.ts`)),
       output: { entryFileNames: '[name].mjs', chunkFileNames: '[name]-[hash].mjs' },

@@ -38,7 +38,7 @@ await build({
     ssr: true,
     outDir: OUT,
     minify: false,
-    target: 'node20',
+    target: 'node26',
     rolldownOptions: {
       input: Object.fromEntries(entries.map((entry) => [entry.replace(/\.js$/, ''), join(DIST, entry)])),
       external: (id) => !id.startsWith('.') && !isAbsolute(id),

@@ -34,12 +34,6 @@ process.on('exit', () => {
 let base = chosenBase;
 if (base === undefined && process.platform === 'linux') {
   base = LOCAL_BASE;
-  if (parseInt(process.versions.node) < 24) {
-    console.log(
-      `The image gets this Node.js, ${process.version}. Node 24 and later are faster: run this command with one,`,
-    );
-    console.log('or add: -- --base-image node:26-slim');
-  }
   await writeBaseContext(join(home, 'base'));
   buildImage(base, join(home, 'base'), []);
 }

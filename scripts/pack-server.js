@@ -17,7 +17,7 @@ try {
   const partial = temporaryFolder(join(folder, '.partial-'));
   const server = join(partial, SERVER);
   // The runtime comes first, so that an unsuitable machine fails before the long steps.
-  const warnings = writeServerRuntime(server, runtime);
+  const warnings = writeServerRuntime(server, runtime, { needsLicence: false });
   install();
   build();
   console.log('Building the server archive …');

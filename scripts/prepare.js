@@ -11,6 +11,9 @@ import { restorePackages, storePackages } from './package-cache.js';
 /** The root of the repository. */
 export const root = fileURLToPath(new URL('..', import.meta.url));
 
+/** The oldest major version of Node that runs Fencepost. */
+export const NODE_MAJOR = 26;
+
 /** npm writes this file last, so it marks a complete installation. */
 const INSTALLED = 'node_modules/.package-lock.json';
 
@@ -73,10 +76,9 @@ function cleanInstall(flags) {
 
 /** Exits with a message if Node is too old to run Fencepost. */
 export function checkNode() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if (major > 20 || (major === 20 && minor >= 19)) return;
+  if (parseInt(process.versions.node) >= NODE_MAJOR) return;
   console.error(
-    `Fencepost needs Node 20.19 or newer; this is ${process.versions.node}. Install a newer Node and try again.`,
+    `Fencepost needs Node ${NODE_MAJOR} or newer; this is ${process.versions.node}. Install a newer Node and try again.`,
   );
   process.exit(1);
 }

@@ -37,7 +37,7 @@ await rolldown.build({
   platform: 'node',
   logLevel: 'silent',
   plugins: [ORIGINAL_LOCATIONS],
-  transform: { target: 'node20' },
+  transform: { target: 'node26' },
   output: { file, codeSplitting: false },
 });
 /** @type {{ main: (args: readonly string[], say: (line: string) => void) => Promise<number> }} */

@@ -31,7 +31,7 @@ import { buildSite } from './site/build.js';
 const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 const TOOLS = [
   { program: 'git', args: ['rev-parse'], remedy: 'Install git, and build the release in a clone.' },
-  { program: 'python3', args: ['-m', 'pip', '--version'], remedy: 'Install Python 3.10 or newer, with pip.' },
+  { program: 'python3', args: ['-m', 'pip', '--version'], remedy: 'Install Python 3.15, with pip.' },
 ];
 
 /**
@@ -73,7 +73,7 @@ for (const warning of warnings) console.error(`WARNING: ${warning}`);
 function startServerFolder() {
   const folder = join(temporaryFolder(join(tmpdir(), 'fencepost-server-')), SERVER);
   try {
-    warnings.push(...writeServerRuntime(folder, runtime));
+    warnings.push(...writeServerRuntime(folder, runtime, { needsLicence: true }));
     return folder;
   } catch (error) {
     if (runtime !== undefined) fail(messageOf(error));

@@ -18,7 +18,7 @@ export async function writeBaseContext(context) {
   const files = join(context, 'files');
   const { node, copied } = placeRuntime(files);
   for (const path of [process.execPath, ...(await sharedLibraries())]) {
-    // On Node 24, the option `dereference` mistakes a link to a file for a directory.
+    // The option `dereference` mistakes a link to a file for a directory.
     if (!copied.includes(path)) cpSync(realpathSync(path), join(files, path));
   }
   chmodSync(join(files, node), 0o755);

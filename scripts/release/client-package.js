@@ -15,7 +15,6 @@ import { COMMONJS_RECORD, root } from '../prepare.js';
 /**
  * @typedef {object} Manifest
  * @property {Record<string, Target>} exports
- * @property {{ '*': Record<string, string[]> }} typesVersions
  * @property {Record<string, string>} dependencies
  * @property {Record<string, string>} peerDependencies
  * @property {Record<string, object>} peerDependenciesMeta
@@ -60,7 +59,6 @@ function writePackage(folder) {
     name: 'fencepost-client',
     description: DESCRIPTION,
     ...pick(full, (field) => COPIED_FIELDS.includes(field)),
-    typesVersions: { '*': pick(full.typesVersions['*'], (path) => isForClients(`./${path}`)) },
     exports: { ...exported, './package.json': './package.json' },
     dependencies: pick(full.dependencies, isImported),
     peerDependencies: pick(full.peerDependencies, isImported),

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { realpathSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { messageOf } from './command-line.js';
 import { put } from './files.js';
 import { runtimeLicences } from './runtime-licences.js';
 
@@ -21,16 +22,17 @@ JSON.stringify({
 /** @typedef {{ executable: string, version: string, arch: string, glibc?: string, libraries: string[] }} Runtime */
 
 /**
- * Writes `bin/node`, `lib` and `LICENSE`. Throws, and leaves no folder, if the copy would not run on another machine.
+ * Writes `bin/node`, `lib`, and `LICENSE` if its texts are installed. Throws, and leaves no folder, if the copy would
+ * not run on another machine.
  * @param {string} node the path of the executable
  * @param {string} to a new folder
- * @returns {{ version: string, copied: string[], needsLibatomic: boolean }} `copied` has the original paths of the files
+ * @returns {{ version: string, copied: string[], needsLibatomic: boolean, missingLicence: string | undefined }}
+ *   `copied` has the original paths of the files, and `missingLicence` says why no `LICENSE` was written
  */
 export function writeRuntime(node, to) {
   try {
     const { executable, version, arch, glibc, libraries } = describe(node);
-    const [major = 0, minor = 0] = version.split('.').map(Number);
-    if (major < 20 || (major === 20 && minor < 19)) throw new Error(`its version ${version} is older than 20.19`);
+    if (parseInt(version) < 26) throw new Error(`its version ${version} is older than 26`);
     if (glibc === undefined || arch !== process.arch) throw new Error(`it is not for ${process.arch} Linux with glibc`);
 
     const prefix = resolve(executable, '../..');
@@ -44,13 +46,30 @@ export function writeRuntime(node, to) {
     const foreign = outside.filter((path) => !SYSTEM.test(basename(path)) && !ATOMIC.test(basename(path)));
     if (foreign.length > 0) throw new Error(`its copy still needs ${foreign.join(', ')}`);
     const copied = [executable, ...own];
-    put(join(to, 'LICENSE'), runtimeLicences(prefix, copied));
-    return { version, copied, needsLibatomic };
+    return { version, copied, needsLibatomic, missingLicence: writeLicence(prefix, copied, to) };
   } catch (cause) {
     rmSync(to, { recursive: true, force: true });
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new Error(`The runtime ${node} cannot be bundled: ${reason}.`, { cause });
+    throw new Error(`The runtime ${node} cannot be bundled: ${messageOf(cause)}.`, { cause });
   }
+}
+
+/**
+ * Returns the reason if a licence text is missing. Many installations of Node.js have none, and only a copy that is
+ * passed on to others needs it.
+ * @param {string} prefix
+ * @param {readonly string[]} copied
+ * @param {string} to
+ * @returns {string | undefined}
+ */
+function writeLicence(prefix, copied, to) {
+  let text;
+  try {
+    text = runtimeLicences(prefix, copied);
+  } catch (error) {
+    return messageOf(error);
+  }
+  put(join(to, 'LICENSE'), text);
+  return undefined;
 }
 
 /** @param {string} node */

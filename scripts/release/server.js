@@ -27,20 +27,20 @@ exec "\${1%/*/*}${path}/runtime/bin/node" "\${1%/*/*}${path}/dist/cli/main.js" "
  * Starts the server's folder with its runtime. Throws if that Node.js cannot be bundled.
  * @param {string} server
  * @param {string | undefined} chosen the default is the `node` in FENCEPOST_NODE_26_BIN, or else the running one
+ * @param {{ readonly needsLicence: boolean }} options a release is passed on to others, so it needs the runtime's licence
  * @returns {string[]} warnings
  */
-export function writeServerRuntime(server, chosen) {
-  // Build scripts that were written for 0.7.0 set the second variable.
-  const folder = process.env['FENCEPOST_NODE_26_BIN'] ?? process.env['FENCEPOST_NODE_24_BIN'];
+export function writeServerRuntime(server, chosen, { needsLicence }) {
+  const folder = process.env['FENCEPOST_NODE_26_BIN'];
   const node = chosen ?? (folder === undefined ? process.execPath : join(folder, 'node'));
   const remedy = 'On Linux, name the bin/node of an official or conda-forge Node 26 with --runtime.';
   try {
-    const { version: bundled, needsLibatomic } = writeRuntime(node, join(server, 'runtime'));
+    const { version: bundled, needsLibatomic, missingLicence } = writeRuntime(node, join(server, 'runtime'));
     const warnings = [];
-    if (parseInt(bundled) < 24)
-      warnings.push(
-        `The server has Node ${bundled}. Node 24 and later are faster, and SQLite needs 22.13 or newer. ${remedy}`,
-      );
+    if (missingLicence !== undefined) {
+      if (needsLicence) throw new Error(`The runtime ${node} cannot be released: ${missingLicence}.`);
+      warnings.push(`The archive lacks the licence of Node.js, so use it only on your own hosts: ${missingLicence}.`);
+    }
     if (needsLibatomic)
       warnings.push(
         `The server has Node ${bundled}, which needs libatomic on each host. Install the package libatomic1 (Debian, Ubuntu) ` +

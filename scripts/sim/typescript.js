@@ -28,8 +28,7 @@ export async function runTypeScript(path) {
   if (!existsSync(join(root, 'node_modules/vite'))) install();
   process.chdir(root);
   const { runnerImport } = await import('vite');
-  // Node 20 has no `await using`, so the compiler must rewrite it.
-  const config = { oxc: { target: 'node20' }, plugins: [COMMON_JS] };
+  const config = { oxc: { target: 'node26' }, plugins: [COMMON_JS] };
   /** @type {{ module: { main: (args: readonly string[], say: (line: string) => void) => Promise<number> } }} */
   const { module } = await runnerImport(join(root, path), config);
   try {

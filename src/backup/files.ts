@@ -15,6 +15,6 @@ export interface FileFailure {
 export function fileFailure(error: unknown): FileFailure | undefined {
   if (error instanceof BackupRefused) return { code: 'BACKUP_REJECTED', message: error.message };
   if (error instanceof DirectoryRefused) return { code: 'DIRECTORY_REJECTED', message: error.message };
-  if (!(error instanceof Error && 'syscall' in error)) return undefined;
+  if (!(Error.isError(error) && 'syscall' in error)) return undefined;
   return { code: 'FILE_ERROR', message: `${error.message}. Check the path, its permissions and the free space` };
 }

@@ -331,9 +331,9 @@ export class Client implements AsyncDisposable {
   close(): Promise<void> {
     if (this.#closing === undefined) {
       // An abort listener may call this method again before the first call has returned.
-      let adopt: (closed: Promise<void>) => void = () => undefined;
-      this.#closing = new Promise((resolve) => (adopt = resolve));
-      adopt(this.#close());
+      const closing: PromiseWithResolvers<void> = Promise.withResolvers();
+      this.#closing = closing.promise;
+      closing.resolve(this.#close());
     }
     return this.#closing;
   }

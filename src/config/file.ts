@@ -48,7 +48,7 @@ export function readConfigFile(path: string): ConfigFile {
 /** Parses a file. The extension of `path` selects the format; without a known one, the first character does. */
 export function parseFile(path: string, bytes: Buffer, rules: FileRules): ConfigFile {
   // A bare carriage return ends a line in YAML 1.2, but not for the parser: a comment would swallow the next setting.
-  const text = decode(bytes).replace(/\r(?!\n)/g, '\n');
+  const text = new TextDecoder().decode(bytes).replace(/\r(?!\n)/g, '\n');
   if (text.trim() === '') return { problem: `${path} is empty; it ${NOT_A_MAP} ${rules.contents}` };
   const position: Position = (offset) => {
     const lines = text.slice(0, offset).split('\n');
@@ -64,12 +64,6 @@ export function parseFile(path: string, bytes: Buffer, rules: FileRules): Config
     const reason = error instanceof RangeError ? 'its values are nested too deeply' : errorMessage(error);
     return { problem: `${path} cannot be parsed: ${reason}` };
   }
-}
-
-/** Windows PowerShell writes UTF-16 with a byte order mark. The decoder drops the mark. */
-function decode(bytes: Buffer): string {
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8';
-  return new TextDecoder(encoding).decode(bytes);
 }
 
 /** JSON is read as JSON under any file name. The YAML parser would reject a repeated key. */

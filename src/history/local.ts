@@ -1,6 +1,6 @@
 /** A node's own history: it moves recorded blocks to the store, keeps the bound, and contains every disk error. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { NodeWarning } from '../base/api.js';
 import { errorMessage } from '../base/error-message.js';
 import type { Command } from '../lease/commands.js';

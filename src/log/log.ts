@@ -109,12 +109,9 @@ export function createLog(level: LogLevel, base: LogFields, to?: DestinationStre
       audits.add({ unixMs: Date.now(), message, fields }, detail);
     },
     flush: async () => {
-      let timer: NodeJS.Timeout | undefined;
-      const enough = new Promise<void>((resolve) => {
-        timer = setTimeout(resolve, FLUSH_MS);
-      });
-      await Promise.race([Promise.all([audits.idle(), details.idle()]), enough]);
-      clearTimeout(timer);
+      const enough: PromiseWithResolvers<void> = Promise.withResolvers();
+      using _timer = setTimeout(enough.resolve, FLUSH_MS);
+      await Promise.race([Promise.all([audits.idle(), details.idle()]), enough.promise]);
     },
     flushNow: () => {
       const rest = audits.takeRemaining() + details.takeRemaining();

@@ -1,5 +1,5 @@
 /** Metrics that are read at each scrape, and so cost nothing between scrapes. */
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from '@prometheus-io/client';
 
 type AddMetric = (name: string, help: string, read: () => number | Promise<number>) => void;
 /** `read` returns a value for each value of the label. */

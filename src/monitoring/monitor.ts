@@ -1,4 +1,4 @@
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import type { GetStatusAnswer, GetStatusCall } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
@@ -86,7 +86,7 @@ export class Monitor {
   /** Responds to the monitoring calls of other members. It may be used after {@link attach}. */
   readonly reporter: MemberReporter;
   /**
-   * Observes an event-loop delay in milliseconds. The quantiles of prom-client's own collector are reset at each scrape,
+   * Observes an event-loop delay in milliseconds. The quantiles of the Prometheus client's own collector are reset at each scrape,
    * so only one of two scrapers would see a stall.
    */
   readonly loopDelay = addHistogram(

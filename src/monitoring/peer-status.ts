@@ -35,13 +35,9 @@ export class PeerStatuses {
     const { node } = peer;
     const asked = this.#pending.get(node) ?? this.#ask(peer).finally(() => this.#pending.delete(node));
     this.#pending.set(node, asked);
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<PeerStatus>((resolve) => {
-      timer = setTimeout(resolve, waitMs, { type: 'failed', node, error: `no response within ${waitMs} ms` });
-    });
-    const status = await Promise.race([asked, late]);
-    clearTimeout(timer);
-    return status;
+    const late = Promise.withResolvers<PeerStatus>();
+    using _timer = setTimeout(late.resolve, waitMs, { type: 'failed', node, error: `no response within ${waitMs} ms` });
+    return await Promise.race([asked, late.promise]);
   }
 
   async #ask(peer: MemberAddress): Promise<PeerStatus> {

@@ -1,5 +1,5 @@
 /** Shows the scrubs and the repairs of a node. */
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { NodeWarning } from '../base/api.js';
 import { describeCause, recentRepairs, REPAIR_CAUSES, type Repair } from '../base/repair.js';
 import { scraped } from '../log/scraped.js';

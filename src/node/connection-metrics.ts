@@ -1,4 +1,4 @@
-import { Counter, type Registry } from 'prom-client';
+import { Counter, type Registry } from '@prometheus-io/client';
 import type { BacklogBytes } from '../server/admission/backlog.js';
 import { type Connections, PORT_NAMES } from './connections.js';
 import { scraped } from '../log/scraped.js';

@@ -67,5 +67,5 @@ function betweenRewrites(store: Pick<Store, 'filesVersion'>, create: () => LostF
 
 /** The limit is that of the process, or that of the whole system. */
 function isOutOfDescriptors(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'EMFILE' || error.code === 'ENFILE');
+  return Error.isError(error) && 'code' in error && (error.code === 'EMFILE' || error.code === 'ENFILE');
 }

@@ -70,8 +70,7 @@ export async function startEmbeddedNode({ cluster, createStore, failed }: Embedd
   let skippedMs = 0;
   let running: { readonly replica: Replica; readonly dispatch: (event: Event) => void } | undefined;
   let ending: Ending | undefined;
-  let end: () => void = () => undefined;
-  const ended = new Promise<void>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end }: PromiseWithResolvers<void> = Promise.withResolvers();
   let started = false;
   const ports: NodePorts = {
     ...embeddedPorts(createStore),

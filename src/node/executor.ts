@@ -79,7 +79,7 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
         if (isHalted()) return;
       }
     } catch (error) {
-      fail('assertion', error instanceof Error ? error : new Error(String(error)));
+      fail('assertion', Error.isError(error) ? error : new Error(String(error)));
     }
   }
 

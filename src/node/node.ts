@@ -503,7 +503,7 @@ export class Node {
 
 function storageFailure(error: unknown): Ending {
   if (error instanceof AssertionFailed) return { type: 'defect', error };
-  return { type: 'disk', error: error instanceof Error ? error : new Error(errorMessage(error)) };
+  return { type: 'disk', error: Error.isError(error) ? error : new Error(errorMessage(error)) };
 }
 
 function namesOf(nodes: readonly string[]): string {

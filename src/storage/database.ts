@@ -65,12 +65,12 @@ export interface Databases {
 
 /** Whether `error` comes from LevelDB. */
 export function isLevelError(error: unknown): error is Error & { readonly code: string } {
-  return error instanceof Error && 'code' in error && typeof error.code === 'string' && error.code.startsWith('LEVEL_');
+  return Error.isError(error) && 'code' in error && typeof error.code === 'string' && error.code.startsWith('LEVEL_');
 }
 
 /** Whether the disk has failed to return a file's contents, as it does for a bad sector. */
 export function isUnreadable(error: unknown): boolean {
-  const { code, syscall } = (error instanceof Error ? error : {}) as Partial<NodeJS.ErrnoException>;
+  const { code, syscall } = (Error.isError(error) ? error : {}) as Partial<NodeJS.ErrnoException>;
   // File systems with their own checksums report a mismatch with one of the last two codes.
   return syscall === 'read' && (code === 'EIO' || code === 'EBADMSG' || code === 'EUCLEAN');
 }

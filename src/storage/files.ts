@@ -105,6 +105,6 @@ export async function replaceFile(files: Files, directory: string, name: string,
 
 /** A rejection handler that turns ENOENT into undefined and rethrows any other error. */
 export function undefinedIfMissing(error: unknown): undefined {
-  if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
+  if (Error.isError(error) && 'code' in error && error.code === 'ENOENT') return undefined;
   throw error;
 }

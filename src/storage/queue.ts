@@ -100,7 +100,7 @@ export class WriteQueue {
     if (this.#failed) return;
     this.#failed = true;
     for (const job of this.#jobs.splice(0)) if (job.type === 'between') job.reject(new Error(HAS_FAILED));
-    this.#listener?.failed(error instanceof Error ? error : new Error(String(error)));
+    this.#listener?.failed(Error.isError(error) ? error : new Error(String(error)));
   }
 
   /** Resolves when the queue is empty and no job is running. */

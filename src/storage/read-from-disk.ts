@@ -62,5 +62,5 @@ async function alignedBuffer(file: FileHandle): Promise<Buffer> {
 }
 
 function isInvalid(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'EINVAL';
+  return Error.isError(error) && 'code' in error && error.code === 'EINVAL';
 }

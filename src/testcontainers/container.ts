@@ -79,8 +79,9 @@ export class FencepostContainer extends GenericContainer {
     try {
       const host = await publishingHost(runtime, network);
       const nodes = await withHostPorts((nextPort) => this.#startNodes(runtime, { label, network, host, nextPort }));
-      await untilReady(nodes, this.#startupTimeoutMs());
-      return new StartedCluster(nodes, host, ownNetwork, this.#startupTimeoutMs());
+      const timeoutMs = this.startupTimeoutMs ?? DEFAULT_TIMEOUT_MS;
+      await untilReady(nodes, timeoutMs);
+      return new StartedCluster(nodes, host, ownNetwork, timeoutMs);
     } catch (cause) {
       const problem = await describeExit(runtime, label).catch(() => undefined);
       await removeContainers(runtime, label);
@@ -95,14 +96,9 @@ export class FencepostContainer extends GenericContainer {
       throw new Error(`The network mode ${this.networkMode} resolves no container names. Use withNetwork() instead.`);
   }
 
-  #startupTimeoutMs(): number {
-    // Testcontainers 10 names the field without its unit.
-    return this.startupTimeoutMs ?? (this as { startupTimeout?: number }).startupTimeout ?? DEFAULT_TIMEOUT_MS;
-  }
-
   async #pullIfMissing(runtime: ContainerRuntimeClient): Promise<void> {
-    // The versions of testcontainers that have this policy report a missing image themselves.
-    if ((this.pullPolicy.shouldPull() as boolean | 'never') === 'never') return;
+    // Under this policy, testcontainers reports a missing image itself.
+    if (this.pullPolicy.shouldPull() === 'never') return;
     try {
       await runtime.image.pull(this.imageName, { force: false, platform: this.createOpts.platform });
     } catch (cause) {
@@ -155,7 +151,7 @@ export class FencepostContainer extends GenericContainer {
 function fixedBindings(bindings: Bindings, host: string, nextPort: () => number): Bindings {
   const fixed: Bindings = {};
   for (const [key, targets] of Object.entries(bindings)) {
-    // The key is `7101/tcp`, or `7101` in Testcontainers 10.
+    // A key is like `7101/tcp`.
     const servesClients = [CLIENT_PORT, API_PORT].includes(parseInt(key));
     // The nodes accept any caller, so a local engine must not offer them to other machines.
     const address = servesClients && host === LOOPBACK ? { HostIp: LOOPBACK } : {};

@@ -239,7 +239,7 @@ export class MemoryStore implements Store {
       this.#disk.write(batch, this.#syncs(batch.type));
       return undefined;
     } catch (error) {
-      return error instanceof Error ? error : new Error(String(error));
+      return Error.isError(error) ? error : new Error(String(error));
     }
   }
 

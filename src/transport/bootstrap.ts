@@ -54,22 +54,20 @@ export function identityOf({ hello, repairCause }: FormResponse): Identity {
 
 /** Sends a `Form` request to `peer`. `timeoutMs` includes the time to connect. */
 export function ask(platform: Platform, peer: MemberAddress, request: FormRequest, timeoutMs: number): FormCall {
-  let cancel: () => void = () => undefined;
-  const response = new Promise<FormResponse>((resolve, reject) => {
-    cancel = platform.call(
-      { peer, method: 'form', bytes: asBuffer(encodeFormRequest(request)), timeoutMs },
-      (error, bytes) => {
-        if (error !== null) reject(failureOf(peer, error, timeoutMs));
-        else {
-          try {
-            resolve(decodeFormResponse(bytes ?? Buffer.alloc(0)));
-          } catch (corrupt) {
-            reject(new FormCallError(peer, 'refused', `its response cannot be decoded: ${errorMessage(corrupt)}`));
-          }
+  const { promise: response, resolve, reject } = Promise.withResolvers<FormResponse>();
+  const cancel = platform.call(
+    { peer, method: 'form', bytes: asBuffer(encodeFormRequest(request)), timeoutMs },
+    (error, bytes) => {
+      if (error !== null) reject(failureOf(peer, error, timeoutMs));
+      else {
+        try {
+          resolve(decodeFormResponse(bytes ?? Buffer.alloc(0)));
+        } catch (corrupt) {
+          reject(new FormCallError(peer, 'refused', `its response cannot be decoded: ${errorMessage(corrupt)}`));
         }
-      },
-    );
-  });
+      }
+    },
+  );
   return { response, cancel };
 }
 

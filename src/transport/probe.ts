@@ -59,6 +59,6 @@ export function probe(address: string, done: (outcome: 'refused' | 'other') => v
 function isRefusal(error: Error & { code?: string }): boolean {
   // A name with several addresses fails with one error for each.
   if (error instanceof AggregateError)
-    return error.errors.length > 0 && error.errors.every((each: unknown) => each instanceof Error && isRefusal(each));
+    return error.errors.length > 0 && error.errors.every((each: unknown) => Error.isError(each) && isRefusal(each));
   return error.code === 'ECONNREFUSED';
 }

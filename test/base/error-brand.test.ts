@@ -1,7 +1,5 @@
-import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { brandError } from '../../src/base/error-brand.js';
-import { isError } from '../../src/base/is-error.js';
 
 /** Returns new classes, as each copy of the package has. */
 function copy(): Record<'Base' | 'Branded' | 'Unbranded', new () => Error> {
@@ -30,8 +28,4 @@ describe('instanceof with a branded class', () => {
     expect(new one.Unbranded() instanceof one.Unbranded).toBe(true);
     expect(new one.Branded() instanceof one.Unbranded).toBe(false);
   });
-});
-
-it('isError recognises an error of another realm, and no plain object', () => {
-  expect([runInNewContext('new TypeError()'), new Error(), { message: '' }].map(isError)).toEqual([true, true, false]);
 });

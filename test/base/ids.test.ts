@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isRequestId } from '../../src/base/ids.js';
 
@@ -17,8 +17,8 @@ it('a request id accepts the characters of a lower-case UUID at each position, a
   expect(wrong).toEqual([]);
 });
 
-it('a request id has the length of a UUID', () => {
-  fc.assert(
+it('a request id has the length of a UUID', async () => {
+  await fc.assert(
     fc.property(fc.uuid(), fc.nat(36), fc.string({ unit: 'binary', maxLength: 2 }), (id, length, tail) => {
       for (const text of [id, id + tail, id.slice(0, length) + tail]) expect(isRequestId(text)).toBe(UUID.test(text));
     }),

@@ -1,6 +1,6 @@
 // @module-tag extended
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { domainProblem, MAX_SEMAPHORE_NAME_BYTES } from '../../src/base/domain.js';
 import { encodeDomain } from '../../src/client/index.js';
@@ -17,8 +17,8 @@ it.each(VECTORS)('encodes the published vector %#', ({ text, domain }) => {
   expect(encodeDomain(text)).toBe(domain);
 });
 
-it('gives any text a valid name for a semaphore, which is hashed or can be decoded again', () => {
-  fc.assert(
+it('gives any text a valid name for a semaphore, which is hashed or can be decoded again', async () => {
+  await fc.assert(
     fc.property(texts, (text) => {
       const domain = encodeDomain(text);
       expect(domainProblem(domain)).toBeUndefined();

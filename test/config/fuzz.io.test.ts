@@ -2,7 +2,7 @@
 // @module-tag extended
 import { writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseAddress } from '../../src/base/address.js';
 import { isNodeId } from '../../src/base/ids.js';
@@ -144,9 +144,9 @@ describe('a configuration', () => {
     expect(judge({ file: file(json(Object.entries(GOOD))), environment: {}, flags: {} })).toBe('good');
   });
 
-  it('with arbitrary values in its file is valid or rejected cleanly', () => {
+  it('with arbitrary values in its file is valid or rejected cleanly', async () => {
     const count = { faults: 0, good: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(name, value), { minLength: 1, maxLength: 2 }), (changes) => {
         const path = file(json([...Object.entries(GOOD), ...changes]));
         count[judge({ file: path, environment: {}, flags: {} })]++;
@@ -157,10 +157,10 @@ describe('a configuration', () => {
     counted(count);
   });
 
-  it('with damaged bytes in its file is valid or rejected cleanly', () => {
+  it('with damaged bytes in its file is valid or rejected cleanly', async () => {
     const bytes = Buffer.from(json(Object.entries(GOOD)));
     const count = { faults: 0, good: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 32 - 1 }), (seed) => {
         const path = file(mutateBytes(bytes, bytes, createRandom(seed)));
         count[judge({ file: path, environment: {}, flags: {} })]++;
@@ -170,7 +170,7 @@ describe('a configuration', () => {
     counted(count);
   });
 
-  it('with arbitrary strings in the environment and in flags is valid or rejected cleanly', () => {
+  it('with arbitrary strings in the environment and in flags is valid or rejected cleanly', async () => {
     const path = file(json(Object.entries(GOOD)));
     const variables = fc.dictionary(fc.constantFrom(...FIELD_NAMES.map(environmentName), '__proto__'), text, {
       maxKeys: 2,
@@ -179,7 +179,7 @@ describe('a configuration', () => {
       maxKeys: 2,
     });
     const count = { faults: 0, good: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(variables, flags, (environment, given) => {
         count[judge({ file: path, environment, flags: given })]++;
       }),
@@ -188,13 +188,13 @@ describe('a configuration', () => {
     counted(count);
   });
 
-  it('that is arbitrary or deeply nested JSON is rejected cleanly', () => {
+  it('that is arbitrary or deeply nested JSON is rejected cleanly', async () => {
     const nested = '['.repeat(100_000) + ']'.repeat(100_000);
     const texts = [nested, `{"members": ${nested}}`, '{"a":'.repeat(100_000) + '1' + '}'.repeat(100_000)];
     for (const content of texts) {
       expect(judge({ file: file(content), environment: {}, flags: {} })).toBe('faults');
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.json(), (content) => {
         expect(judge({ file: file(content), environment: {}, flags: {} })).toBe('faults');
       }),

@@ -1,5 +1,5 @@
 /** The samples that a node records for the dashboard's charts. */
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { expect, it } from 'vitest';
 import { ActivityRecorder, ChangeCounts, percentiles } from '../../src/monitoring/dashboard/activity.js';
 import type { Log } from '../../src/log/log.js';

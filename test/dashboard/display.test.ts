@@ -1,6 +1,6 @@
 /** The dashboard's formats, URLs and chart geometry. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { printable as printableInCli } from '../../src/cli/output/printable.js';
 import { compact, count, duration, endLabel, printable, timeOf } from '../../src/dashboard/model/format.js';
@@ -29,9 +29,9 @@ it('invents neither a time nor a reason', () => {
   expect(endLabel('END_REASON_OF_A_NEWER_NODE')).toEqual({ text: 'ended', tone: 'plain' });
 });
 
-it('restores every route from its URL', () => {
+it('restores every route from its URL', async () => {
   const part = fc.oneof(fc.string({ unit: 'grapheme' }), fc.constantFrom('gpu#1', 'a+b=c&d', '%2F'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ prefix: part, contains: part, domain: part }), (route) => {
       expect(parseRoute(new URL(hashOf(route), 'http://localhost').hash)).toEqual(route);
     }),

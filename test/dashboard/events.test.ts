@@ -1,6 +1,6 @@
 /** The path of a watch event through the dashboard: envelopes, follower, feed and history. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeEnvelope, EnvelopeReader } from '../../src/dashboard/api/envelopes.js';
 import type { HistoryResponse, Lease, WatchEvent, WatchResponse } from '../../src/dashboard/api/types.js';
@@ -26,11 +26,11 @@ function ended(
   return { revision: String(token + 1), ended: { lease: lease(token), reason: `END_REASON_${reason}` }, endedAtUnixMs };
 }
 
-it('reads envelopes from chunks of any size', () => {
+it('reads envelopes from chunks of any size', async () => {
   const messages = [{ holder: '語'.repeat(20) }, {}];
   const bytes = Buffer.concat(messages.map(encodeEnvelope));
   bytes[bytes.length - 7] = 0x02;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: bytes.length }), (size) => {
       const reader = new EnvelopeReader();
       const read = [];

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
@@ -20,7 +20,7 @@ function numbered(n: number, fields: FinishedRequest): FinishedRequest {
   };
 }
 
-it('the finished requests behave like an array that is searched', () => {
+it('the finished requests behave like an array that is searched', async () => {
   const actions = fc.array(fc.nat(11), { maxLength: 300, size: 'max' });
   const property = fc.property(
     fc.array(any.finishedRequest, { minLength: 8, maxLength: 8 }),
@@ -47,5 +47,5 @@ it('the finished requests behave like an array that is searched', () => {
       expect(leases.map((lease) => finished.leaseEndedAt(...lease))).toEqual(granted.map((each) => each?.finishedAt));
     },
   );
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });

@@ -21,7 +21,7 @@ beforeAll(async () => {
       ssr: join(here, 'heap-child.ts'),
       outDir: out,
       emptyOutDir: false,
-      target: 'node20',
+      target: 'node26',
       rolldownOptions: { output: { entryFileNames: 'heap-child.mjs' } },
     },
   });

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
 import { createState } from '../../src/lease/load.js';
@@ -35,9 +35,9 @@ function reloaded(state: State): State {
 }
 
 describe('apply, over random commands with small limits', () => {
-  it('matches the model in results, changes and state, also across reloads', () => {
+  it('matches the model in results, changes and state, also across reloads', async () => {
     const steps = fc.array(fc.record({ one: operation, reload: fc.nat({ max: 7 }) }), many);
-    fc.assert(
+    await fc.assert(
       fc.property(steps, holds, (list, grantsFrozen) => {
         let state = emptyState(options(grantsFrozen));
         const model = new LeaseModel(summary(options(grantsFrozen)));
@@ -56,8 +56,8 @@ describe('apply, over random commands with small limits', () => {
     );
   });
 
-  it('gives increasing tokens in each domain and slot, and at most one grant per domain in an entry', () => {
-    fc.assert(
+  it('gives increasing tokens in each domain and slot, and at most one grant per domain in an entry', async () => {
+    await fc.assert(
       fc.property(operations, (list) => {
         const model = new LeaseModel(summary(options(false)));
         const state = emptyState(options(false));
@@ -81,8 +81,8 @@ describe('apply, over random commands with small limits', () => {
 });
 
 describe('the records, over random commands', () => {
-  it('restore the state with the same hash after every entry, when loaded in reverse order', () => {
-    fc.assert(
+  it('restore the state with the same hash after every entry, when loaded in reverse order', async () => {
+    await fc.assert(
       fc.property(operations, holds, (list, grantsFrozen) => {
         const model = new LeaseModel(summary(options(grantsFrozen)));
         const state = emptyState(options(grantsFrozen));
@@ -103,9 +103,9 @@ describe('the records, over random commands', () => {
     );
   });
 
-  it('give the same state for any snapshot schedule, also across restarts', () => {
+  it('give the same state for any snapshot schedule, also across restarts', async () => {
     const step = { one: operation, cutA: fc.boolean(), cutB: fc.nat({ max: 9 }), restart: fc.nat({ max: 9 }) };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.record(step), many), (list) => {
         const model = new LeaseModel(summary(options(false)));
         const a = emptyState(options(false));

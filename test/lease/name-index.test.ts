@@ -1,10 +1,10 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MAX_UNSORTED, NameIndex } from '../../src/lease/name-index.js';
 import { domain } from './kit.js';
 
-it('the name index behaves like a set that is sorted for each read', () => {
+it('the name index behaves like a set that is sorted for each read', async () => {
   const batch = fc.record({
     action: fc.constantFrom('add', 'addSorted', 'remove'),
     from: fc.nat(2 * MAX_UNSORTED),
@@ -25,5 +25,5 @@ it('the name index behaves like a set that is sorted for each read', () => {
     }
     expect(index.sorted().flat()).toEqual([...model].sort());
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });

@@ -1,6 +1,6 @@
 /** Compares the name index behind List with a sorted array, while blocks of the index split and disappear. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
 import { listNames } from '../../src/lease/lookup.js';
@@ -13,7 +13,7 @@ function expected(all: Iterable<string>, prefix: string, after: string, limit: n
 }
 
 describe('the names of a List', () => {
-  it('match a sorted array over thousands of additions and removals', () => {
+  it('match a sorted array over thousands of additions and removals', async () => {
     const name = fc.nat({ max: 2_999 }).map((n) => `${'abc'.charAt(n % 3)}/${n}`);
     const question = fc.record({
       prefix: fc.constantFrom('', 'a', 'b/', 'b/1', 'c/29', 'd'),
@@ -21,7 +21,7 @@ describe('the names of a List', () => {
       limit: fc.constantFrom(0, 1, 7, 5_000),
     });
     const batch = fc.record({ add: fc.boolean(), from: fc.nat({ max: 2_999 }), step: fc.nat({ max: 9 }), question });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(batch, { maxLength: 30 }), (batches) => {
         const names: Names = [];
         const plain = new Set<string>();

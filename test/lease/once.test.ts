@@ -1,6 +1,6 @@
 /** A request id takes effect at most once. The table keeps only three requests, so most retries follow an eviction. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
 import { liveCount } from '../../src/lease/lookup.js';
@@ -63,8 +63,8 @@ describe('any number of duplicates, however late,', () => {
     ),
   });
 
-  it('grant a request at most once, and never after it was withdrawn', () => {
-    fc.assert(
+  it('grant a request at most once, and never after it was withdrawn', async () => {
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 200, size: 'max' }), (messages) => {
         const state = emptyState({ keep: 3 });
         const made = new Map<number, Extract<Command, { type: 'acquire' }>>();

@@ -1,5 +1,5 @@
 /** Random operations for the comparison with the model. Small pools make ids, domains and tokens collide often. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LATEST_CLUSTER_VERSION, SHARED_VERSION } from '../../src/base/cluster-version.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, Socket } from 'node:net';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connectionLimits, Connections } from '../../src/node/connections.js';
 import { addConnectionMetrics } from '../../src/node/connection-metrics.js';

@@ -3,7 +3,7 @@
  * change of membership, and their clocks are unrelated.
  */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createRandom, nextInt, type Random } from '../../src/base/random.js';
 import { listMembers, sameMember } from '../../src/raft/member.js';
@@ -138,9 +138,9 @@ function isIdle(world: RaftWorld): boolean {
   });
 }
 
-it('a cluster keeps every invariant and recovers, under crashes, a faulty network and membership changes', () => {
+it('a cluster keeps every invariant and recovers, under crashes, a faulty network and membership changes', async () => {
   const counts = new Map(EXPECTED.map((pattern) => [pattern, 0]));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: NAMES.length }), fc.nat(), (size, seed) => {
       const random = createRandom(seed);
       const world = new RaftWorld((message) => message);

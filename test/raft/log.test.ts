@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { AssertionFailed } from '../../src/base/assert.js';
 import { truncateEntries, entriesWithin, isUpToDate, payloadBytes } from '../../src/raft/log.js';
@@ -33,8 +33,8 @@ function termsOf(core: Core): number[] {
 }
 
 describe('the log', () => {
-  it('is compared by last term first, then by last index', () => {
-    fc.assert(
+  it('is compared by last term first, then by last index', async () => {
+    await fc.assert(
       fc.property(position, position, (other, own) => {
         const rank = ({ term, index }: Position): number => term * 1_000 + index;
         expect(isUpToDate(other, own)).toBe(rank(other) >= rank(own));
@@ -42,9 +42,9 @@ describe('the log', () => {
     );
   });
 
-  it('handles appends like a naive model: truncates only at a conflict, and matches only what was sent', () => {
+  it('handles appends like a naive model: truncates only at a conflict, and matches only what was sent', async () => {
     const cases = fc.record({ held: terms, leads: terms, from: fc.nat(10), count: fc.nat(10), commit: fc.nat(12) });
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ({ held, leads, from, count, commit }) => {
         const prevIndex = Math.min(from, leads.length);
         const prev = { index: prevIndex, term: leads[prevIndex - 1] ?? 0 };

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { keyOf } from '../../src/raft/member.js';
 import { countVotes, voterSetsOf, quorumValue } from '../../src/raft/quorum.js';
@@ -35,8 +35,8 @@ describe('the quorum calculation', () => {
     }
   });
 
-  it('agrees with a brute-force search in joint configurations, and never counts learners', () => {
-    fc.assert(
+  it('agrees with a brute-force search in joint configurations, and never counts learners', async () => {
+    await fc.assert(
       fc.property(half, small, fc.array(fc.nat(3), { minLength: 9, maxLength: 9 }), (voters, outgoing, values) => {
         const valueOf = new Map(EVERYBODY.map((one, at) => [keyOf(one), values[at] ?? 0]));
         const learners = EVERYBODY.filter((one) => !voters.includes(one) && !outgoing.includes(one));
@@ -52,9 +52,9 @@ describe('the quorum calculation', () => {
     );
   });
 
-  it('never decreases while the values of members increase in any order', () => {
+  it('never decreases while the values of members increase in any order', async () => {
     const updates = fc.array(fc.tuple(fc.nat(8), fc.nat(5)), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(half, small, updates, (voters, outgoing, rises) => {
         const halves = voterSetsOf(configurationOf(voters, { outgoing }));
         const values = new Map(EVERYBODY.map((one) => [keyOf(one), 0]));
@@ -85,8 +85,8 @@ describe('the quorum calculation', () => {
     expect(countVotes(voterSetsOf(configurationOf([a, b, c])), wiped)).toBe('open');
   });
 
-  it('reports an election as lost exactly when the missing votes cannot win it', () => {
-    fc.assert(
+  it('reports an election as lost exactly when the missing votes cannot win it', async () => {
+    await fc.assert(
       fc.property(
         half,
         small,

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Input, Message } from '../../src/raft/types.js';
 import { followers } from '../../src/raft/view.js';
@@ -85,12 +85,12 @@ describe('a replicating leader', () => {
     expect(uncommitted(core)).toBe(0);
   });
 
-  it('releases every byte that it charged, over random proposals, rejections, acknowledgements and losses', () => {
+  it('releases every byte that it charged, over random proposals, rejections, acknowledgements and losses', async () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('propose' as const), bytes: fc.nat(400), exempt: fc.boolean() }),
       fc.constantFrom({ type: 'prove' as const }, { type: 'lose' as const }, { type: 'write' as const }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const core = leader();
         for (const one of actions) {

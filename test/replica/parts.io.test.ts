@@ -7,7 +7,7 @@ const ROOT = resolve('src/replica');
 
 it('only its own folder uses the fields of the state of a part', () => {
   const files = ts.sys.readDirectory(ROOT, ['.ts']);
-  const program = ts.createProgram(files, { lib: ['lib.es2023.d.ts'], module: ts.ModuleKind.NodeNext, types: [] });
+  const program = ts.createProgram(files, { lib: ['lib.es2025.d.ts'], module: ts.ModuleKind.NodeNext, types: [] });
   const checker = program.getTypeChecker();
   const owners = new Set<string>();
   const foreign: string[] = [];

@@ -1,6 +1,6 @@
 /** Compares the timer wheel with a reference model that scans all items. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createTimerWheel, dropDue, type Scheduled, setDue, takeDue } from '../../src/replica/timer-wheel.js';
 
@@ -13,13 +13,13 @@ function items(count: number): Item[] {
 }
 
 describe('a timer wheel', () => {
-  it('returns each item once, never early and at most one bucket late, however it was rescheduled', () => {
+  it('returns each item once, never early and at most one bucket late, however it was rescheduled', async () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('set' as const), item: fc.nat(9), at: fc.integer({ min: -50, max: 2_000 }) }),
       fc.record({ type: fc.constant('drop' as const), item: fc.nat(9) }),
       fc.record({ type: fc.constant('take' as const), ms: fc.nat(200), limit: fc.integer({ min: 1, max: 12 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const all = items(10);
         const list = createTimerWheel<Item>();

@@ -3,7 +3,7 @@
  * never hold a wrong entry. A table must load completely or be rejected.
  */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRandom, nextInt, type Random } from '../../src/base/random.js';
 import type { StateRecord } from '../../src/lease/types.js';
@@ -30,7 +30,7 @@ describe('the log', () => {
   it('is rejected or loads intact when one value is changed, swapped or added', async () => {
     let refused = 0;
     await fc.assert(
-      fc.asyncProperty(fc.nat(2 ** 31), any.seeds, async (logSeed, list) => {
+      fc.property(fc.nat(2 ** 31), any.seeds, async (logSeed, list) => {
         const { compactionPoint, values, entries } = randomLog(createRandom(logSeed));
         expect((await loadLog(databaseOf(values), compactionPoint)).entries).toEqual(entries);
         for (const seed of list) {
@@ -48,7 +48,7 @@ describe('the log', () => {
   it('is rejected, loads intact or ends with a wrong chain value when one value is missing', async () => {
     const outcomes = { refused: 0, byChain: 0 };
     await fc.assert(
-      fc.asyncProperty(fc.nat(2 ** 31), async (logSeed) => {
+      fc.property(fc.nat(2 ** 31), async (logSeed) => {
         const { compactionPoint, values, entries, last } = randomLog(createRandom(logSeed));
         for (const lost of values.keys()) {
           const rest = new Map([...values].filter(([key]) => key !== lost));
@@ -67,7 +67,7 @@ describe('the log', () => {
   it('rejects or ignores an empty block under an arbitrary key', async () => {
     const { value } = encodeBlock(5, 0, []);
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ minLength: 0, maxLength: 12 }), async (tail) => {
+      fc.property(fc.uint8Array({ minLength: 0, maxLength: 12 }), async (tail) => {
         const key = Uint8Array.of(3, ...tail);
         const got = await refusedOr(loadLog(databaseOf(new Map([[hex(key), value]])), { index: 4, term: 1, chain: 0 }));
         if (got === undefined) return;
@@ -82,7 +82,7 @@ describe('the table', () => {
   it('is rejected or loads intact when one key or value is changed, lost, swapped or added', async () => {
     let refused = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         any.tableMeta,
         fc.array(any.stateRecord, { minLength: 1, maxLength: 6 }),
         any.seeds,

@@ -4,7 +4,7 @@
  */
 // @module-tag extended
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import { createRandom, nextInt } from '../../src/base/random.js';
@@ -94,8 +94,8 @@ const records: Readonly<Record<string, Sealed<unknown>>> = {
 };
 
 describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, seal, fixed }) => {
-  it('round-trips, and is rejected after any change', () => {
-    fc.assert(
+  it('round-trips, and is rejected after any change', async () => {
+    await fc.assert(
       fc.property(values, values, any.seeds, (value, other, list) => {
         const bytes = encode(value);
         expect(decode(bytes)).toEqual(value);
@@ -109,9 +109,9 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
     );
   });
 
-  it('is rejected or decodes to a valid value when wrong contents have a valid checksum', () => {
+  it('is rejected or decodes to a valid value when wrong contents have a valid checksum', async () => {
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(values, values, any.seeds, (value, other, list) => {
         for (const seed of list) {
           const wrong = seal(mutateBytes(encode(value), encode(other), createRandom(seed)));
@@ -137,9 +137,9 @@ describe.each(Object.entries(records))('%s', (_name, { values, encode, decode, s
 });
 
 describe('MARK', () => {
-  it('is rejected or decodes to one of its two marks after any change', () => {
+  it('is rejected or decodes to one of its two marks after any change', async () => {
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(mark, mark, any.seeds, (one, two, list) => {
         const file = new Uint8Array(MARK_SLOT_OFFSETS[1] + MARK_SLOT_BYTES);
         file.set(encodeMarkSlot(one), MARK_SLOT_OFFSETS[0]);

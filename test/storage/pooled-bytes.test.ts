@@ -1,11 +1,11 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { pooledBytes } from '../../src/storage/format/sealed.js';
 
-it('pooled arrays start as zeros and never overlap', () => {
+it('pooled arrays start as zeros and never overlap', async () => {
   const length = fc.oneof(fc.nat(300), fc.nat(10_000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(length, { maxLength: 30 }), (lengths) => {
       const arrays = lengths.map((each, at) => {
         const bytes = pooledBytes(each);

@@ -1,5 +1,5 @@
 /** Random sequences of store operations, and a reference model of the data that they leave on disk. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
 import type { Entry, Member } from '../../src/raft/types.js';

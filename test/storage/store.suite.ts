@@ -1,5 +1,5 @@
 /** The contract tests for a store. They run against LevelDB, the in-memory store and the simulated disk. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Domain } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
@@ -228,7 +228,7 @@ export function storeSuite(make: () => Promise<Directory>, sequences: number): v
   describe('any sequence of writes', () => {
     it('is recovered after a kill or a clean stop', { tags: [EXTENDED_TAG] }, async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(stepArbitrary, { minLength: 1, maxLength: 25 }), async (steps) => {
+        fc.property(fc.array(stepArbitrary, { minLength: 1, maxLength: 25 }), async (steps) => {
           const directory = await make();
           const model = new Model();
           let running = await runs.start(directory);

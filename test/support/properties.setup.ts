@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { IS_EXTENDED } from './gate.js';
 
 // A failure of the gate must come from the change that it tests. Only the full run draws fresh seeds.

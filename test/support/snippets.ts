@@ -79,7 +79,7 @@ export class UserProject implements AsyncDisposable {
     const files = codes.map((_, at) => join(this.home, `snippet${at}.ts`));
     for (const [at, file] of files.entries()) await writeFile(file, codes[at] ?? '');
     const program = ts.createProgram(files, {
-      target: ts.ScriptTarget.ES2023,
+      target: ts.ScriptTarget.ESNext,
       module: ts.ModuleKind.NodeNext,
       moduleResolution: ts.ModuleResolutionKind.NodeNext,
       strict: true,
@@ -133,6 +133,6 @@ export function placeIn(place: string, read: (path: string) => string): string {
 
 /** Returns JavaScript for the oldest supported Node, which lacks `await using`. */
 export function compiled(typescript: string): string {
-  const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+  const compilerOptions = { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext };
   return ts.transpileModule(typescript, { compilerOptions }).outputText;
 }

@@ -20,7 +20,7 @@ beforeAll(async () => {
       ssr: join(here, 'child.ts'),
       outDir: out,
       emptyOutDir: false,
-      target: 'node20',
+      target: 'node26',
       rolldownOptions: { output: { entryFileNames: 'child.mjs' } },
     },
   });

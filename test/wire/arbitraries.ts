@@ -1,5 +1,5 @@
 /** Random values of every type that has a wire form. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Metadata } from '../../src/base/api.js';
 import type { BootId, DirectoryId, Domain, Incarnation, NodeId, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';

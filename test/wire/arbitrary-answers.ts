@@ -1,5 +1,5 @@
 /** Random calls and responses of the public API, all within the limits. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type {
   Answer,
   Call,

@@ -1,5 +1,5 @@
 /** Random forwarded calls and their results. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Call, ForwardableCall } from '../../src/base/api.js';
 import type { CallResult } from '../../src/replica/types.js';
 import type { ForwardedCall, ForwardedResult } from '../../src/wire/peer/forward.js';

@@ -1,5 +1,5 @@
 /** Random watches and their messages, all within the limits. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ChangeView, WatchCall, WatchMessage, WatchUpdate } from '../../src/base/watch.js';
 import * as any from './arbitraries.js';
 import { ended, header, leaseView } from './arbitrary-answers.js';

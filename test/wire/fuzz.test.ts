@@ -4,7 +4,7 @@
  */
 // @module-tag extended
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import { createRandom, nextInt } from '../../src/base/random.js';
@@ -199,9 +199,9 @@ const NESTED = deeplyNested(100_000);
 const seeds = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 
 describe.each(Object.entries(decoders))('%s', (_name, one) => {
-  it('is rejected or decodes to a valid value when corrupted', () => {
+  it('is rejected or decodes to a valid value when corrupted', async () => {
     const count = { refused: 0, read: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(one.values, one.values, fc.array(seeds, { minLength: 10, maxLength: 10 }), (value, other, list) => {
         for (const seed of list) count[judge(one, mutated(one, one.encode(value), one.encode(other), seed))]++;
       }),
@@ -212,8 +212,8 @@ describe.each(Object.entries(decoders))('%s', (_name, one) => {
     expect(count.read).toBeGreaterThan(sized(4, 20));
   });
 
-  it('is rejected or decodes to a valid value when deeply nested', () => {
-    fc.assert(
+  it('is rejected or decodes to a valid value when deeply nested', async () => {
+    await fc.assert(
       fc.property(one.values, (value) => {
         const bytes = one.encode(value);
         for (const nested of NESTED) {
@@ -251,9 +251,9 @@ describe('a decoder', () => {
 describe('a request', () => {
   const types = Object.keys(METHOD_OF) as (keyof typeof METHOD_OF)[];
 
-  it('is rejected or parses to a call within all limits when corrupted', () => {
+  it('is rejected or parses to a call within all limits when corrupted', async () => {
     const count = { problems: 0, read: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(call, call, fc.array(seeds, { minLength: 10, maxLength: 10 }), (made, other, list) => {
         for (const seed of list) {
           const random = createRandom(seed);
@@ -295,8 +295,8 @@ describe('metadata with keys from Object.prototype', () => {
   const names = ['__proto__', 'constructor', 'hasOwnProperty', 'toString', 'valueOf'];
   const metadata = names.toSorted().map((name) => [name, 'x'] as const);
 
-  it.each(['acquire', 'command'])('round-trips and pollutes no prototype: %s', (kind) => {
-    fc.assert(
+  it.each(['acquire', 'command'])('round-trips and pollutes no prototype: %s', async (kind) => {
+    await fc.assert(
       fc.property(any.command, call, (command, made) => {
         if (kind === 'command' && command.type === 'acquire') {
           const given = { ...command, metadata };
@@ -316,13 +316,13 @@ describe('metadata with keys from Object.prototype', () => {
 });
 
 describe('trailers', () => {
-  it('with arbitrary values decode to a valid failure or to none', () => {
+  it('with arbitrary values decode to a valid failure or to none', async () => {
     const text = fc.oneof(
       fc.string(),
       fc.constantFrom('__proto__', 'toString', '-1', '1e9', '9007199254740993', '99999999999999999999', 'not-done'),
     );
     const value = fc.oneof(text, fc.uint8Array({ maxLength: 8 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(value, { minLength: 4, maxLength: 4 }), fc.nat(4), (values, absent) => {
         const keys = ['fencepost-reason', 'fencepost-outcome', 'retry-delay-ms', 'fencepost-revision'];
         const got = failureFromTrailers('m', {

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../src/wire/codec/corrupt.js';
 import {
@@ -71,8 +71,8 @@ function decoded(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): unk
 }
 
 describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         expect(decode(encode(value))).toEqual(value);
       }),
@@ -80,8 +80,8 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
     );
   });
 
-  it('is read from bytes in the middle of a larger buffer', () => {
-    fc.assert(
+  it('is read from bytes in the middle of a larger buffer', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const bytes = encode(value);
         const larger = new Uint8Array(bytes.length + 10);
@@ -92,8 +92,8 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
     );
   });
 
-  it('is rejected or decodes to a valid value when truncated anywhere', () => {
-    fc.assert(
+  it('is rejected or decodes to a valid value when truncated anywhere', async () => {
+    await fc.assert(
       fc.property(values, (value) => {
         const bytes = encode(value);
         for (let length = 0; length < bytes.length; length++) {
@@ -105,8 +105,8 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
     );
   });
 
-  it('is rejected or decodes to a valid value when bits are flipped', () => {
-    fc.assert(
+  it('is rejected or decodes to a valid value when bits are flipped', async () => {
+    await fc.assert(
       fc.property(
         values,
         fc.array(fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 })), { minLength: 1 }),
@@ -124,8 +124,8 @@ describe.each(Object.entries(codecs))('%s', (_name, { values, encode, decode }) 
     );
   });
 
-  it('throws no error but CorruptBytes when decoded from random bytes', () => {
-    fc.assert(
+  it('throws no error but CorruptBytes when decoded from random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decoded(decode, bytes);
       }),

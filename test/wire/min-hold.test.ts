@@ -1,6 +1,6 @@
 /** A minimum hold survives every encoding, and marks stored data with the cluster version that it needs. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Command } from '../../src/lease/commands.js';
 import type { StateRecord } from '../../src/lease/types.js';
@@ -18,8 +18,8 @@ function withHold(command: Command, ms: number): Command | undefined {
   return { ...command, leases: command.leases.map((lease) => ({ ...lease, heldMs: ms })) };
 }
 
-it('in commands', () => {
-  fc.assert(
+it('in commands', async () => {
+  await fc.assert(
     fc.property(any.command, fc.constantFrom(0, 60_000), (plain, ms) => {
       const command = withHold(plain, ms);
       fc.pre(command !== undefined);
@@ -29,8 +29,8 @@ it('in commands', () => {
   );
 });
 
-it('in the records of leases and waiters', () => {
-  fc.assert(
+it('in the records of leases and waiters', async () => {
+  await fc.assert(
     fc.property(any.stateRecord, (plain) => {
       fc.pre(plain.type === 'domain' || plain.type === 'waiter');
       const record: StateRecord =

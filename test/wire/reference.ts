@@ -8,6 +8,14 @@ root.resolvePath = (_origin, target) =>
   join(PROTO_DIRECTORY, target.startsWith('google/') ? '../node_modules/protobufjs' : '', target);
 root.loadSync(['v1/lease', 'v1/cluster', 'v1/backup', 'internal/v1/monitor'].map((name) => `fencepost/${name}.proto`));
 
+// The internal encoders write default values too, and stored digests depend on that. protobufjs does so in this edition.
+const internal = root.lookup('fencepost.internal.v1') as protobuf.Namespace;
+for (const type of internal.nestedArray.filter((each) => each instanceof protobuf.Type)) {
+  const declaration = { ...type.toJSON(), edition: '2023' };
+  internal.remove(type).add(protobuf.Type.fromJSON(type.name, declaration));
+}
+root.resolveAll();
+
 /** Looks up a public message by its full name, or an internal one by its short name. */
 export const messageType = (name: string) =>
   root.lookupType(name.includes('.') ? name : `fencepost.internal.v1.${name}`);

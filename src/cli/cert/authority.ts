@@ -79,6 +79,6 @@ function pairOf(certificate: x509.X509Certificate, key: webcrypto.CryptoKey): Ce
   return {
     // The final newline lets `cat` join certificates into a bundle.
     cert: `${certificate.toString('pem')}\n`,
-    key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }),
   };
 }

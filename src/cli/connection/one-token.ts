@@ -9,8 +9,10 @@ export async function securityWithOneToken(
   { tls, bearer, timeoutMs }: ConnectionSettings,
   signal: AbortSignal,
 ): Promise<Security> {
-  let end: (problem?: string) => void = () => undefined;
-  const ended = new Promise<string | undefined>((resolve) => (end = resolve));
+  const { promise: ended, resolve } = Promise.withResolvers<string | undefined>();
+  const end = (problem?: string): void => {
+    resolve(problem);
+  };
   const { security, tokens } = new Authentication(tls, bearer, end);
   if (tokens === undefined || tokens.poll()) return security;
   const cancel = tokens.wait(timeoutMs, end);

@@ -1,7 +1,7 @@
 /** The metrics of `outbox run`. A standby reports the backlog too, so that an alert needs no working sender. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
-import { Counter, Gauge, Registry } from 'prom-client';
+import { Counter, Gauge, Registry } from '@prometheus-io/client';
 import type { Address } from '../../base/address.js';
 import { errorMessage } from '../../base/error-message.js';
 import { withTimeout } from '../../guard/core/timeout.js';

@@ -87,22 +87,17 @@ export class FencedDatabase {
     };
     // The server's timeouts come first, and say more. This one covers a network that has become silent.
     const limitMs = searchMs + waitMs + this.#timeoutMs;
-    let timer: NodeJS.Timeout | undefined;
-    let listener: Disposable | undefined;
-    const abandoned = new Promise<never>((_, reject) => {
-      const abandon = (reason: string): void => {
-        reject(new ResourceError('NO_CONNECTION', `the database of --fence ${reason}`));
-      };
-      timer = setTimeout(abandon, limitMs, `did not respond within ${limitMs} ms: check it, or raise --timeout`);
-      listener = addAbortListener(signal, () => {
-        abandon('had not responded yet');
-      });
+    const abandoned = Promise.withResolvers<never>();
+    const abandon = (reason: string): void => {
+      abandoned.reject(new ResourceError('NO_CONNECTION', `the database of --fence ${reason}`));
+    };
+    using _timer = setTimeout(abandon, limitMs, `did not respond within ${limitMs} ms: check it, or raise --timeout`);
+    using _listener = addAbortListener(signal, () => {
+      abandon('had not responded yet');
     });
     try {
-      return await Promise.race([openAndWork(), abandoned]);
+      return await Promise.race([openAndWork(), abandoned.promise]);
     } finally {
-      clearTimeout(timer);
-      listener?.[Symbol.dispose]();
       connector.close();
     }
   }

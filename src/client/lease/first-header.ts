@@ -31,12 +31,10 @@ export class FirstHeader {
     this.#reading ??= this.#transport
       .call({ type: 'get', domain, freshness: 'local' }, timeoutMs)
       .result.finally(() => (this.#reading = undefined));
-    let cancel: (error: FencepostError) => void = () => undefined;
-    const cancelled = new Promise<CallOutcome<GetCall>>((resolve) => {
-      cancel = (error) => {
-        resolve({ type: 'failed', error, revision: ZERO_REVISION });
-      };
-    });
-    return { joined, result: Promise.race([this.#reading, cancelled]), cancel };
+    const cancelled = Promise.withResolvers<CallOutcome<GetCall>>();
+    const cancel = (error: FencepostError): void => {
+      cancelled.resolve({ type: 'failed', error, revision: ZERO_REVISION });
+    };
+    return { joined, result: Promise.race([this.#reading, cancelled.promise]), cancel };
   }
 }

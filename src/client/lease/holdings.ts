@@ -132,11 +132,9 @@ export class Holdings {
       await Promise.allSettled(this.#acquiring.values().map(({ work }) => work));
       await Promise.all(this.#background);
     };
-    let cancel: () => void = () => undefined;
-    const timeout = new Promise<void>((resolve) => {
-      cancel = this.#runtime.timers.set(CLOSE_CLEANUP_MS.typescript, resolve);
-    });
-    await Promise.race([cleanUp(), timeout]);
+    const timeout: PromiseWithResolvers<void> = Promise.withResolvers();
+    const cancel = this.#runtime.timers.set(CLOSE_CLEANUP_MS.typescript, timeout.resolve);
+    await Promise.race([cleanUp(), timeout.promise]);
     cancel();
     this.#lifeline?.stop();
     this.#transport.close();

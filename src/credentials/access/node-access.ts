@@ -1,5 +1,5 @@
 /** Sets up the access control of a node. */
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { isLoopback, parseAddress } from '../../base/address.js';
 import { AccessControl } from '../../server/access/access-control.js';
 import { keepPolling } from '../../config/polled-files.js';

@@ -129,7 +129,7 @@ export class Issuers implements JwtVerifier {
     const { iss, kid } = claimed;
     const trusted = this.#trusted.get(iss);
     if (trusted === undefined) return untrusted(iss);
-    const candidates = trusted.keys.filter(({ jwk }) => kid === undefined || jwk['kid'] === kid);
+    const candidates = trusted.keys.filter(({ jwk }) => kid === undefined || jwk.kid === kid);
     const claims = await verify(token, trusted.issuer, candidates);
     if (claims === undefined) return trusted;
     if ('problem' in claims) return denial(claims);

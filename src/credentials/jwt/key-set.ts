@@ -1,5 +1,6 @@
 /** Reads an issuer's JSON Web Key Set (RFC 7517) from the place that the access file names. */
-import { createPublicKey, type JsonWebKey } from 'node:crypto';
+import { createPublicKey } from 'node:crypto';
+import type { JWK } from 'jose';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
@@ -16,7 +17,7 @@ const MIN_RSA_BITS = 2_048;
 
 /** A key that can verify signatures. */
 export interface PublicKey {
-  readonly jwk: JsonWebKey;
+  readonly jwk: JWK;
   /** Identifies the key itself, whatever its id and the order of its fields. */
   readonly material: string;
 }
@@ -27,24 +28,24 @@ export function parseKeySet(text: string): PublicKey[] {
   if (listed.some((jwk) => 'd' in jwk))
     throw new Error('it contains a private key; replace that key, and list only public ones');
   // A SPIFFE bundle also lists its certificate authorities. With only those, it has withdrawn every key for tokens.
-  const forTokens = listed.filter((jwk) => jwk['use'] !== 'x509-svid');
-  const keys = forTokens.flatMap((jwk) => usable(jwk['use'] === 'jwt-svid' ? { ...jwk, use: 'sig' } : jwk));
+  const forTokens = listed.filter((jwk) => jwk.use !== 'x509-svid');
+  const keys = forTokens.flatMap((jwk) => usable(jwk.use === 'jwt-svid' ? { ...jwk, use: 'sig' } : jwk));
   if (keys.length === 0 && forTokens.length > 0)
     throw new Error(`it has no public key: EC, Ed25519, or RSA with ${MIN_RSA_BITS} bits or more`);
   return keys;
 }
 
-function listedIn(text: string): JsonWebKey[] {
+function listedIn(text: string): JWK[] {
   try {
     const { keys } = JSON.parse(text.trim()) as { keys: unknown[] };
-    return keys.filter((each): each is JsonWebKey => typeof each === 'object' && each !== null);
+    return keys.filter((each): each is JWK => typeof each === 'object' && each !== null);
   } catch {
     throw new Error('it is not a key set of the form {"keys": […]}; a discovery document names the set in jwks_uri');
   }
 }
 
 /** RFC 7517, section 5: a key of an unknown kind does not spoil the set. */
-function usable(jwk: JsonWebKey): PublicKey[] {
+function usable(jwk: JWK): PublicKey[] {
   try {
     const key = createPublicKey({ key: jwk, format: 'jwk' });
     if ((key.asymmetricKeyDetails?.modulusLength ?? Infinity) < MIN_RSA_BITS) return [];

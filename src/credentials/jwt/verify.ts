@@ -4,7 +4,7 @@
  * the token.
  */
 import type * as Jose from 'jose';
-import type { JWK, JWTVerifyResult } from 'jose';
+import type { JWTVerifyResult } from 'jose';
 import { isJwtSubject, type Issuer } from '../../server/access/policy.js';
 import type { PublicKey } from './key-set.js';
 
@@ -66,7 +66,7 @@ export async function verify(
   for (const key of keys) {
     try {
       // A set checks the key's own algorithm and purpose. A set of one also tells which key has signed.
-      return claimsOf(await jwtVerify(token, createLocalJWKSet({ keys: [key.jwk as JWK] }), rules), key);
+      return claimsOf(await jwtVerify(token, createLocalJWKSet({ keys: [key.jwk] }), rules), key);
     } catch (error) {
       if (error instanceof errors.JWTExpired) return expired(millisecondsOf(error.payload.exp));
       if (error instanceof errors.JWTClaimValidationFailed) return claimProblem(error.claim, audience);

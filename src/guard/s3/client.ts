@@ -1,7 +1,6 @@
 /** The S3 guard's view of the AWS client: its methods and its errors. */
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isError } from '../../base/is-error.js';
 import { checkAwsClient } from '../core/aws-client.js';
 import { isStream } from './source.js';
 
@@ -104,7 +103,7 @@ const RESEND_PAUSE_MS = 20;
 
 /** Whether the connection was closed before a response arrived. */
 export function isConnectionReset(error: unknown): boolean {
-  return isError(error) && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+  return Error.isError(error) && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
 }
 
 /**
@@ -148,7 +147,7 @@ async function requestObject(
     return await resending(() => client.getObject(name));
   } catch (error) {
     // Test the name, not the status: a missing bucket is also a 404 and must not look like a missing object.
-    if (error instanceof Error && error.name === 'NoSuchKey') return undefined;
+    if (Error.isError(error) && error.name === 'NoSuchKey') return undefined;
     throw error;
   }
 }

@@ -1,6 +1,6 @@
 /** Samples the node's metrics for the dashboard's charts, so that a page that was just opened shows the recent past. */
 import { performance } from 'node:perf_hooks';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { Activity, ActivitySample, Percentiles } from '../../base/activity.js';
 import type { Applied } from '../../lease/types.js';
 import { SECONDS } from '../metrics/histogram.js';

@@ -1,5 +1,5 @@
 /** The metrics of client calls. Every label value comes from a fixed list, so no client can add a series at will. */
-import { Counter, type Registry } from 'prom-client';
+import { Counter, type Registry } from '@prometheus-io/client';
 import type { CallError, CallMeter, MethodMeter } from '../../server/admission/meter.js';
 import type { Log } from '../../log/log.js';
 import { addLabelledHistogram, type Durations, type Labels } from './histogram.js';
@@ -12,7 +12,7 @@ const MAX_LOGGED_LENGTH = 3_000;
 
 type Kind = 'unary' | 'stream' | 'pipeline';
 
-/** Counts the calls of one method in plain numbers, which prom-client reads at a scrape. */
+/** Counts the calls of one method in plain numbers, which the registry reads at a scrape. */
 class MethodCounts implements MethodMeter {
   readonly labels: { readonly method: string; readonly kind: Kind };
   streams = 0;

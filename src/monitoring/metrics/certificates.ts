@@ -1,6 +1,6 @@
 /** Gauges for the certificates in use, which can differ from those in the files. */
 import type { X509Certificate } from 'node:crypto';
-import { Gauge, type Registry } from 'prom-client';
+import { Gauge, type Registry } from '@prometheus-io/client';
 import type { Certificates } from '../../credentials/tls/certificates.js';
 import { scraped } from '../../log/scraped.js';
 

@@ -1,4 +1,4 @@
-import { Gauge, type Registry } from 'prom-client';
+import { Gauge, type Registry } from '@prometheus-io/client';
 import type { LimitCheck, Measure, MonitoredDomains } from '../monitored-domains.js';
 import { scraped } from '../../log/scraped.js';
 

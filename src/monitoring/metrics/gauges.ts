@@ -1,6 +1,6 @@
 /** Gauges for a replica's state. */
 import { getHeapStatistics } from 'node:v8';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { commitIndex, followers, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
 import { leaderVerdicts } from '../../replica/health/verdicts.js';
 import { currentConfiguration } from '../../replica/membership/current.js';

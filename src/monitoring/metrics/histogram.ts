@@ -1,8 +1,8 @@
 /**
- * A histogram that counts in plain numbers. The replica observes a value for every entry, and prom-client's own
+ * A histogram that counts in plain numbers. The replica observes a value for every entry, and the Prometheus client's own
  * histogram validates and hashes its labels at each observation.
  */
-import type { Metric, Registry } from 'prom-client';
+import type { Metric, Registry } from '@prometheus-io/client';
 
 /** The bucket bounds of every histogram, in seconds. They range from a fast fsync to several election timeouts. */
 export const SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
@@ -25,7 +25,7 @@ export class Durations {
     this.#seconds += seconds;
   }
 
-  /** Returns the buckets, the sum and the count, as prom-client's registry expects them. */
+  /** Returns the buckets, the sum and the count, as the Prometheus client's registry expects them. */
   samples(name: string, labels: Labels): { metricName: string; labels: object; value: number }[] {
     let count = 0;
     const buckets = [...SECONDS, '+Inf'].map((le, at) => {
@@ -47,7 +47,7 @@ export function addLabelledHistogram(registry: Registry, name: string, help: str
     const values = series.flatMap(({ labels, durations }) => durations.samples(name, labels));
     return Promise.resolve({ name, help, type: 'histogram', aggregator: 'sum', values });
   };
-  // A registry reads a metric only through these members, but its types admit only prom-client's classes.
+  // A registry reads a metric only through these members, but its types admit only the Prometheus client's classes.
   registry.registerMetric({ name, help, type: 'histogram', get } as unknown as Metric);
   return (labels) => {
     const durations = new Durations();

@@ -1,5 +1,5 @@
 /** Counters and histograms for a replica. No label value comes from a client, so the number of series is fixed. */
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { Meter } from '../../replica/metrics.js';
 import { addHistogram } from './histogram.js';
 import { scraped } from '../../log/scraped.js';
@@ -7,7 +7,7 @@ import { scraped } from '../../log/scraped.js';
 /** These series start at 0, because `increase()` misses an event that creates its series. */
 const END_REASONS = ['expired', 'force_released', 'released', 'withdrawn', 'left_queue'] as const;
 
-/** Creates a meter and registers its metrics. The meter counts in plain numbers, which prom-client reads at a scrape. */
+/** Creates a meter and registers its metrics. The meter counts in plain numbers, which the registry reads at a scrape. */
 export function createMeter(registry: Registry, applied: Meter['applied']): Meter {
   const metrics = scraped(registry);
   const counter = (name: string, help: string) => {

@@ -1,10 +1,10 @@
 /**
- * The metrics of the process, under the names that all Prometheus clients use. prom-client's own collectors also start a
+ * The metrics of the process, under the names that all Prometheus clients use. the Prometheus client's own collectors also start a
  * timer that wakes an idle node 100 times a second, and some of their names fail `promtool check metrics`.
  */
 import { readdir } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
-import { Gauge, type Registry } from 'prom-client';
+import { Gauge, type Registry } from '@prometheus-io/client';
 import { descriptorLimit } from '../descriptor-limit.js';
 import { scraped } from '../../log/scraped.js';
 

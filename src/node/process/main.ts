@@ -92,7 +92,7 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
   });
   for (const warning of warnings) log.warn(warning);
   const onUncaught = (error: unknown): void => {
-    end({ type: 'defect', error: error instanceof Error ? error : new Error(String(error)) });
+    end({ type: 'defect', error: Error.isError(error) ? error : new Error(String(error)) });
   };
   // These errors have no caller that could catch them, for example in a socket callback.
   process.on('uncaughtException', onUncaught);

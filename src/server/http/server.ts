@@ -12,7 +12,6 @@ import { type ApiConnection, Exchange } from './exchange.js';
 import { hostProblem, originProblem } from './origin.js';
 import { type ApiPage, healthPage, OPENAPI_PAGE, servePage } from './pages.js';
 import { Rpc } from './rpc.js';
-import { requestsThatUpgrade } from './upgrade.js';
 import { closeVanished, VANISHED_CHECK_MS } from './vanished.js';
 import { serveWebSocket } from './websocket.js';
 
@@ -42,7 +41,8 @@ export class ApiServer implements Port {
   readonly #connections = new Map<Socket, ApiConnection>();
   readonly #http = createServer({
     keepAliveTimeout: NODE_HTTP_IDLE_MS,
-    IncomingMessage: requestsThatUpgrade((request) => this.#duplexOf(request) !== undefined),
+    // Java's HTTP client sends an Upgrade header for HTTP/2 with ordinary calls.
+    shouldUpgradeCallback: (request) => this.#duplexOf(request) !== undefined,
   });
 
   /** `serving` returns the node's health. */

@@ -57,7 +57,7 @@ async function openLevel(location: string): Promise<Database> {
       await database.open();
       return asDatabase(database);
     } catch (error) {
-      const cause = error instanceof Error ? error.cause : undefined;
+      const cause = Error.isError(error) ? error.cause : undefined;
       const locked = isLevelError(cause) && cause.code === 'LEVEL_LOCKED';
       if (locked && tries < LOCK_TRIES) {
         await sleep(LOCK_RETRY_MS);

@@ -108,7 +108,7 @@ export class FieldWriter {
       if (unit >= 0x80) {
         // A non-ASCII string has more bytes than code units, so the length prefix is wrong. This case is rare.
         this.#at = start;
-        this.bytes(field, encodeUtf8(text.toWellFormed()));
+        this.bytes(field, encodeUtf8(text));
         return false;
       }
       bytes[at++] = unit;

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Hasher, seedHashes } from '../../../src/base/collections/hash.js';
 import { HashTable } from '../../../src/base/collections/hash-table.js';
@@ -14,7 +14,7 @@ describe('a hash table', () => {
     ['collide at the end of the table', (key: number) => -1 - (key % 3)],
     ['form runs', (key: number) => key >> 2],
     ['are spread', (key: number) => Math.imul(key, 0x9e3779b1) >> 8],
-  ])('behaves like a Map when the hashes %s', (_, hashOf) => {
+  ])('behaves like a Map when the hashes %s', async (_, hashOf) => {
     const property = fc.property(actions(fc.nat(40)), (list) => {
       const table = new HashTable<number, number>();
       const model = new Map<number, number>();
@@ -29,12 +29,12 @@ describe('a hash table', () => {
       expect(new Set(table.keys())).toEqual(new Set(model.keys()));
       return true;
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });
 
 describe('an integer map', () => {
-  it('behaves like a Map that is sorted by key, also for keys with the same low 32 bits', () => {
+  it('behaves like a Map that is sorted by key, also for keys with the same low 32 bits', async () => {
     const key = fc.tuple(fc.nat(40), fc.nat(2)).map(([low, high]) => low + high * 2 ** 32);
     const property = fc.property(actions(key), (list) => {
       const map = new IntegerMap<number>();
@@ -47,7 +47,7 @@ describe('an integer map', () => {
       expect([...map]).toEqual([...model].sort(([left], [right]) => left - right));
       return map.size === model.size;
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   it('keeps the remaining entries while it grows and shrinks', () => {

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it } from 'vitest';
 import { Hasher, seedHashes } from '../../../src/base/collections/hash.js';
 
@@ -12,10 +12,10 @@ function firstHash(seed: number, text: string): number {
   return new Hasher().ofString(text);
 }
 
-it("a string's hash does not depend on the strings that any table hashed before", () => {
+it("a string's hash does not depend on the strings that any table hashed before", async () => {
   const seeds = [1, 2];
   const call = fc.tuple(fc.nat(3), fc.constantFrom('', 'a', 'b', 'ab', 'abc'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(call, { maxLength: 40, size: 'max' }), (calls) => {
       const hashers = seeds.flatMap((seed) => {
         seedHashes(seed);

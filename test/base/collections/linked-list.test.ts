@@ -1,10 +1,10 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type ListEntry, LinkedList } from '../../../src/base/collections/linked-list.js';
 
-test('a linked list behaves like a Set', () => {
-  fc.assert(
+test('a linked list behaves like a Set', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(), { freq: 2 }), { size: 'medium' }), (steps) => {
       const list = new LinkedList<{ at: number }>();
       const model = new Set<{ at: number }>();

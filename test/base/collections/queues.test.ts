@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { at, createFifo, push, shift } from '../../../src/base/collections/fifo.js';
 import { RowQueue } from '../../../src/base/collections/row-queue.js';
@@ -7,7 +7,7 @@ import { RowQueue } from '../../../src/base/collections/row-queue.js';
 /** Pushes outnumber shifts, so that a queue grows while it wraps around. */
 const actions = fc.array(fc.constantFrom('push', 'push', 'shift'), { maxLength: 400, size: 'max' });
 
-it('a FIFO queue behaves like an array', () => {
+it('a FIFO queue behaves like an array', async () => {
   const property = fc.property(actions, (list) => {
     const fifo = createFifo<number>();
     const model: number[] = [];
@@ -23,7 +23,7 @@ it('a FIFO queue behaves like an array', () => {
       undefined,
     ]);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it('a FIFO queue does not keep a removed item alive', () => {
@@ -33,7 +33,7 @@ it('a FIFO queue does not keep a removed item alive', () => {
   expect(fifo.ring).not.toContain(1);
 });
 
-it('a row queue behaves like an array of rows, and a new row has no values', () => {
+it('a row queue behaves like an array of rows, and a new row has no values', async () => {
   const property = fc.property(actions, (list) => {
     const rows = new RowQueue(2, 2);
     const read = (row: number): unknown[] =>
@@ -51,7 +51,7 @@ it('a row queue behaves like an array of rows, and a new row has no values', () 
     }
     expect(Array.from({ length: rows.end - rows.first }, (_, n) => read(rows.first + n))).toEqual(model);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it('a row queue does not grow while rows come and go', () => {

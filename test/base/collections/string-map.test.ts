@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StringMap, PARTS, SPLIT_ABOVE } from '../../../src/base/collections/string-map.js';
 import { sized } from '../../support/gate.js';
@@ -11,7 +11,7 @@ function filled(count: number, nameOf = (at: number): string => `orders/${at}`):
 }
 
 describe('a string map', () => {
-  it('behaves like a Map, before and after it splits', () => {
+  it('behaves like a Map, before and after it splits', async () => {
     const key = fc.integer({ min: 0, max: 40 }).map((at) => `k${at}`);
     const act = fc.oneof(
       fc.record({ type: fc.constant('set' as const), key, value: fc.integer() }),
@@ -38,7 +38,7 @@ describe('a string map', () => {
         expect([...map]).toHaveLength(model.size);
       },
     );
-    fc.assert(property, { numRuns: sized(6, 30) });
+    await fc.assert(property, { numRuns: sized(6, 30) });
   }, 60_000);
 
   it('uses one table while it is small', () => {

@@ -19,12 +19,10 @@ import { addressOf, fence } from '../fence/support.js';
 import { describeEach } from '../../support/matrix.js';
 
 const KIND = POSTGRES.find(({ bin }) => bin !== undefined);
+const BUNDLED_BIN = process.env['FENCEPOST_NODE_26_BIN'];
 const RUNTIMES = [
   { name: 'this Node', program: process.execPath, full: false },
-  ...[20, 22, 24, 26].map((major) => {
-    const bin = process.env[`FENCEPOST_NODE_${major}_BIN`];
-    return { name: `Node ${major}`, program: bin === undefined ? undefined : join(bin, 'node'), full: true };
-  }),
+  { name: 'the bundled Node', program: BUNDLED_BIN === undefined ? undefined : join(BUNDLED_BIN, 'node'), full: true },
 ];
 const LOGIN = `Basic ${Buffer.from('ann:hidden@').toString('base64')}`;
 const BLOCKED_BY_BROWSERS = [10080, 6566, 6665, 6666, 6667, 6668, 6669];

@@ -117,7 +117,7 @@ it('a password in the environment is hidden', async () => {
 
 describe('a private key in place of its path is hidden', () => {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  const pem = privateKey.export({ type: 'pkcs8', format: 'pem' });
   const body = pem.split('\n').slice(1, -2).join('');
   const encoded = Buffer.from(pem).toString('base64');
 

@@ -1,6 +1,6 @@
 /** The uptime is expensive to read. The client saves readings, but never one that decides whether a lease is held. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { elapsedMs, Timeline } from '../../../src/client/clock.js';
 import type { Lease } from '../../../src/client/lease/lease.js';
@@ -60,10 +60,10 @@ test('a suspend just before an acquire does not count against its lease', async 
   expect((await client.acquire('d', { ttlMs: TTL })).state).toBe('held');
 });
 
-test('an interval that starts at a recent moment is never shorter than one that starts at a full reading', () => {
+test('an interval that starts at a recent moment is never shorter than one that starts at a full reading', async () => {
   const ms = fc.oneof(fc.nat(6), fc.nat(60_000));
   const step = fc.record({ monotonicMs: ms, uptimeMs: ms, wallMs: fc.oneof(ms, fc.integer({ min: -60_000, max: 0 })) });
-  fc.assert(
+  await fc.assert(
     fc.property(step, step, (before, during) => {
       const time = new FakeTime();
       const [saving, exact] = [new Timeline(time.runtime.clocks), new Timeline(time.runtime.clocks)];

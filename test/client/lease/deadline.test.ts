@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { disagreementMs, elapsedMs, type Reading, Timeline } from '../../../src/client/clock.js';
 import { leftMs, safeMs } from '../../../src/client/lease/deadline.js';
@@ -26,8 +26,8 @@ describe('the safe deadline', () => {
     expect(leftMs(sentAt, 15_000, timeline.now())).toBe(0);
   });
 
-  test('comes before the server may end the lease, for every TTL and with both clocks 1 % off', () => {
-    fc.assert(
+  test('comes before the server may end the lease, for every TTL and with both clocks 1 % off', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 3_000, max: 86_400_000 }), (ttlMs) => {
         // The client's clock is 1 % slow, the server's 1 % fast, and the call arrived the moment it was sent.
         expect(safeMs(ttlMs) / 0.99).toBeLessThan((ttlMs * 1.01 + 100) / 1.01);
@@ -101,13 +101,13 @@ describe('elapsed time, the highest of three clocks,', () => {
     expect(elapsedMs(from, timeline.now())).toBeLessThan(501);
   });
 
-  test('never decreases, and is at least what the monotonic or wall clock shows since its last backward step', () => {
+  test('never decreases, and is at least what the monotonic or wall clock shows since its last backward step', async () => {
     const step = fc.record({
       monotonicMs: fc.integer({ min: 0, max: 5_000 }),
       uptimeMs: fc.integer({ min: 0, max: 90_000 }),
       wallMs: fc.integer({ min: -100_000, max: 100_000 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 30 }), (steps: Reading[]) => {
         const { time, timeline } = setUp();
         const from = timeline.now();

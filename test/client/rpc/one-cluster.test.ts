@@ -24,7 +24,8 @@ function setUp(headers: Record<string, Header | undefined>) {
     send(call, _, done) {
       sent.push(`${call.type} ${endpoint}`);
       const reply = grant({ call: call.type === 'getStatus' ? { type: 'renew', leases: [] } : call });
-      setImmediate(done, headers[endpoint] === undefined ? DOWN : { ...reply, header: headers[endpoint] });
+      const result = headers[endpoint] === undefined ? DOWN : { ...reply, header: headers[endpoint] };
+      setImmediate(done, result);
       return () => true;
     },
     close: vi.fn(),

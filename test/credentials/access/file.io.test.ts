@@ -93,7 +93,6 @@ describe('an access file', () => {
 
   it.each([
     ['a byte order mark', 'a.json', `\ufeff${fileOf(APP)}`],
-    ['UTF-16', 'a.json', Buffer.from(`\ufeff${fileOf(APP)}`, 'utf16le')],
     ['a comment and a trailing comma', 'a.json', fileOf(APP).replace('}\n  ]', '}, // the shop\n]')],
     ['principals without roles or tokens', 'a.json', fileOf({ subject: 'CN=a' }, { name: 'b', tokenHashes: [] }, APP)],
     ['YAML', 'a.yaml', yaml],

@@ -1,5 +1,5 @@
 /** JSON Web Tokens at the access control of one node, with keys from a file and from an HTTPS server. */
-import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
@@ -19,7 +19,7 @@ import { temporaryFolder } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import { configOf } from '../../config/kit.js';
 
-const keyOf = (kid: string, alg: string, { privateKey, publicKey }: KeyPairKeyObjectResult) => ({
+const keyOf = (kid: string, alg: string, { privateKey, publicKey }: Record<'privateKey' | 'publicKey', KeyObject>) => ({
   privateKey,
   header: { kid, alg },
   jwk: { ...publicKey.export({ format: 'jwk' }), kid, alg },

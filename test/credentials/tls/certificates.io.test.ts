@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { issue } from '../../../src/cli/cert/authority.js';
 import { tlsFileProblems } from '../../../src/client/rpc/tls-files.js';

@@ -32,7 +32,7 @@ async function make(from: number, to: number, by?: { name: string; keys: webcryp
     notAfter: new Date(Date.now() + to * DAY_MS),
     extensions: [new x509.SubjectAlternativeNameExtension([{ type: 'url', value: nodeUri('n1') }])],
   });
-  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString();
+  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
   return { name, keys, key, cert: `${made.toString('pem')}\n` };
 }
 

@@ -1,4 +1,4 @@
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { expect, it } from 'vitest';
 import type { HistoryGap, TenureView } from '../../../src/base/history.js';
 import type { Domain } from '../../../src/base/ids.js';

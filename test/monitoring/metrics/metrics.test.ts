@@ -1,5 +1,5 @@
 /** Each metric must follow the quantity that it measures. Virtual time lets the tests assert durations. */
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { describe, expect, it } from 'vitest';
 import { addGauges } from '../../../src/monitoring/metrics/gauges.js';
 import { createMeter } from '../../../src/monitoring/metrics/meter.js';

@@ -1,9 +1,9 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NOT_QUEUED, type Queued, TimerHeap } from '../../../src/replica/expiry/timer-heap.js';
 
-it('a timer heap behaves like a list that is sorted by due time', () => {
+it('a timer heap behaves like a list that is sorted by due time', async () => {
   const action = fc.tuple(fc.nat(40), fc.option(fc.nat(50), { freq: 3 }));
   const property = fc.property(fc.array(action, { maxLength: 300, size: 'max' }), (actions) => {
     const heap = new TimerHeap<Queued>();
@@ -29,5 +29,5 @@ it('a timer heap behaves like a list that is sorted by due time', () => {
     expect(drained).toEqual([...model.values()].sort((left, right) => left - right));
     return true;
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Revision } from '../../../src/base/revision.js';
 import { leaseView } from '../../../src/replica/reads/views.js';
@@ -24,7 +24,7 @@ const change: fc.Arbitrary<Change> = fc.oneof(
 );
 const entries = fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 30, size: 'max' });
 
-it('the ring behaves like a list of revisions that is trimmed to its limits', () => {
+it('the ring behaves like a list of revisions that is trimmed to its limits', async () => {
   const property = fc.property(entries, fc.nat(8_000), fc.nat(20_000), fc.nat(40), (all, bytes, footprint, clearAt) => {
     const ring = new ChangeRing(FIRST);
     let model: { revision: Revision; changes: Change[] }[] = [];
@@ -59,5 +59,5 @@ it('the ring behaves like a list of revisions that is trimmed to its limits', ()
     }
     expect(start).toBe(ring.end);
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });

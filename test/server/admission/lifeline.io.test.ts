@@ -132,7 +132,7 @@ it('gives one route only to principals with the same holder role, and ends a str
       metadata,
     );
     await once(
-      stream.on('error', ({ message }) => errors.push(message)),
+      stream.on('error', ({ message }: Error) => errors.push(message)),
       'data',
     );
   }

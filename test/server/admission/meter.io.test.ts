@@ -1,5 +1,5 @@
 /** Each call must be counted exactly once, also if it never reaches the replica. */
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { afterEach, expect, it } from 'vitest';
 import { failure } from '../../../src/base/errors.js';
 import { createLog } from '../../../src/log/log.js';

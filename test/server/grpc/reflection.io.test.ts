@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import type { Server } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import protobuf from 'protobufjs';
-import descriptor from 'protobufjs/ext/descriptor/index.js';
+import descriptor from 'protobufjs/ext/descriptor.js';
 import { addReflection } from '../../../src/server/grpc/reflection.js';
 import { until } from '../../support/until.js';
 import { ANSWERING, clientOf, endAll, serve } from '../kit.js';

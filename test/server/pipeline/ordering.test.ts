@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DomainOrder, type Ordered } from '../../../src/server/pipeline/ordering.js';
 
@@ -7,10 +7,10 @@ interface Piece extends Ordered {
   readonly at: number;
 }
 
-it('all operations start, one at a time per domain and in arrival order, whenever the others finish', () => {
+it('all operations start, one at a time per domain and in arrival order, whenever the others finish', async () => {
   const names = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 1, maxLength: 4 });
-  fc.assert(
-    fc.property(fc.array(names, { maxLength: 12 }), fc.infiniteStream(fc.nat()), (pieces, picks) => {
+  await fc.assert(
+    fc.property(fc.array(names, { maxLength: 12 }), fc.iterator(fc.nat()), (pieces, picks) => {
       const order = new DomainOrder<Piece>();
       const running: Piece[] = [];
       const begun: number[] = [];

@@ -1,10 +1,7 @@
 /** The guard's outcome, or `failed` when the resource is restarting. After `failed` the write may have been applied. */
 type Status = 'applied' | 'stale' | 'rejected' | 'failed';
 
-/**
- * Sends one request to the fenced resource, and gives up after `limitMs`. The timeout is needed on Node 20, where the
- * first `fetch` of a process never settles if its connection is closed at once.
- */
+/** Sends one request to the fenced resource, and gives up after `limitMs`. */
 export async function askResource(url: string, body: string, limitMs: number): Promise<Status> {
   try {
     const response = await fetch(url, { method: 'POST', body, signal: AbortSignal.timeout(limitMs) });

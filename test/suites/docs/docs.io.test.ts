@@ -89,9 +89,7 @@ it('comments and messages name only headings that exist', () => {
 it('pages, comments and messages name only files that exist', () => {
   const mention = /(?<![\w/.-])(?:docs|src|test|scripts)\/[\w./-]+\.(?:md|ts|txt|sql|pml|json|js)\b/g;
   // Tests invent paths, a lock file lists those of other packages, and editions those of a release.
-  const missing = FILES.filter(
-    (file) => !/\.test\.ts$|package-lock|\/editions\.ts$/.test(file),
-  ).flatMap((file) =>
+  const missing = FILES.filter((file) => !/\.test\.ts$|package-lock|\/editions\.ts$/.test(file)).flatMap((file) =>
     (read(file).match(mention) ?? []).filter((path) => !existsSync(path)).map((path) => `${file}: ${path}`),
   );
   expect(missing).toEqual([]);

@@ -1,7 +1,4 @@
-/**
- * Uses the packed package as other toolchains do: bundlers, Jest and CommonJS TypeScript projects. The programs run
- * under each Node that a variable `FENCEPOST_NODE_<major>_BIN` names, and otherwise under the current one.
- */
+/** Uses the packed package as other toolchains do: bundlers, Jest and CommonJS TypeScript projects. */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -10,8 +7,7 @@ import { execute } from '../../support/processes/child.js';
 import { UserProject } from '../../support/snippets.js';
 
 const TOOLS = resolve('test/support/third-party/node_modules');
-const NAMED = Object.entries(process.env).filter(([name]) => /^FENCEPOST_NODE_\d+_BIN$/.test(name));
-const NODES = NAMED.length === 0 ? [process.execPath] : NAMED.map(([, folder = '']) => join(folder, 'node'));
+const node = process.execPath;
 
 /** The modules that need no optional peer dependency. */
 const MODULES = Object.entries((JSON.parse(readFileSync('package.json', 'utf8')) as { exports: object }).exports)
@@ -111,35 +107,31 @@ describe.skipIf(!existsSync(join(TOOLS, 'jest')))(
       const own = tool === 'esbuild' ? ['--bundle', `--outfile=${file}`, ...banner] : [`--file=${file}`];
       const args = ['app.mjs', '--platform=node', `--format=${format}`, '--minify', ...own];
       expect(await run(join(TOOLS, '.bin', tool), ...args)).not.toMatch(/warning/i);
-      for (const node of NODES) expect(await run(node, file), node).toBe('done\n');
+      expect(await run(node, file)).toBe('done\n');
     });
 
-    it.for(NODES)('can mix both module forms under %s', async (node) => {
+    it('can mix both module forms', async () => {
       // Without this flag, Node gives `require` the ES modules too.
       expect(await run(node, '--no-experimental-require-module', 'app.mjs')).toBe('done\n');
     });
 
-    it.for(NODES)('runs with the mock timers of node:test under %s', async (node) => {
+    it('runs with the mock timers of node:test', async () => {
       expect(await run(node, '--no-warnings', 'mocked.cjs')).toBe('done\n');
       const tooLate = "require('node:test').mock.timers.enable(); require('fencepost').connect()";
       await expect(run(node, '--eval', tooLate)).rejects.toThrow('Import it before');
     });
 
-    it.for(NODES)('is tested by Jest without configuration under %s', async (node) => {
+    it('is tested by Jest without configuration', async () => {
       const jest = join(TOOLS, 'jest/bin/jest.js');
       const output = await run(node, jest, `--cacheDirectory=${join(deployed, 'jest')}`, '--no-watchman');
       expect(output).toMatch(/Tests: +4 passed/);
       expect(output).not.toContain('did not exit');
     });
 
-    it.for([
-      // TypeScript 5 resolves `commonjs` without the `exports` map.
-      { compiler: join(TOOLS, 'typescript5'), module: 'commonjs' },
-      { compiler: resolve('node_modules/typescript'), module: 'node16' },
-    ])('compiles without skipLibCheck for module $module', async ({ compiler, module }) => {
+    it.for(['commonjs', 'node16'])('compiles without skipLibCheck for module %s', async (module) => {
       const options = ['--module', module, '--target', 'es2022', '--strict', '--types', 'node', '--outDir', module];
-      await run(process.execPath, join(compiler, 'bin/tsc'), 'app.ts', ...options);
-      for (const node of NODES) expect(await run(node, join(module, 'app.js'))).toBe(`${MODULES.length}\nbigint\n`);
+      await run(node, resolve('node_modules/typescript/bin/tsc'), 'app.ts', ...options);
+      expect(await run(node, join(module, 'app.js'))).toBe(`${MODULES.length}\nbigint\n`);
     });
   },
 );

@@ -18,7 +18,7 @@ export async function bundle(name: string, ...programs: string[]): Promise<strin
     build: {
       ssr: true,
       outDir: folder,
-      target: 'node20',
+      target: 'node26',
       rolldownOptions: {
         input: programs.map((program) => join(ROOT, 'test', program)),
         output: { entryFileNames: '[name].mjs', chunkFileNames: '[name]-[hash].mjs' },

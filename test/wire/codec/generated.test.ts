@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as es from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fromJson, toJson } from '../../../src/wire/codec/json.js';
 import { decode, encode, type Field, type MessageType } from '../../../src/wire/codec/message.js';
@@ -56,7 +56,10 @@ function jsonOf({ members }: es.DescMessage, depth = 0): fc.Arbitrary<es.JsonObj
       : field.enum
         ? fc.constantFrom<unknown>(99, -1, ...field.enum.values.map(({ name }) => name))
         : (SCALARS[field.scalar] ?? expect.fail(`no values for ${field.toString()}`));
-    const many = { list: fc.array<unknown>(value, { maxLength: 2 }), map: fc.dictionary<unknown>(fc.string(), value) };
+    const many = {
+      list: fc.array<unknown>(value, { maxLength: 2 }),
+      map: fc.dictionary<string, unknown>(fc.string(), value),
+    };
     const all = field.fieldKind === 'list' || field.fieldKind === 'map' ? many[field.fieldKind] : value;
     return fc.tuple(fc.constantFrom(field.name, field.jsonName), fc.option<unknown>(all));
   };
@@ -96,7 +99,7 @@ describe.each(messages.map((message) => [message.name, message] as const))('%s',
     expect(toJson(asNew(ours), {})).toEqual({});
   });
 
-  it('is converted between JSON and bytes alike, and a request is rejected alike', () => {
+  it('is converted between JSON and bytes alike, and a request is rejected alike', async () => {
     const property = fc.property(jsonOf(theirs), (json) => {
       const expected = canonical(theirBytes(json));
       expect(canonical(encode(ours, fromJson(ours, json)))).toEqual(expected);
@@ -105,7 +108,7 @@ describe.each(messages.map((message) => [message.name, message] as const))('%s',
       expect(toJson(ours, message)).toEqual(withReleasedDefaults(theirs, expected));
       expect(toJson(asNew(ours), message)).toEqual(expected);
     });
-    fc.assert(property, { numRuns: sized(5, 25) });
+    await fc.assert(property, { numRuns: sized(5, 25) });
     for (const { jsonName, scalar } of name.endsWith('Request') ? theirs.fields : [])
       for (const json of oddValuesOf(scalar).map((value) => ({ [jsonName]: value }))) {
         const got = outcomeOf(() => canonical(encode(ours, fromJson(ours, json))));

@@ -1,6 +1,6 @@
 /** The field writer must produce the same bytes as protobufjs. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/lease/commands.js';
 import { FieldWriter } from '../../../src/wire/codec/writer.js';
@@ -17,8 +17,8 @@ function again(name: string, bytes: Uint8Array): number[] {
 }
 
 describe('the field writer', () => {
-  it('matches protobufjs for commands', () => {
-    fc.assert(
+  it('matches protobufjs for commands', async () => {
+    await fc.assert(
       fc.property(any.command, (command) => {
         const bytes = encodeCommand(command);
         expect([...bytes]).toEqual(again('Command', bytes));
@@ -27,8 +27,8 @@ describe('the field writer', () => {
     );
   });
 
-  it('matches protobufjs for Raft messages', () => {
-    fc.assert(
+  it('matches protobufjs for Raft messages', async () => {
+    await fc.assert(
       fc.property(any.message, (message) => {
         const bytes = encodeMessage(message);
         expect([...bytes]).toEqual(again('CoreMessage', bytes));
@@ -37,7 +37,7 @@ describe('the field writer', () => {
     );
   });
 
-  it('matches protobufjs for state records', () => {
+  it('matches protobufjs for state records', async () => {
     const names = {
       domain: 'DomainRecord',
       waiter: 'WaiterRecord',
@@ -45,7 +45,7 @@ describe('the field writer', () => {
       semaphore: 'SemaphoreRecord',
       finished: 'FinishedRecord',
     } as const;
-    fc.assert(
+    await fc.assert(
       fc.property(any.stateRecord, (record) => {
         const { value } = encodeStateRecord(record);
         expect([...value]).toEqual(again(names[record.type], value));
@@ -81,8 +81,8 @@ describe('the field writer', () => {
     }
   });
 
-  it('matches protobufjs for integers up to 2^53 - 1', () => {
-    fc.assert(
+  it('matches protobufjs for integers up to 2^53 - 1', async () => {
+    await fc.assert(
       fc.property(any.count, (value) => {
         const writer = new FieldWriter();
         writer.uint64(2, value, 'token');

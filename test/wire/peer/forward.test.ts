@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Call, ForwardableCall } from '../../../src/base/api.js';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
@@ -14,8 +14,8 @@ import { forwardedCall, forwardedResult } from '../arbitrary-forwards.js';
 import { fieldsIn, made } from '../reference.js';
 
 describe('a forwarded call', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(forwardedCall, (forwarded) => {
         expect(decodeForwardedCall(encodeForwardedCall(forwarded))).toEqual(forwarded);
       }),
@@ -63,8 +63,8 @@ describe('a forwarded call', () => {
 });
 
 describe('a forwarded result', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(forwardedResult, (forwarded) => {
         expect(decodeForwardedResult(encodeForwardedResult(forwarded))).toEqual(forwarded);
       }),

@@ -1,6 +1,6 @@
 /** A Frame must match the messages of each stream in `peer.proto`. */
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptBytes } from '../../../src/wire/codec/corrupt.js';
 import {
@@ -18,8 +18,8 @@ import * as any from '../arbitraries.js';
 import { fieldsIn, made } from '../reference.js';
 
 describe('a frame', () => {
-  it.each(['ControlRequest', 'AppendRequest'])('of parts decodes as a %s', (name) => {
-    fc.assert(
+  it.each(['ControlRequest', 'AppendRequest'])('of parts decodes as a %s', async (name) => {
+    await fc.assert(
       fc.property(any.hello, fc.array(any.message, { maxLength: 4 }), (hello, messages) => {
         const frames = [
           helloFrame(encodeHello(hello)),
@@ -46,8 +46,8 @@ describe('a frame', () => {
     expect(fieldsIn('ForwardRequest', numberFrame(7))['cancelled']).toHaveLength(1);
   });
 
-  it('of a snapshot carries the chunk, and its response carries the request number', () => {
-    fc.assert(
+  it('of a snapshot carries the chunk, and its response carries the request number', async () => {
+    await fc.assert(
       fc.property(any.chunk, any.count, (chunk, request) => {
         const bytes = chunkBytes(chunk);
         const fields = fieldsIn('InstallSnapshotRequest', partFrame(bytes));
@@ -65,8 +65,8 @@ describe('a frame', () => {
     expect(() => decodeFrame(Buffer.from(hex, 'hex'), 'frame')).toThrow(CorruptBytes);
   });
 
-  it('of random bytes is decoded or rejected as corrupt', () => {
-    fc.assert(
+  it('of random bytes is decoded or rejected as corrupt', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         for (const decode of [decodeFrame, decodeSnapshotResponse]) {
           try {

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/base/api.js';
 import { encodeCall, METHOD_OF, UNARY_METHODS } from '../../../src/wire/public/methods.js';
@@ -37,17 +37,17 @@ const acquireFaults = (fields: object): readonly string[] =>
   problems({ type: 'acquire', message: { ...ACQUIRE, ...fields } });
 
 describe('requests', () => {
-  it('round-trip to the original call', () => {
-    fc.assert(
+  it('round-trip to the original call', async () => {
+    await fc.assert(
       fc.property(call, (made: Call) => {
         expect(parseRequest(METHOD_OF[made.type].requestDeserialize(encodeCall(made)), LIMITS)).toEqual({ ok: made });
       }),
     );
   });
 
-  it('of every kind are parsed from random bytes without an exception', () => {
+  it('of every kind are parsed from random bytes without an exception', async () => {
     const methods = UNARY_METHODS;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...methods), fc.uint8Array({ maxLength: 100 }), (method, bytes) => {
         const parsed = parseRequest(method.requestDeserialize(Buffer.from(bytes)), LIMITS);
         expect('ok' in parsed || parsed.problems.length > 0).toBe(true);
@@ -277,8 +277,8 @@ describe('requests', () => {
 });
 
 describe('responses', () => {
-  it('round-trip', () => {
-    fc.assert(
+  it('round-trip', async () => {
+    await fc.assert(
       fc.property(answer, header, (given, around) => {
         const method = METHOD_OF[given.type];
         const version = given.type === 'getStatus' ? '1.2.3' : '';

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ERRORS, failure, type Reason } from '../../../src/base/errors.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -40,9 +40,9 @@ const outcome: fc.Arbitrary<OperationOutcome> = fc.oneof(
 );
 
 describe('operations', () => {
-  it('round-trip in order', () => {
+  it('round-trip in order', async () => {
     const operation = fc.record({ id: any.uint32, timeoutMs: any.uint32, call: pipelineCall });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 5 }), (operations) => {
         const batch = new RequestBatch();
         for (const each of operations) batch.add(each.id, each.timeoutMs, each.call);
@@ -90,8 +90,8 @@ describe('operations', () => {
     expect([big.count, big.full]).toEqual([1, true]);
   });
 
-  it('throw no error but UnreadablePipeline when read from random bytes', () => {
-    fc.assert(
+  it('throw no error but UnreadablePipeline when read from random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           readOperations(Buffer.from(bytes));
@@ -106,8 +106,8 @@ describe('operations', () => {
 });
 
 describe('results', () => {
-  it('round-trip with their header', () => {
-    fc.assert(
+  it('round-trip with their header', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.record({ id: any.uint32, outcome }), { maxLength: 5 }), header, (results, of) => {
         const batch = new ResponseBatch();
         for (const each of results) batch.add(each.id, each.outcome);
@@ -124,8 +124,8 @@ describe('results', () => {
     );
   });
 
-  it('stay apart in batches that are open together, and outlast the reuse of their buffer', () => {
-    fc.assert(
+  it('stay apart in batches that are open together, and outlast the reuse of their buffer', async () => {
+    await fc.assert(
       fc.property(outcome, header, (sent, of) => {
         const [first, second] = [new ResponseBatch(), new ResponseBatch()];
         first.add(1, sent);
@@ -164,8 +164,8 @@ describe('results', () => {
     expect(() => readResults(bytes)).toThrow(UnexpectedResponse);
   });
 
-  it('throw no error but UnexpectedResponse when read from random bytes', () => {
-    fc.assert(
+  it('throw no error but UnexpectedResponse when read from random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           readResults(Buffer.from(bytes));

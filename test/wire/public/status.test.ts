@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import { ERRORS, failure as failureOf } from '../../../src/base/errors.js';
@@ -32,8 +32,8 @@ const read = (name: string, bytes: Uint8Array): Record<string, unknown> => {
 };
 
 describe('a failure', () => {
-  it('round-trips through the trailers', () => {
-    fc.assert(
+  it('round-trips through the trailers', async () => {
+    await fc.assert(
       fc.property(failure, (given) => {
         const status = failureToStatus(given);
         expect(status.code).toBe(ERRORS[given.reason].code);

@@ -1,5 +1,5 @@
 // @module-tag extended
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../../src/base/random.js';
 import { UnexpectedResponse } from '../../../src/wire/public/response-decode.js';
@@ -13,8 +13,8 @@ function carried(message: object): ReturnType<typeof parseWatch> {
 }
 
 describe('a watch request', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(watchCall, (call) => {
         expect(parseWatch(WATCH_METHOD.requestDeserialize(WATCH_METHOD.requestSerialize(call)))).toEqual({ ok: call });
       }),
@@ -39,9 +39,9 @@ describe('a watch request', () => {
     });
   });
 
-  it('is rejected or parses to a watch within all limits when corrupted', () => {
+  it('is rejected or parses to a watch within all limits when corrupted', async () => {
     const count = { problems: 0, read: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(watchCall, watchCall, fc.nat(), (call, other, seed) => {
         const random = createRandom(seed);
         const bytes = WATCH_METHOD.requestSerialize(call);
@@ -73,8 +73,8 @@ describe('a watch message', () => {
   const read = (message: object, header: object | null = HEADER): unknown =>
     WATCH_METHOD.responseDeserialize(encodeResponse('watch', { header, ...message })).update;
 
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(watchMessage, (message) => {
         expect(WATCH_METHOD.responseDeserialize(WATCH_METHOD.responseSerialize(message))).toEqual(message);
       }),

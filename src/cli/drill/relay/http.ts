@@ -3,16 +3,15 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
-import { requestsThatUpgrade } from '../../../server/http/upgrade.js';
 import { type Listener, type Message, tapOf } from './tap.js';
 
 const handshakes = new WebSocketServer({ noServer: true, clientTracking: false });
 
 /** A failed connection to the node ends the worker's, which is how the worker learns of a killed node. */
 export function httpRelay(endpoint: string, listener: Listener): Server {
-  const requests = requestsThatUpgrade(({ headers }) => headers.upgrade?.toLowerCase() === 'websocket');
+  const isWebSocket = ({ headers }: IncomingMessage): boolean => headers.upgrade?.toLowerCase() === 'websocket';
   // A paused worker must not find its connections timed out.
-  return createServer({ IncomingMessage: requests, keepAliveTimeout: 0, requestTimeout: 0 })
+  return createServer({ shouldUpgradeCallback: isWebSocket, keepAliveTimeout: 0, requestTimeout: 0 })
     .on('request', (asked, response) => {
       forwardCall(asked, response, endpoint, listener);
     })

@@ -27,7 +27,7 @@ export async function bundle(entry: string, patches: readonly Patch[] = []): Pro
     platform: 'node',
     logLevel: 'silent',
     plugins: [...patches.map((patch) => patching(patch, missed)), ORIGINAL_URLS],
-    transform: { target: 'node20' },
+    transform: { target: 'node26' },
     write: false,
     // A mutant runs for about a second. Building and loading a source map would add half of that.
     output: { dir: folder, codeSplitting: false, minify: false, sourcemap: patches.length === 0 && 'inline' },

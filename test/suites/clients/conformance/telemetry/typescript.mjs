@@ -13,7 +13,7 @@ import {
   MeterProvider,
   PeriodicExportingMetricReader,
 } from '@opentelemetry/sdk-metrics';
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 
@@ -31,7 +31,7 @@ const SHORT = { ttlMs: 9_000 };
 context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
 const spanExporter = new InMemorySpanExporter();
 const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
-const tracerProvider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spanExporter)] });
+const tracerProvider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: spanExporter })] });
 const meterProvider = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter })] });
 const tracer = tracerProvider.getTracer('test');
 

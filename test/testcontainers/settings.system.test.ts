@@ -1,4 +1,4 @@
-/** Tests the module against the ways in which versions of testcontainers differ. The engine is a fake. */
+/** Tests the settings that the module gives to testcontainers. The engine is a fake. */
 import { GenericContainer, type ImagePullPolicy, type StartedTestContainer } from 'testcontainers';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { FencepostContainer } from '../../src/testcontainers/container.js';
@@ -13,24 +13,6 @@ vi.mock('testcontainers', async (original) => ({
     container: { list: () => [{ Id: 'id' }], dockerode: { listContainers: () => [] } },
   }),
 }));
-
-/** Stores these two settings as testcontainers 10.28 does. */
-class OnVersion10 extends FencepostContainer {
-  override withExposedPorts(...ports: number[]): this {
-    this.hostConfig.PortBindings = Object.fromEntries(ports.map((port) => [port, [{ HostPort: '0' }]]));
-    return this;
-  }
-
-  override withStartupTimeout(startupTimeout: number): this {
-    Object.assign(this, { startupTimeout });
-    return this;
-  }
-}
-
-const VERSIONS = [
-  { name: 'the installed version', Container: FencepostContainer },
-  { name: 'version 10', Container: OnVersion10 },
-];
 
 const CHOSEN_PORT: unknown = expect.stringMatching(/^1\d{4}$/);
 
@@ -50,8 +32,8 @@ beforeEach(() => {
   };
 });
 
-it.each(VERSIONS)('publishes the ports only on loopback with $name', async ({ Container }) => {
-  await new Container('fencepost').withNetworkMode('mine').start();
+it('publishes the ports only on loopback', async () => {
+  await new FencepostContainer('fencepost').withNetworkMode('mine').start();
   const loopback = [{ HostIp: '127.0.0.1', HostPort: CHOSEN_PORT }];
   expect(Object.values(bindings)).toEqual([loopback, loopback]);
 });
@@ -68,9 +50,9 @@ it('says what to do if the ports are taken at every attempt', async () => {
   await expect(start).rejects.toThrow(/no free ports.*between 12000 and 19999.*already allocated/);
 });
 
-it.each(VERSIONS)('honours the startup timeout with $name', async ({ Container }) => {
+it('honours the startup timeout', async () => {
   exitCode = 1;
-  const start = new Container('fencepost').withNetworkMode('mine').withStartupTimeout(1).start();
+  const start = new FencepostContainer('fencepost').withNetworkMode('mine').withStartupTimeout(1).start();
   await expect(start).rejects.toThrow('ready after 1 ms');
 });
 
