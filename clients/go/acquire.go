@@ -3,12 +3,10 @@ package fencepost
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
-	"log/slog"
 	"maps"
 	"strings"
 	"time"
+	"uuid"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 	"fencepost.invalid/fencepost/internal/times"
@@ -139,7 +137,7 @@ func (a *acquisition) readRevision(ctx context.Context) error {
 func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, err error) {
 	request := &pb.AcquireRequest{
 		Domain:       a.domain,
-		RequestID:    newRequestID(),
+		RequestID:    uuid.NewV4().String(),
 		Holder:       a.transport.holder,
 		TTLMs:        toMillis(a.options.TTL),
 		WaitMs:       toMillis(min(max(a.waitLeft(), 0), times.MaxWait)),
@@ -175,10 +173,6 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 		if err != nil {
 			failure := callError(err)
 			live = live || failure.OutcomeUnknown
-			if older := withoutRejectedField(*request, failure); older != nil {
-				request, r.request = older, older
-				continue
-			}
 			// A queue position survives a failover, so the same id is retried until the wait ends.
 			if a.waitsAfter(ctx, err) {
 				continue
@@ -196,17 +190,13 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 			r.lane = polls
 			// The cluster ends the wait with wait_over, unless WaitForever or a failover has extended it.
 			if a.waitLeft() <= 0 {
-				warnOfDeadHolder(body.Queued.Current)
-				return nil, false, &NotGrantedError{Domain: a.domain, Reason: "wait_over", Current: infoOf(body.Queued.Current, body.Header)}
+				return nil, false, a.notGranted("wait_over", body.Queued.Current, body.Header)
 			}
 		case body.NotGranted != nil:
-			warnOfDeadHolder(body.NotGranted.Current)
-			rejection := a.rejection(body)
 			// After wait_over the cluster has recorded the id as ended, so no copy of the call can be granted.
 			waitOver := reasonOf(body.NotGranted.Reason) == "wait_over"
 			live = !waitOver && (live || got.earlierUnknown)
-			// A node of an older release limits the wait of one id to a day.
-			return nil, waitOver && request.WaitMs == toMillis(times.MaxWait) && a.waitLeft() > 0, rejection
+			return nil, false, a.rejection(body)
 		case body.Ended != nil:
 			live = false
 			return nil, true, a.timedOut("the request ended (" + reasonOf(body.Ended.Reason) + ") before its grant arrived")
@@ -217,38 +207,23 @@ func (a *acquisition) request(ctx context.Context) (lease *Lease, again bool, er
 	}
 }
 
-// withoutRejectedField returns nil unless a node of an older release has rejected an optional field in JSON.
-func withoutRejectedField(request pb.AcquireRequest, failure *Error) *pb.AcquireRequest {
-	switch {
-	case request.WaitForever && strings.Contains(failure.Message, "waitForever"):
-		request.WaitForever = false
-	case request.CrashGraceMs > 0 && strings.Contains(failure.Message, "crashGraceMs"):
-		request.CrashGraceMs, request.LifelineID = 0, ""
-	default:
-		return nil
-	}
-	return &request
-}
-
 func (a *acquisition) rejection(body *pb.AcquireResponse) *NotGrantedError {
 	reason := reasonOf(body.NotGranted.Reason)
 	// If the wait ran out between two request ids, the last one did not queue.
 	if a.options.Wait > 0 && a.waitLeft() <= 0 && (reason == "held" || reason == "cool_down") {
 		reason = "wait_over"
 	}
+	rejection := a.notGranted(reason, body.NotGranted.Current, body.Header)
+	rejection.CoolDownLeft = fromMillis(body.NotGranted.CoolDownLeftMs)
+	return rejection
+}
+
+func (a *acquisition) notGranted(reason string, current pb.Lease, from pb.ResponseHeader) *NotGrantedError {
 	return &NotGrantedError{
 		Domain:       a.domain,
 		Reason:       reason,
-		Current:      infoOf(body.NotGranted.Current, body.Header),
-		CoolDownLeft: fromMillis(body.NotGranted.CoolDownLeftMs),
-	}
-}
-
-// warnOfDeadHolder logs why a holder without an open lifeline still has its lease. [NotGrantedError] cannot carry the
-// text, because a further field would break the programs that build that struct without keys.
-func warnOfDeadHolder(lease pb.Lease) {
-	if status := lease.Lifeline; status.Explanation != "" && status.State != "LIFELINE_STATE_OPEN" {
-		slog.Warn("fencepost: an acquire was denied, but the holder may be dead", "domain", lease.Domain, "why", status.Explanation)
+		Current:      infoOf(current, from),
+		LifelineNote: current.Lifeline.Explanation,
 	}
 }
 
@@ -277,9 +252,9 @@ func (a *acquisition) accept(ctx context.Context, request *pb.AcquireRequest, go
 		return nil, hasEnded || a.waitsAfter(ctx, err), err
 	}
 	terms := a.options
-	if terms.CrashGrace > 0 && grant.CrashGraceMs == 0 {
+	// A cluster below version 7 drops the option. It also rejects the lifeline, which causes a warning.
+	if grant.CrashGraceMs == 0 {
 		terms.CrashGrace = 0
-		a.lifeline.warnOfOldNode()
 	}
 	lease, err := a.hold(*infoOf(*grant, got.body.Header), ownRefOf(grant), sentAt, terms)
 	return lease, false, err
@@ -319,26 +294,12 @@ func (a *acquisition) timedOut(why string) *Error {
 // withdraw ends the request's lease or wait in the background, and prevents a later grant.
 func (a *acquisition) withdraw(request *pb.AcquireRequest) {
 	withdrawal := &pb.WithdrawRequest{Domain: request.Domain, RequestID: request.RequestID}
-	a.pending.Add(1)
-	go func() {
-		defer a.pending.Done()
+	a.pending.Go(func() {
 		// If the withdrawal fails, the lease expires or the waiter leaves the queue by itself.
 		limits := callLimits{timeout: times.Withdraw, attempt: times.FirstAttempt}
 		_, _ = cleanUp[pb.WithdrawResponse](a.Client, "Withdraw", withdrawal, limits)
-	}()
+	})
 }
 
 // pause sleeps for at least half of most. The jitter spreads out the clients that failed together.
 func pause(ctx context.Context, most time.Duration) { sleep(ctx, most-jitter(most/2)) }
-
-// newRequestID returns a UUID of version 4.
-func newRequestID() string {
-	var id [16]byte
-	if _, err := rand.Read(id[:]); err != nil {
-		panic("fencepost: the system has no source of randomness: " + err.Error())
-	}
-	id[6] = id[6]&0x0f | 0x40
-	id[8] = id[8]&0x3f | 0x80
-	text := hex.EncodeToString(id[:])
-	return text[:8] + "-" + text[8:12] + "-" + text[12:16] + "-" + text[16:20] + "-" + text[20:]
-}

@@ -3,7 +3,6 @@ package fencepost
 import (
 	"context"
 	"errors"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -55,24 +54,10 @@ func TestAnEndedRequestIsReplaced(t *testing.T) {
 	equal(t, calls[len(calls)-1].RequestID != calls[0].RequestID, true)
 }
 
-func TestAnEndlessWaitOutlastsTheClustersLimit(t *testing.T) {
+func TestAnEndlessWaitAsksTheClusterToWaitForever(t *testing.T) {
 	node := newFakeNode(t)
-	node.on("Acquire", queued, respondWith(`{"notGranted": {"reason": "NOT_GRANTED_REASON_WAIT_OVER"}}`), grant)
-	connect(t, Config{}, node).mustAcquire(t, "a", Options{Wait: Forever})
-}
-
-func TestAnEndlessWaitDropsTheFieldThatAnOlderNodeRejects(t *testing.T) {
-	node := newFakeNode(t)
-	node.on("Acquire", func(call *received) object {
-		call.writer.Header().Set("fencepost-reason", "INVALID_ARGUMENT")
-		call.writer.Header().Set("fencepost-outcome", "not-done")
-		call.writer.WriteHeader(http.StatusBadRequest)
-		call.writer.Write(encode(wireError{"invalid_argument", `the key "waitForever" is unknown`}))
-		return nil
-	}, grant)
 	connect(t, Config{}, node).mustAcquire(t, "a", Options{Wait: Forever})
 	equal(t, node.await(t, "Acquire").WaitForever, true)
-	equal(t, node.received("Acquire")[1].WaitForever, false)
 }
 
 func TestAWaitOutlastsTheCallTimeout(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"uuid"
 
 	pb "fencepost.invalid/fencepost/internal/generated"
 )
@@ -28,8 +29,6 @@ type realNodes struct {
 	// Plain, TLS and Mutual are the API addresses of three clusters. The second requires a bearer token,
 	// and the third a client certificate.
 	Plain, TLS, Mutual string
-	// Old is true if Plain is a node of release 0.2.0, which has no streams.
-	Old bool
 	// PlainGRPC and TLSGRPC are gRPC addresses.
 	PlainGRPC, TLSGRPC string
 	// The certificate's subject is CN=alice. The bearer token has the role holder for "billing/".
@@ -107,13 +106,12 @@ func TestClusterHandsALeaseToTheNextWaiter(t *testing.T) {
 	equal(t, verify(), false)
 }
 
-// An old node has no Lifeline, and rejects the fields in JSON.
-func TestClusterGrantsACrashGraceUnlessItIsOld(t *testing.T) {
+func TestClusterGrantsACrashGrace(t *testing.T) {
 	nodes := cluster(t)
 	options := Options{CrashGrace: time.Second, Wait: Forever}
 	lease, err := realClient(t, nodes.Plain, Config{}).Acquire(testContext(t), "grace", options)
 	must(t, err)
-	equal(t, lease.crashGrace == 0, nodes.Old)
+	equal(t, lease.crashGrace, options.CrashGrace)
 }
 
 func TestClusterConfirmsALifelineOverTLS(t *testing.T) {
@@ -122,7 +120,7 @@ func TestClusterConfirmsALifelineOverTLS(t *testing.T) {
 	open, confirmed := context.WithCancel(context.Background())
 	defer confirmed()
 	until(t, "a message", func() bool {
-		request := pb.LifelineRequest{ID: newRequestID(), Number: 1, Route: "r"}
+		request := pb.LifelineRequest{ID: uuid.NewV4().String(), Number: 1, Route: "r"}
 		client.transport.readLifeline(open, client.transport.endpoints.all[0], request, func(time.Duration) { confirmed() })
 		return open.Err() != nil
 	})
@@ -187,7 +185,7 @@ func TestClusterQueuesManyWaitersThroughAProxy(t *testing.T) {
 	for name, upgrades := range map[string]bool{"upgraded": true, "not-upgraded": false} {
 		t.Run(name, func(t *testing.T) {
 			waiters, most := 950, maxUnary[probes]+int(laneCount)
-			if !upgrades || nodes.Old {
+			if !upgrades {
 				waiters, most = 250, maxUnary[joins]+longPolls+20
 			}
 			address, open := proxyTo(t, nodes.Plain, upgrades)
@@ -331,10 +329,6 @@ func TestClusterSharesLeasesWithoutWebSockets(t *testing.T) {
 	address, _ := proxyTo(t, nodes.Plain, false)
 	client, options := realClient(t, address, Config{}), Options{TTL: time.Hour, Shared: true}
 	reader, err := client.Acquire(ctx, "shared/a", options)
-	if nodes.Old {
-		fails(t, err, "INVALID_REQUEST", "shared")
-		return
-	}
 	must(t, err)
 	must(t, client.WithLeases(ctx, []string{"shared/a", "shared/b"}, options, func(_ context.Context, leases []*Lease) error {
 		equal(t, leases[0].Token, reader.Token)

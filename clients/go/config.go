@@ -193,7 +193,7 @@ var (
 
 // parseEndpoints returns the distinct addresses as host:port. An item may hold several, separated by commas.
 func parseEndpoints(items []string) (addresses []string, secure bool, problems []string) {
-	for _, item := range strings.Split(strings.Join(items, ","), ",") {
+	for item := range strings.SplitSeq(strings.Join(items, ","), ",") {
 		if item = strings.TrimSpace(item); item == "" {
 			continue
 		}

@@ -70,8 +70,8 @@ func (s settings) dialInTurn(ctx context.Context, address string, turn uint32) (
 
 // isDialError is false for a failed TLS handshake, whose error the next address would hide.
 func isDialError(err error) bool {
-	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial"
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
 }
 
 func (s settings) dial(ctx context.Context, host, address string) (net.Conn, error) {
@@ -106,11 +106,11 @@ func requireLoopback(_, address string, _ syscall.RawConn) error {
 }
 
 func explainHandshake(err error) error {
-	var record tls.RecordHeaderError
+	record, isNotTLS := errors.AsType[tls.RecordHeaderError](err)
 	switch {
-	case errors.As(err, &record) && record.RecordHeader[0] == firstByteOfHTTP2:
+	case isNotTLS && record.RecordHeader[0] == firstByteOfHTTP2:
 		return errGRPCPort
-	case errors.As(err, &record):
+	case isNotTLS:
 		return errPlaintextPort
 	case isTLSAlert(err) && strings.Contains(err.Error(), "no application protocol"):
 		return errGRPCPort
@@ -118,10 +118,15 @@ func explainHandshake(err error) error {
 	return err
 }
 
+func isUntrusted(err error) bool {
+	_, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	return ok
+}
+
 // isTLSAlert reports whether the peer rejected the handshake. Package crypto/tls exports no type for that.
 func isTLSAlert(err error) bool {
-	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "remote error"
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "remote error"
 }
 
 const (
@@ -157,14 +162,13 @@ func (c *sniffingConn) Read(buffer []byte) (int, error) {
 
 // diagnose returns the mistake in the settings that explains a network error, or nil if a retry may help.
 func (t *transport) diagnose(ctx context.Context, address string, err error) error {
-	var wrongPort mismatch
-	var untrusted *tls.CertificateVerificationError
+	wrongPort, isWrongPort := errors.AsType[mismatch](err)
 	switch {
-	case errors.As(err, &wrongPort):
+	case isWrongPort:
 		return wrongPort
 	case errors.Is(err, errPlaintextBearer):
 		return errPlaintextBearer
-	case errors.As(err, &untrusted):
+	case isUntrusted(err):
 		return fmt.Errorf("%w: check CAFile, and the names in the node's certificate", err)
 	case isTLSAlert(err):
 		return fmt.Errorf("%w: check CertFile and KeyFile", err)
@@ -181,6 +185,5 @@ func speaksTLS(ctx context.Context, address string) bool {
 	if err == nil {
 		conn.Close()
 	}
-	var untrusted *tls.CertificateVerificationError
-	return err == nil || errors.As(err, &untrusted) || isTLSAlert(err)
+	return err == nil || isUntrusted(err) || isTLSAlert(err)
 }

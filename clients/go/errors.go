@@ -76,6 +76,9 @@ type NotGrantedError struct {
 	Current *LeaseInfo
 	// CoolDownLeft is the rest of the domain's cool-down, or 0.
 	CoolDownLeft time.Duration
+	// LifelineNote describes the lifeline of a holder with [Options.CrashGrace], such as why a holder that may be dead
+	// still has its lease. It is empty for any other holder.
+	LifelineNote string
 }
 
 func (e *NotGrantedError) Error() string {
@@ -86,6 +89,8 @@ func (e *NotGrantedError) Error() string {
 	case e.Current != nil && e.Current.Shared:
 		return fmt.Sprintf("%s: %q holds it with token %d; up to 1000 readers share it, and none overtakes a waiting writer",
 			text, e.Current.Holder, e.Current.Token)
+	case e.Current != nil && e.LifelineNote != "":
+		return fmt.Sprintf("%s: %q holds it with token %d. %s", text, e.Current.Holder, e.Current.Token, e.LifelineNote)
 	case e.Current != nil:
 		return fmt.Sprintf("%s: %q holds it with token %d", text, e.Current.Holder, e.Current.Token)
 	case e.CoolDownLeft > 0:

@@ -124,8 +124,7 @@ func ExampleClient_Observe() {
 
 func ExampleError() {
 	_, err := fencepost.NewClient(fencepost.Config{CallTimeout: time.Millisecond})
-	var failure *fencepost.Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*fencepost.Error](err); ok {
 		fmt.Println(failure.Code, failure.Retryable)
 	}
 	// Output: INVALID_OPTIONS false

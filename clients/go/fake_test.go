@@ -289,9 +289,10 @@ func is(t *testing.T, err, want error) {
 	}
 }
 
-func as[E error](t *testing.T, err error) (found E) {
+func as[E error](t *testing.T, err error) E {
 	t.Helper()
-	if !errors.As(err, &found) {
+	found, ok := errors.AsType[E](err)
+	if !ok {
 		t.Fatalf("got %v, want a %T", err, found)
 	}
 	return found

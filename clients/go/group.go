@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 	"unicode/utf8"
+	"uuid"
 
 	"fencepost.invalid/fencepost/internal/times"
 )
@@ -71,7 +72,7 @@ func (c *Client) Group(
 	open, cancel := c.untilClosed(ctx)
 	defer cancel()
 	joined, fail := context.WithCancelCause(open)
-	w := &worker{GroupOptions: options, client: c, name: name, id: newRequestID(), work: work, fail: fail}
+	w := &worker{GroupOptions: options, client: c, name: name, id: uuid.NewV4().String(), work: work, fail: fail}
 	fail(w.join(joined))
 	if cause := context.Cause(joined); !errors.Is(cause, context.Cause(ctx)) {
 		return cause
@@ -175,12 +176,10 @@ func (w *worker) join(ctx context.Context) error {
 func (w *worker) serveInGroup(ctx context.Context, health *workHealth, memberLease *Lease) {
 	ctx, leave := context.WithCancel(ctx)
 	shards := newShards(ctx, w)
-	shards.unfinished.Add(1)
-	go func() {
-		defer shards.unfinished.Done()
+	shards.unfinished.Go(func() {
 		defer leave()
 		health.watch(ctx, shards)
-	}()
+	})
 	if err := w.followWorkers(ctx, memberLease.Token, shards.resize); ctx.Err() == nil {
 		w.fail(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
+	"uuid"
 
 	"fencepost.invalid/fencepost/internal/times"
 )
@@ -57,7 +58,7 @@ func (w *worker) attend(ctx context.Context) {
 	var mark *Lease
 	for due := true; due; {
 		// The marks overlap, so a crash at any moment leaves one behind.
-		next, err := w.acquireOptional(ctx, w.presentPrefix()+newRequestID())
+		next, err := w.acquireOptional(ctx, w.presentPrefix()+uuid.NewV4().String())
 		discard(mark)
 		mark = next
 		due = err == nil && w.untilDue(ctx, mark.Token)

@@ -122,7 +122,7 @@ func TestASlotOfAGrownSemaphoreIsNoShard(t *testing.T) {
 	}
 	node := newFakeNode(t)
 	node.on("Acquire", slot("g/shards#2"), slot("g/shards#1"))
-	w := &worker{GroupOptions: GroupOptions{Shards: 2}, client: connect(t, Config{}, node).Client, name: "g"}
+	w := &worker{Shards: 2, client: connect(t, Config{}, node).Client, name: "g"}
 	ctx := testContext(t)
 	_, shard, err := newShards(ctx, w).acquire(ctx)
 	must(t, err)

@@ -261,12 +261,7 @@ func (l *Lease) sendRelease(isLost bool) (reply[pb.ReleaseResponse], error) {
 		request.Outcome = "WORK_OUTCOME_FAILED"
 	}
 	limits := callLimits{timeout: l.ttl, attempt: l.client.transport.attemptTimeout(l.ttl)}
-	got, err := cleanUp[pb.ReleaseResponse](l.client, "Release", &request, limits)
-	if request.Outcome != "" && callError(err).Code == "INVALID_REQUEST" {
-		// In JSON, a node before 0.6.0 rejects the outcome as an unknown field.
-		return cleanUp[pb.ReleaseResponse](l.client, "Release", &pb.ReleaseRequest{Lease: &l.own}, limits)
-	}
-	return got, err
+	return cleanUp[pb.ReleaseResponse](l.client, "Release", &request, limits)
 }
 
 func (l *Lease) warnOfLoss(lost *LostError) {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+	"uuid"
 
 	"fencepost.invalid/fencepost/internal/times"
 )
@@ -43,7 +44,7 @@ func (l *lifeline) use(ctx context.Context) string {
 	l.users++
 	if l.run == nil {
 		running, stop := context.WithCancel(l.connected)
-		l.run = &lifelineRun{lifeline: l, id: newRequestID(), stop: stop}
+		l.run = &lifelineRun{lifeline: l, id: uuid.NewV4().String(), stop: stop}
 		l.run.tried, l.run.markTried = context.WithCancel(running)
 		go l.run.keepOpen(running)
 	} else if l.idle != nil {
@@ -84,12 +85,6 @@ func (l *lifeline) stopLingering() {
 	if l.idle != nil {
 		l.idle.Stop()
 	}
-}
-
-func (l *lifeline) warnOfOldNode() {
-	l.warning.Do(func() {
-		slog.Warn("fencepost: a node does not support CrashGrace, so the lease relies on its TTL: upgrade all nodes")
-	})
 }
 
 func (l *lifeline) warnOfNoConfirmation() {

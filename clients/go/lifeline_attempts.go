@@ -164,12 +164,11 @@ func (a *lifelineAttempts) onEnd(attempt *lifelineAttempt, failure *Error) {
 	}
 	wasSlow := !attempt.isConfirmed && time.Since(attempt.startedAt) >= times.LifelineSlow
 	longPause := times.LifelineRejected - jitter(times.LifelineRejected/2)
+	isUnknownRoute := failure.status == http.StatusNotFound || failure.status == http.StatusNotImplemented
+	isNotForwarded := isUnknownRoute && !a.wasEverConfirmed
 	switch {
-	case !a.wasEverConfirmed && (failure.status == http.StatusNotFound || failure.status == http.StatusNotImplemented):
-		a.warnOfOldNode()
-		a.schedule(longPause, a.openNext)
-	case failure.Code == "QUOTA_EXCEEDED", failure.Code == "INVALID_REQUEST":
-		// A cluster below version 7 responds with the second.
+	case isNotForwarded, failure.Code == "QUOTA_EXCEEDED", failure.Code == "INVALID_REQUEST":
+		// A cluster below version 7 responds with INVALID_REQUEST.
 		a.warnIfLasting(failure)
 		a.schedule(longPause, a.openNext)
 	case wasRejected, wasSlow:

@@ -29,11 +29,9 @@ func (t *transport) requireOneCluster(ctx context.Context, domain string) error 
 	var probes sync.WaitGroup
 	for _, each := range t.endpoints.all {
 		if !t.endpoints.isOwn(each) {
-			probes.Add(1)
-			go func() {
-				defer probes.Done()
+			probes.Go(func() {
 				t.identify(ctx, each, domain, min(max(times.Survey, t.minTimeout), t.callTimeout/4))
-			}()
+			})
 		}
 	}
 	probes.Wait()

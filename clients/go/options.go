@@ -37,8 +37,7 @@ type Options struct {
 	OnRetry func(error)
 	// CrashGrace ends the lease this long after the process has died, whatever its TTL: 0 for never, or 1 s to 10 min.
 	// A live holder can then lose the lease before its safe deadline, so use a guard, and a grace above the restart time
-	// of a sidecar. The successor needs this option and the same endpoints. On older nodes, the client warns and relies
-	// on the TTL. See docs/guides/takeover.md.
+	// of a sidecar. The successor needs this option and the same endpoints. See docs/guides/takeover.md.
 	CrashGrace time.Duration
 	// ProgressTimeout gives the lease up if this time passes after the grant or the last [Lease.Progress]: 0 for never,
 	// or 1 ms to 30 days. The lease is then lost with the reason "no_progress", and released unless it has a CoolDown.

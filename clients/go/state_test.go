@@ -21,7 +21,7 @@ func TestOnlyALaterRenewalEndsJeopardy(t *testing.T) {
 				disturb(client, lease)
 				lease.renewed(1, client.transport.moment())
 				equal(t, lease.State(), StateJeopardy)
-				// Programs of release 0.2.0 take an error of either for the end of the lease.
+				// A program takes an error of either for the end of the lease.
 				must(t, lease.Err())
 				must(t, lease.Context().Err())
 				ctx, cancel := context.WithCancel(testContext(t))

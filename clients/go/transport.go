@@ -309,8 +309,8 @@ func (x *exchange) broken(err error) *Error {
 	if context.Cause(x.ctx) == errMoved {
 		failure.cause = errMoved
 	} else if x.ctx.Err() != nil {
-		var timedOut silence
-		if !errors.As(context.Cause(x.ctx), &timedOut) {
+		timedOut, ok := errors.AsType[silence](context.Cause(x.ctx))
+		if !ok {
 			return failure
 		}
 		// The cause is not the context's error, which a caller would mistake for its own deadline.

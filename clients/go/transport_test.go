@@ -49,11 +49,9 @@ func TestAFailureAbandonsTheIdleConnections(t *testing.T) {
 			})
 			var calls sync.WaitGroup
 			for range 3 {
-				calls.Add(1)
-				go func() {
-					defer calls.Done()
+				calls.Go(func() {
 					client.Get(testContext(t), "a")
-				}()
+				})
 			}
 			calls.Wait()
 			node.on("Verify", failure, respondWith(`{"current": {}}`))

@@ -20,7 +20,7 @@ func TestFieldsAndReasonsOfANewerNodeAreIgnored(t *testing.T) {
 	equal(t, malformed, false)
 }
 
-// An older node rejects a JSON key that it does not know.
+// A node rejects a JSON key that it does not know, so a new field must not reach the previous release unless it is used.
 func TestARequestOmitsTheFieldsThatItDoesNotUse(t *testing.T) {
 	for _, request := range []any{
 		pb.AcquireRequest{}, pb.RenewRequest{}, pb.ReleaseRequest{}, pb.WithdrawRequest{},

@@ -138,10 +138,10 @@ func amountOf(r *http.Request) (int64, error) {
 }
 
 func respondWithError(w http.ResponseWriter, err error) {
-	var known *problem
+	known, isKnown := errors.AsType[*problem](err)
 	if errors.Is(err, pgx.ErrNoRows) {
 		known = errNoAccount
-	} else if !errors.As(err, &known) {
+	} else if !isKnown {
 		slog.Error("the request failed", "error", err)
 		known = &problem{http.StatusInternalServerError, "The request failed, and may have taken effect."}
 	}

@@ -103,11 +103,11 @@ func finish(ctx context.Context, span trace.Span, durations metric.Float64Histog
 
 // failureOf returns the error.type and the status description. Both are empty unless the operation has failed.
 func failureOf(event fencepost.Event) (errorType, description string) {
-	var call *fencepost.Error
+	call, isCallError := errors.AsType[*fencepost.Error](event.Err)
 	switch {
 	case event.Type == fencepost.EventLost:
 		return event.Reason, "The lease was lost before its release."
-	case event.Type == fencepost.EventNotAcquired && errors.As(event.Err, &call):
+	case event.Type == fencepost.EventNotAcquired && isCallError:
 		return call.Code, event.Err.Error()
 	case event.Err != nil:
 		return typeOf(event.Err), event.Err.Error()

@@ -15,12 +15,10 @@ const (
 	maxAttempts = 5
 	// backoff is the longest pause before the second attempt. It doubles with each further attempt.
 	backoff = 10 * time.Millisecond
-	// timerSkew is the time by which the server's timer may be ahead, because it starts before its response arrives.
-	timerSkew = 50 * time.Millisecond
 )
 
-// The tokens of Fenced and of Open belong to the process, because many programs create a guard for each call.
-var committed, opened fences.Memory
+// The committed tokens belong to the process, because many programs create a guard for each call.
+var committed fences.Memory
 
 // committedAnywhere has the tokens of Fenced in all databases, because a batch learns its database only after its commit.
 var committedAnywhere fences.Memory
@@ -30,27 +28,27 @@ var errRaisedAgain = errors.New("sqlfence: the fence changed again after its rai
 // workOn is the key under which the context of a work holds the context of its transaction.
 type workOn struct{ pool any }
 
-// call is one call of Fenced, Run or Open. docs/internals/fenced.md specifies its steps.
+// call is one call of Fenced or Write. docs/internals/fenced.md specifies its steps.
 type call[Tx any] struct {
 	request
 	dialect dialect[Tx]
 	work    func(context.Context, Tx) error
 }
 
-func (g *GuardOf[Tx]) newCall(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) (call[Tx], error) {
-	request, err := g.request(kind, lease)
+func (g *GuardOf[Tx]) newCall(ctx context.Context, lease Lease, work func(context.Context, Tx) error) (call[Tx], error) {
+	request, err := g.request(lease)
 	if err != nil {
 		return call[Tx]{}, err
 	}
 	// The inner transaction could wait for the outer one, and would commit even if that one failed.
-	if outer, ok := ctx.Value(workOn{g.dialect.pool()}).(context.Context); ok && outer.Err() == nil && kind == fencedCall {
+	if outer, ok := ctx.Value(workOn{g.dialect.pool()}).(context.Context); ok && outer.Err() == nil {
 		return call[Tx]{}, errNested
 	}
 	return call[Tx]{request: request, dialect: g.dialect, work: work}, nil
 }
 
-func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work func(context.Context, Tx) error) error {
-	c, err := g.newCall(ctx, kind, lease, work)
+func (g *GuardOf[Tx]) call(ctx context.Context, lease Lease, work func(context.Context, Tx) error) error {
+	c, err := g.newCall(ctx, lease, work)
 	if err != nil {
 		return err
 	}
@@ -68,7 +66,7 @@ func (g *GuardOf[Tx]) call(ctx context.Context, kind callKind, lease Lease, work
 			return withCause(ctx, err)
 		}
 		if attempt == maxAttempts {
-			if kind == fencedCall && worked == nil {
+			if worked == nil {
 				err = fmt.Errorf("sqlfence: other transactions blocked the fence of %s in %d attempts of up to %v: "+
 					"try again, or raise the guard's Limit: %w", c.domains(), attempt, c.limit, err)
 			}
@@ -82,7 +80,7 @@ func (c call[Tx]) mayRepeat(ctx context.Context, err error, worked *transaction)
 	if errors.Is(err, ErrWorkTimeout) {
 		return false
 	}
-	if c.kind == fencedCall && (err == errRaisedAgain || c.dialect.isLockTimeout(err)) {
+	if err == errRaisedAgain || c.dialect.isLockTimeout(err) {
 		return worked == nil
 	}
 	return c.dialect.isContention(err) && (worked == nil || worked.mayHaveCommitted == nil || !worked.mayHaveCommitted(ctx))
@@ -90,7 +88,8 @@ func (c call[Tx]) mayRepeat(ctx context.Context, err error, worked *transaction)
 
 // attempt returns the transaction of the work, or nil if the work has not begun.
 func (c call[Tx]) attempt(ctx context.Context) (worked *transaction, err error) {
-	for _, c.afterRaise = range []bool{false, true} {
+	// The first transaction may only raise the fences.
+	for range 2 {
 		if worked, err = c.transact(ctx); worked != nil || err != nil {
 			return worked, err
 		}
@@ -129,11 +128,10 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 
 // hasNewToken reports whether a raise may commit before checkFences. It cannot then hide a fence that has moved back.
 func (c call[Tx]) hasNewToken() bool {
-	return c.kind == fencedCall && len(c.leases) == 1 && !c.readOnly() &&
-		committedAnywhere.Reached(nil, c.leases[0]) == 0 && opened.Reached(c.dialect.pool(), c.leases[0]) == 0
+	return len(c.leases) == 1 && !c.readOnly() && committedAnywhere.Reached(nil, c.leases[0]) == 0
 }
 
-// store identifies the database of a call of Fenced. A single connection does not outlive a failover.
+// store identifies the database of a call. A single connection does not outlive a failover.
 func (c call[Tx]) store(open *transaction) any {
 	if _, ok := c.dialect.pool().(*unpooled); ok {
 		return open.database
@@ -144,27 +142,15 @@ func (c call[Tx]) store(open *transaction) any {
 // remember must follow a commit. Until then, a crash can undo the early raise of this call or of a peer.
 func (c call[Tx]) remember(open *transaction) {
 	for _, lease := range c.leases {
-		switch c.kind {
-		case fencedCall:
-			committed.Remember(c.store(open), lease)
-			committedAnywhere.Remember(nil, lease)
-		case openCall:
-			opened.Remember(c.dialect.pool(), lease)
-		}
+		committed.Remember(c.store(open), lease)
+		committedAnywhere.Remember(nil, lease)
 	}
 }
 
 // checkFences fails if a fence has moved back. The fences are locked, so no concurrent call can have raised one since.
 func (c call[Tx]) checkFences(open *transaction) error {
 	for at, lease := range c.leases {
-		var reached int64
-		// Only the opened lease counts, because Run must accept lower tokens after an operator's reset.
-		if c.kind != openCall && opened.Reached(c.dialect.pool(), lease) == lease.Token {
-			reached = lease.Token
-		}
-		if c.kind == fencedCall {
-			reached = max(reached, committed.Reached(c.store(open), lease))
-		}
+		reached := committed.Reached(c.store(open), lease)
 		if open.found[at] < reached {
 			return fences.MovedBack(ErrMovedBack, lease.Domain, reached, open.found[at])
 		}
@@ -177,9 +163,8 @@ func (c call[Tx]) runWork(ctx context.Context, cancel context.CancelCauseFunc, t
 	timer := time.AfterFunc(open.workLimit-time.Since(open.started), func() { cancel(ErrWorkTimeout) })
 	defer timer.Stop()
 	err := c.work(ctx, tx)
-	elapsed := time.Since(open.started)
-	// The server has the same limit. Only the clock of Fenced is sure to start first.
-	late := elapsed >= open.workLimit || err != nil && c.kind != fencedCall && nearLimit(elapsed, open.workLimit)
+	// The server has the same limit, but the client's clock has started first.
+	late := time.Since(open.started) >= open.workLimit
 	if !timer.Stop() || late {
 		return c.timedOut(open.workLimit, err)
 	}
@@ -196,12 +181,6 @@ func (c call[Tx]) timedOut(workLimit time.Duration, err error) error {
 		timedOut = fmt.Errorf("%w; the work returned: %w", timedOut, err)
 	}
 	return timedOut
-}
-
-// nearLimit reports whether the server's timer may have ended the work. The margin shrinks with a short limit, which it
-// would otherwise cover entirely.
-func nearLimit(elapsed, workLimit time.Duration) bool {
-	return elapsed >= workLimit-min(timerSkew, workLimit/4)
 }
 
 // withCause adds the reason why ctx has ended, such as the loss of a lease. Drivers report only a cancelled statement.

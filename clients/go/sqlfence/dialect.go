@@ -11,7 +11,6 @@ import (
 type dialect[Tx any] interface {
 	// pool returns a comparable value that is equal for all guards of one pool.
 	pool() any
-	minRunLimit() time.Duration
 	// begin starts a transaction, checks and locks the fence, and sets the time limits. The transaction is rolled back
 	// when ctx ends.
 	begin(ctx context.Context, request request) (Tx, *transaction, error)
@@ -32,7 +31,7 @@ type dialect[Tx any] interface {
 type transaction struct {
 	// found has the token of each fence before the transaction, or 0.
 	found []int64
-	// database is equal for a database and its replicas. Only Fenced has it.
+	// database is equal for a database and its replicas.
 	database string
 	// onlyRaises says that the work must wait for the next transaction, whose snapshot follows the raise.
 	onlyRaises bool

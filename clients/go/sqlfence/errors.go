@@ -11,12 +11,13 @@ import (
 var (
 	// ErrStale matches a [RejectedError] whose Reason is "stale" in [errors.Is].
 	ErrStale = errors.New("sqlfence: the token is stale")
-	// ErrWorkTimeout means that the work exceeded its share of [Guard.Limit], so nothing was written.
+	// ErrWorkTimeout means that the work exceeded [Guard.Limit], so nothing was written.
 	ErrWorkTimeout = errors.New("sqlfence: the work did not finish in time, and was rolled back")
 	// ErrMovedBack means that the database has lost a raise, as after a failover or a restore. A stale holder may have
 	// written since. The work did not run. Check the data, and acquire a new lease.
 	ErrMovedBack = errors.New("sqlfence: the fence has moved back")
-	// ErrNotSetUp means that the database lacks the fencing objects, or that the account may not use them.
+	// ErrNotSetUp means that the database lacks the fencing objects or has outdated ones, or that the account may not
+	// use them.
 	ErrNotSetUp = errors.New("sqlfence: the database is not set up for this account: " +
 		"run `fencepost fence migrate --grant ACCOUNT` as its owner, or call Migrate")
 
@@ -55,7 +56,7 @@ func (e *RejectedError) Is(target error) bool { return target == ErrStale && e.R
 
 // rejection returns nil for the status of accepted tokens. The server reports the fences up to the one that rejects.
 func (r request) rejection(status string, found ...int64) error {
-	if status == "applied" || status == "ready" || status == "raised" {
+	if status == "ready" || status == "raised" {
 		return nil
 	}
 	last := len(found) - 1

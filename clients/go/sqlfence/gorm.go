@@ -56,7 +56,7 @@ type gorm[DB gormDB[DB]] struct {
 func (g gorm[DB]) begin(ctx context.Context, r request) (DB, *transaction, error) {
 	// A session has its own copies of the Statement and the Config. GORM's Begin also replaces the field ConnPool.
 	session := g.db.WithContext(ctx)
-	if _, ok := connPool(session, "Statement").Interface().(driver.Tx); ok && r.kind == fencedCall {
+	if _, ok := connPool(session, "Statement").Interface().(driver.Tx); ok {
 		return session, nil, errNested
 	}
 	tx, open, err := g.dialect.begin(ctx, r)

@@ -1,7 +1,6 @@
 package sqlfence
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -36,9 +35,6 @@ const killTimeout = 5 * time.Second
 
 func (m mysql) pool() any { return m.db }
 
-// minRunLimit leaves the work some time, because the server counts idle time in whole seconds.
-func (mysql) minRunLimit() time.Duration { return 2 * time.Second }
-
 func (mysql) isContention(err error) bool {
 	number := errorNumber(err)
 	return number == deadlock || number == lockWaitTimeout || number == snapshotConflict
@@ -72,12 +68,7 @@ func (m mysql) begin(ctx context.Context, r request) (*sql.Tx, *transaction, err
 	}
 	session := &mysqlSession{ctx: ctx, db: m.db, conn: conn, tx: tx}
 	open := &transaction{commit: session.commit, release: session.release, retire: func() { session.retired = true }}
-	if r.kind == fencedCall {
-		err = session.start(r, open)
-	} else {
-		err = session.enter(r, open)
-	}
-	if err != nil {
+	if err := session.start(r, open); err != nil {
 		session.retired = m.isReadOnly(err)
 		session.release()
 		if number := errorNumber(err); number == doesNotExist || number == executeDenied {
@@ -123,21 +114,6 @@ func (s *mysqlSession) start(r request, open *transaction) error {
 		_, _ = s.db.ExecContext(ctx, report.Cancel)
 	})
 	return nil
-}
-
-func (s *mysqlSession) enter(r request, open *transaction) error {
-	statement := fmt.Sprintf("call fencing_enter(%d, '%s', %s)",
-		r.limit.Milliseconds(), isolationNames[cmp.Or(r.isolation, sql.LevelRepeatableRead)], mysqlLiteral(r.leasesJSON()))
-	var status string
-	var fence, workMs sql.NullInt64
-	var unused any
-	if err := s.tx.QueryRowContext(s.ctx, statement).Scan(&status, &unused, &fence, &unused, &unused, &unused, &workMs); err != nil {
-		return err
-	}
-	open.found = []int64{fence.Int64}
-	open.started = time.Now()
-	open.workLimit = time.Duration(workMs.Int64) * time.Millisecond
-	return r.rejection(status, fence.Int64)
 }
 
 func (s *mysqlSession) commit() error {

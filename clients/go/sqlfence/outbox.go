@@ -25,7 +25,7 @@ const enqueueQuery = "select fencing.enqueue($1::text, $2::text, $3::text, $4::b
 
 // Enqueue adds a message in the transaction of [Guard.Fenced], and returns its id. The message is sent only if that
 // transaction commits. The database rejects an invalid queue, and a domain that the transaction has not fenced. The error
-// matches [ErrNotSetUp] if the schema is from an earlier release.
+// matches [ErrNotSetUp] if the schema is outdated.
 func (g *Guard) Enqueue(ctx context.Context, tx *sql.Tx, entry OutboxEntry) (id string, err error) {
 	return (*GuardOf[*sql.Tx])(g).Enqueue(ctx, tx, entry)
 }

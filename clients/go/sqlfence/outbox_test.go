@@ -2,6 +2,7 @@ package sqlfence
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"math"
 	"testing"
 )
@@ -16,5 +17,20 @@ func TestEnqueueStatementRejectsWhatMarshalWouldChange(t *testing.T) {
 				t.Errorf("%#v: %v", payload, err)
 			}
 		}
+	}
+}
+
+// counted writes its own JSON, with the character that makes the guard look for replaced bytes.
+type counted struct{ calls int }
+
+func (c *counted) MarshalJSONTo(encoder *jsontext.Encoder) error {
+	c.calls++
+	return encoder.WriteToken(jsontext.String("\ufffd"))
+}
+
+func TestEnqueueStatementCallsAMarshalerOnce(t *testing.T) {
+	payload := &counted{}
+	if _, err := EnqueueStatement(OutboxEntry{Payload: []any{payload}}); err != nil || payload.calls != 1 {
+		t.Errorf("got %v after %d calls", err, payload.calls)
 	}
 }

@@ -35,8 +35,11 @@ const idle, inBlock = 'I', 'T'
 // without a fence.
 var errInTransaction = errors.New("sqlfence: the connection is already in a transaction: end that first, or give Pgx a pool")
 
-// Pgx returns a guard for a *pgxpool.Pool or a *pgx.Conn of pgx 5, whose work gets a pgx.Tx. The compiler infers the type
-// parameters: sqlfence.Pgx(pool) is a *GuardOf[pgx.Tx].
+// Without the option CommitQuery, the guard cannot check in the commit that the work has stayed in its transaction.
+var errOldPgx = errors.New("sqlfence: the guard needs pgx 5.7.2 or later: run `go get github.com/jackc/pgx/v5@latest`")
+
+// Pgx returns a guard for a *pgxpool.Pool or a *pgx.Conn of pgx 5.7.2 or later, whose work gets a pgx.Tx. The compiler
+// infers the type parameters: sqlfence.Pgx(pool) is a *GuardOf[pgx.Tx].
 //
 // If the context ends or the work exceeds its time, the guard closes the connection. A pool replaces it. A guard for a
 // *pgx.Conn then stays unusable, and is not safe for concurrent use. It fails while that connection is in a transaction.
@@ -44,6 +47,10 @@ var errInTransaction = errors.New("sqlfence: the connection is already in a tran
 // A wrapper should embed the pool or the connection. Otherwise the guard tests for an open transaction before each of its
 // own, with a further call of BeginTx and three round trips.
 func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
+	if _, ok := reflect.TypeFor[Options]().FieldByName("CommitQuery"); !ok {
+		refuse := func(context.Context, request) (*postgresSession[Tx], error) { return nil, errOldPgx }
+		return &GuardOf[Tx]{dialect: postgres[Tx]{source: new(unpooled), beginSession: refuse}}
+	}
 	borrow := borrower[Conn](pool)
 	isPool := reflect.ValueOf(pool).MethodByName("Acquire").IsValid()
 	begin := func(ctx context.Context, r request) (_ *postgresSession[Tx], err error) {
@@ -55,13 +62,12 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		fields.FieldByName("IsoLevel").SetString(isolationNames[r.isolation])
 		from := borrowedConn{conn: pool, release: func() {}}
 		var commitChecks func() bool
-		// Older versions of pgx lack this option.
-		if query := fields.FieldByName("CommitQuery"); query.IsValid() && borrow != nil && r.kind == fencedCall {
+		if borrow != nil && !r.hasNoWork {
 			// A pool's own transaction would give its connection away if the work committed.
 			if from, err = borrow(ctx, r); err != nil {
 				return nil, err
 			}
-			query.SetString("select fencing.finish(pg_catalog.pg_current_xact_id()::text); commit")
+			fields.FieldByName("CommitQuery").SetString("select fencing.finish(pg_catalog.pg_current_xact_id()::text); commit")
 			commitChecks = func() bool { return canCommit(from.conn.(Conn).PgConn()) }
 		}
 		tx, err := connect(ctx, r, func(ctx context.Context) (Tx, error) {
@@ -130,11 +136,6 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		execIn:       execPgx[Tx],
 		queryIn:      queryRow,
 		borrow:       borrow,
-	}
-	// Before pgx 5.7.2, which added this option, a statement that cannot be prepared leaves the earlier ones of its batch
-	// unusable on that connection.
-	if _, ok := reflect.TypeFor[Options]().FieldByName("CommitQuery"); !ok {
-		dialect.borrow = nil
 	}
 	return &GuardOf[Tx]{dialect: dialect}
 }

@@ -44,9 +44,7 @@ func beginBehindWrapper[Tx pgxTx[Row, Conn], Options any, Row row, Conn any](
 		return wrapper.BeginTx(ctx, options)
 	}
 	probing := options
-	if query := reflect.ValueOf(&probing).Elem().FieldByName("BeginQuery"); query.IsValid() {
-		query.SetString(beginProbe)
-	}
+	reflect.ValueOf(&probing).Elem().FieldByName("BeginQuery").SetString(beginProbe)
 	probe, err := wrapper.BeginTx(ctx, probing)
 	if err != nil {
 		// The wrapper may keep only the text of the driver's error.

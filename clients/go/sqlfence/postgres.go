@@ -1,14 +1,11 @@
 package sqlfence
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 )
 
 // Postgres returns a guard for PostgreSQL 14 or later. The driver's errors need a method SQLState, which those of
@@ -71,7 +68,6 @@ func withLiterals(statement string, arguments []any) string {
 // The SQLSTATEs of the server.
 const (
 	featureNotSupported    = "0A000"
-	divisionByZero         = "22012"
 	readOnlySQLTransaction = "25006"
 	inFailedTransaction    = "25P02"
 	idleTimeout            = "25P03"
@@ -129,8 +125,6 @@ func (postgres[Tx]) hasOutbox() bool { return true }
 
 func (p postgres[Tx]) pool() any { return p.source }
 
-func (postgres[Tx]) minRunLimit() time.Duration { return minLimit }
-
 func (postgres[Tx]) isContention(err error) bool {
 	state := sqlState(err)
 	return state == serializationFailure || state == deadlockDetected
@@ -144,21 +138,11 @@ func (p postgres[Tx]) isReadOnly(err error) bool { return p.isForbiddenWrite(err
 
 func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transaction, _ error) {
 	open := &transaction{}
-	if r.kind != fencedCall && !r.afterRaise {
-		// At stricter levels the snapshot is taken before the wait for the fence, and would miss the commits of earlier
-		// holders during that wait. So the raise is committed first. No earlier holder can commit after it.
-		open.onlyRaises = cmp.Or(r.isolation, sql.LevelReadCommitted) != sql.LevelReadCommitted
-		// The level is always explicit, because the database may have a stricter default.
-		r.isolation = sql.LevelReadCommitted
-	}
 	session, err := p.beginSession(ctx, r)
 	if err != nil {
 		return none, nil, err
 	}
-	lock, finish := session.enter, session.leave
-	if r.kind == fencedCall {
-		lock, finish = session.start, session.finish
-	}
+	lock := session.start
 	if r.isNew() && session.raiseAndStart != nil {
 		lock = session.raiseAndStart
 		open.flush = func(ctx context.Context) bool { return p.flush(ctx, r) }
@@ -173,19 +157,18 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 		return none, nil, withSetupAdvice(err)
 	}
 	open.commit, open.release, open.retire = session.commit, session.release, session.retire
-	if !open.onlyRaises && r.kind != openCall {
-		open.commit = func() error { return finish(id) }
+	if !open.onlyRaises {
+		open.commit = func() error { return session.finish(id) }
 		open.mayHaveCommitted = func(ctx context.Context) bool { return p.mayHaveCommitted(ctx, r, id) }
 	}
 	return session.tx, open, nil
 }
 
-// flush ignores errors, because the work's own is more useful. An older schema lacks the function, and needs none.
+// flush ignores errors, because the work's own is more useful.
 func (p postgres[Tx]) flush(ctx context.Context, r request) bool {
 	ctx, cancel := context.WithTimeout(ctx, defaultLimit)
 	defer cancel()
-	// The commit of Fenced would call fencing.finish.
-	r.kind = runCall
+	r.hasNoWork = true
 	session, err := p.beginSession(ctx, r)
 	if err != nil {
 		return false
@@ -210,7 +193,7 @@ func (p postgres[Tx]) mayHaveCommitted(ctx context.Context, r request, id string
 	return err != nil || status != "aborted"
 }
 
-// start locks the fence for Fenced, and returns the id of the transaction.
+// start locks the fence, and returns the id of the transaction.
 func (s *postgresSession[Tx]) start(r request, open *transaction) (id string, err error) {
 	report, err := open.start(r, func() row { return s.query(startQuery, r.limit.Milliseconds(), r.leasesJSON()) })
 	return report.Transaction, err
@@ -233,45 +216,6 @@ func (s *postgresSession[Tx]) finish(id string) error {
 	return s.commit()
 }
 
-// enter locks the fence for Run and Open, and returns the id of the transaction. The same statement sets the limits, so
-// a client that pauses cannot hold the fence without one.
-func (s *postgresSession[Tx]) enter(r request, open *transaction) (id string, err error) {
-	var entered struct {
-		Status string `json:"status"`
-		Fence  int64  `json:"fence,string"`
-		Found  int64  `json:"found,string"`
-		WorkMs int64  `json:"work_ms"`
-	}
-	lease := r.leases[0]
-	// The schemas of releases up to 0.3.0 omit this field.
-	entered.Found = lease.Token
-	var report []byte
-	err = s.query("select fencing.enter($1, $2, $3, $4, $5)::text, pg_catalog.pg_current_xact_id()::text",
-		r.limit.Milliseconds(), lease.Domain, lease.Token, lease.Issuer, lease.Incarnation).Scan(&report, &id)
-	if err == nil {
-		err = json.Unmarshal(report, &entered)
-	}
-	if err != nil {
-		return "", err
-	}
-	open.found = []int64{entered.Found}
-	open.started = time.Now()
-	open.workLimit = time.Duration(entered.WorkMs) * time.Millisecond
-	return id, r.rejection(entered.Status, entered.Fence)
-}
-
-// leave commits the transaction of enter, unless the work has left it. The check needs no function of the schema.
-//
-// The commit decides after any other error. Work may leave its rows open, which only the commit of database/sql closes.
-// The check has no result to read for the same reason.
-func (s *postgresSession[Tx]) leave(id string) error {
-	if sqlState(s.exec("select 1 / (pg_catalog.pg_current_xact_id()::text = $1)::integer", id)) == divisionByZero {
-		return errors.New("sqlfence: a statement of the work ended the transaction early, and later writes may be " +
-			"committed without the fence: send no COMMIT or ROLLBACK in the work")
-	}
-	return s.commit()
-}
-
 func withSetupAdvice(err error) error {
 	if state := sqlState(err); state == invalidSchema || state == undefinedFunction || state == insufficientPrivilege {
 		return fmt.Errorf("%w: %w", ErrNotSetUp, err)
@@ -280,8 +224,11 @@ func withSetupAdvice(err error) error {
 }
 
 func sqlState(err error) string {
-	var coded interface{ SQLState() string }
-	if errors.As(err, &coded) {
+	type stateError interface {
+		error
+		SQLState() string
+	}
+	if coded, ok := errors.AsType[stateError](err); ok {
 		return coded.SQLState()
 	}
 	return ""

@@ -21,59 +21,42 @@ const (
 	defaultLimit = 3 * time.Second
 	minLimit     = 100 * time.Millisecond
 	maxLimit     = 24 * time.Hour
-	maxRunLimit  = time.Hour
-)
-
-type callKind int
-
-const (
-	fencedCall callKind = iota
-	runCall
-	openCall
 )
 
 // request holds the arguments of one transaction.
 type request struct {
-	kind      callKind
 	leases    fences.Leases
 	limit     time.Duration
 	isolation sql.IsolationLevel
-	// afterRaise says that the previous transaction of this attempt has raised the fence.
-	afterRaise bool
 	// isNew reports whether Fenced has one exclusive lease, whose token this process has not committed. That can
 	// change during the wait for a connection.
 	isNew func() bool
+	// hasNoWork says that the transaction does not call fencing.start, so its commit must not call fencing.finish.
+	hasNoWork bool
 }
 
-func (g *GuardOf[Tx]) request(kind callKind, lease Lease) (request, error) {
+func (g *GuardOf[Tx]) request(lease Lease) (request, error) {
 	leases, err := fences.Sorted(lease)
 	if err != nil {
 		return request{}, fmt.Errorf("sqlfence: %w", err)
 	}
 	incomplete := func(lease fencepost.LeaseInfo) bool {
-		lacksIncarnation := lease.Incarnation == "" && kind != fencedCall
-		return lease.Domain == "" || lease.Token < 1 || lease.Issuer == "" || lacksIncarnation
-	}
-	least, most := minLimit, maxLimit
-	if kind != fencedCall {
-		least, most = g.dialect.minRunLimit(), maxRunLimit
+		return lease.Domain == "" || lease.Token < 1 || lease.Issuer == ""
 	}
 	ttl := cmp.Or(shortestTTL(leases), defaultLimit)
-	limit := cmp.Or(g.Limit, min(max(ttl, least), most))
+	limit := cmp.Or(g.Limit, min(max(ttl, minLimit), maxLimit))
 	switch {
 	case 0 < limit && limit < time.Millisecond:
 		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v (a number without a unit counts "+
-			"nanoseconds: write 15 * time.Second)", limit, least, most)
-	case limit < least || limit > most:
-		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v", limit, least, most)
+			"nanoseconds: write 15 * time.Second)", limit, minLimit, maxLimit)
+	case limit < minLimit || limit > maxLimit:
+		err = fmt.Errorf("sqlfence: Limit is %v, but must be from %v to %v", limit, minLimit, maxLimit)
 	case g.Isolation != sql.LevelDefault && isolationNames[g.Isolation] == "":
 		err = fmt.Errorf("sqlfence: Isolation is %v, but must be read committed, repeatable read or serializable", g.Isolation)
-	case len(leases) > 1 && kind != fencedCall:
-		err = errors.New("sqlfence: Run and Open take one lease: call Fenced for several")
 	case slices.ContainsFunc(leases, incomplete):
-		err = errors.New("sqlfence: the lease needs a Domain, a positive Token, an Issuer and an Incarnation")
+		err = errors.New("sqlfence: the lease needs a Domain, a positive Token and an Issuer")
 	}
-	return request{kind: kind, leases: leases, limit: limit, isolation: g.Isolation}, err
+	return request{leases: leases, limit: limit, isolation: g.Isolation}, err
 }
 
 // shortestTTL returns 0 if no lease has a TTL.
@@ -92,7 +75,7 @@ var isolationNames = map[sql.IsolationLevel]string{
 	sql.LevelSerializable:   "serializable",
 }
 
-func (r request) readOnly() bool { return r.kind == fencedCall && r.leases.AllShared() }
+func (r request) readOnly() bool { return r.leases.AllShared() }
 
 func (r request) domains() string {
 	names := make([]string, len(r.leases))
@@ -116,7 +99,7 @@ func (r request) encode(raise bool) string {
 			"token":       strconv.FormatInt(lease.Token, 10),
 			"issuer":      lease.Issuer,
 			"incarnation": lease.Incarnation,
-			"shared":      lease.Shared && r.kind == fencedCall,
+			"shared":      lease.Shared,
 		}
 		if raise {
 			items[at]["raise"] = true
@@ -127,12 +110,9 @@ func (r request) encode(raise bool) string {
 	return string(text)
 }
 
-// connect calls take, and bounds its wait under Fenced, whose caller may itself hold the pool's last connection. The
-// context of take stays live afterwards, because database/sql ties the transaction to it.
+// connect calls take, and bounds its wait, because the caller of Fenced may itself hold the pool's last connection.
+// The context of take stays live afterwards, because database/sql ties the transaction to it.
 func connect[T any](ctx context.Context, r request, take func(context.Context) (T, error)) (T, error) {
-	if r.kind != fencedCall {
-		return take(ctx)
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	wait := max(r.limit, defaultLimit)
 	timer := time.AfterFunc(wait, func() {

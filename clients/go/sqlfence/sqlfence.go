@@ -28,12 +28,9 @@ type Work func(ctx context.Context, tx *sql.Tx) error
 type Guard struct {
 	// Limit is how long a transaction may block the next holder, from 100 ms to 24 h. The default is the lease's TTL, or
 	// 3 s for a lease without one. On MySQL and MariaDB, a paused process can block for up to twice as long.
-	//
-	// Run and Open take 100 ms (2 s on MySQL and MariaDB) to 1 h. Their work gets all of it on PostgreSQL 17 and later,
-	// and about a third on the other servers.
 	Limit time.Duration
 	// Isolation is read committed, repeatable read or serializable. Every level is safe. The default is the connection's
-	// own. For Run it is read committed on PostgreSQL, and repeatable read on MySQL and MariaDB.
+	// own.
 	Isolation sql.IsolationLevel
 
 	dialect dialect[*sql.Tx]
@@ -61,7 +58,7 @@ func (g *Guard) Fenced(ctx context.Context, lease Lease, work func(ctx context.C
 
 // Fenced works like [Guard.Fenced].
 func (g *GuardOf[Tx]) Fenced(ctx context.Context, lease Lease, work func(ctx context.Context, tx Tx) error) error {
-	return g.call(ctx, fencedCall, lease, work)
+	return g.call(ctx, lease, work)
 }
 
 type fencer[Tx any] interface {

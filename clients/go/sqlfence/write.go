@@ -25,7 +25,7 @@ type Statement struct {
 // has the guarantees and the errors of [Guard.Fenced]. A lost connection, or the end of ctx, leaves the result unknown.
 //
 // A guard from [Pgx] takes one round trip, once pgx has prepared the statements.
-// The other guards, and pgx before 5.7.2, send the statements in turn.
+// The other guards send the statements in turn.
 //
 // On MySQL and MariaDB, an update counts a row that it leaves unchanged only if the DSN has clientFoundRows=true.
 func (g *Guard) Write(ctx context.Context, lease Lease, statements ...Statement) ([]int64, error) {
@@ -38,7 +38,7 @@ func (g *GuardOf[Tx]) Write(ctx context.Context, lease Lease, statements ...Stat
 	if err != nil {
 		return nil, err
 	}
-	c, err := g.newCall(ctx, fencedCall, lease, nil)
+	c, err := g.newCall(ctx, lease, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -1,5 +1,5 @@
 // Package drivertest tests sqlfence against the servers that test/suites/clients/go/client.process.test.ts starts. It covers
-// Run, Open, and the Go-specific cases that the guard conformance suite lacks.
+// the Go-specific cases that the guard conformance suite lacks.
 package drivertest
 
 import (
@@ -94,8 +94,11 @@ func (d *database) writeAnd(entry string, more sqlfence.Work) sqlfence.Work {
 }
 
 func (d *database) run(lease fencepost.LeaseInfo, work sqlfence.Work) error {
-	return d.guard.Run(context.Background(), lease, work)
+	return d.guard.Fenced(context.Background(), lease, work)
 }
+
+// doNothing is the work of a call that only raises the fence.
+func doNothing[Tx any](context.Context, Tx) error { return nil }
 
 func (d *database) expectLedger(want string) {
 	d.Helper()

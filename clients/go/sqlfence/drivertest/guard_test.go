@@ -18,48 +18,17 @@ func TestAStaleTokenWritesNothing(t *testing.T) {
 			d.guard.Isolation = level
 			old, current := d.lease(int64(2*at)), d.lease(int64(2*at+1))
 			d.is(d.run(old, d.write(fmt.Sprint(at, "a"))), nil)
-			d.is(d.guard.Open(context.Background(), current), nil)
+			d.is(d.run(current, doNothing), nil)
 			err := d.run(old, func(context.Context, *sql.Tx) error { return errors.New("the work ran") })
 			d.is(err, sqlfence.ErrStale)
-			var rejected *sqlfence.RejectedError
+			rejected, ok := errors.AsType[*sqlfence.RejectedError](err)
 			want := sqlfence.RejectedError{Domain: d.domain, Token: old.Token, Fence: current.Token, Reason: "stale"}
-			if !errors.As(err, &rejected) || *rejected != want {
+			if !ok || *rejected != want {
 				d.Fatalf("got %+v, want %+v", rejected, want)
 			}
 			d.is(d.run(current, d.write(fmt.Sprint(at, "b"))), nil)
 		}
 		d.expectLedger("0a 0b 1a 1b 2a 2b 3a 3b")
-	})
-}
-
-func TestRunFailsIfAnOpenedFenceMovesBack(t *testing.T) {
-	onEachServer(t, func(d *database) {
-		d.is(d.guard.Open(context.Background(), d.lease(2)), nil)
-		owner, _ := d.open(d.Owner)
-		_, err := owner.Exec(fmt.Sprintf("update %s set token = token - 1 where domain = '%s'", d.pick("fencing.fence", "fencing_fence"), d.domain))
-		d.is(err, nil)
-		for _, d.guard.Isolation = range []sql.IsolationLevel{sql.LevelSerializable, sql.LevelDefault} {
-			d.says(d.run(d.lease(2), d.write("lost")), "moved back")
-		}
-		// An operator's reset looks the same, and must admit the lower token.
-		d.is(d.run(d.lease(1), d.write("a")), nil)
-		d.is(d.run(d.lease(3), d.write("b")), nil)
-		d.expectLedger("a b")
-	})
-}
-
-func TestRunAcceptsASharedLeaseAndOpenRows(t *testing.T) {
-	onEachServer(t, func(d *database) {
-		shared := d.lease(1)
-		shared.Shared = true
-		d.is(d.run(shared, d.write("a")), nil)
-		if d.Driver != "mysql" {
-			for _, d.Driver = range []string{"postgres", "pgx"} {
-				_, d.guard = d.open(d.App)
-				d.is(d.run(shared, d.writeAnd("b", func(_ context.Context, tx *sql.Tx) error { return tx.QueryRow("select 1").Err() })), nil)
-			}
-		}
-		d.expectLedger(d.pick("a b b", "a"))
 	})
 }
 
@@ -105,18 +74,13 @@ func TestFailedWorkLeavesNoWriteAndNoSetting(t *testing.T) {
 		} {
 			work := d.writeAnd("a", ending.work)
 			var ctx context.Context
-			for _, call := range []func() error{
-				func() error { return d.guard.Fenced(ctx, d.lease(1), work) },
-				func() error { return d.guard.Run(ctx, d.lease(1), work) },
-			} {
-				ctx, cancel = context.WithCancelCause(context.Background())
-				d.is(recovered(call), ending.want)
-				cancel(nil)
-				if after := settings(); after != before {
-					d.Fatalf("the settings changed from %s to %s", before, after)
-				}
+			ctx, cancel = context.WithCancelCause(context.Background())
+			d.is(recovered(func() error { return d.guard.Fenced(ctx, d.lease(1), work) }), ending.want)
+			cancel(nil)
+			if after := settings(); after != before {
+				d.Fatalf("the settings changed from %s to %s", before, after)
 			}
-			d.expectLedger("a a")
+			d.expectLedger("a")
 		}
 	})
 }
@@ -132,6 +96,10 @@ func recovered(call func() error) (err error) {
 
 func TestContentionIsRetriedFiveTimes(t *testing.T) {
 	onEachServer(t, func(d *database) {
+		// These servers cannot tell whether the work has committed, so the guard never repeats it.
+		if d.Driver == "mysql" {
+			return
+		}
 		for _, failures := range []int{4, 5} {
 			attempts := 0
 			err := d.run(d.lease(1), d.writeAnd(fmt.Sprint(failures), func(ctx context.Context, tx *sql.Tx) error {
@@ -152,7 +120,7 @@ func TestContentionIsRetriedFiveTimes(t *testing.T) {
 func TestMistakesAreExplained(t *testing.T) {
 	onEachServer(t, func(d *database) {
 		_, stranger := d.open(d.Stranger)
-		d.is(stranger.Open(context.Background(), d.lease(1)), sqlfence.ErrNotSetUp)
+		d.is(stranger.Fenced(context.Background(), d.lease(1), doNothing), sqlfence.ErrNotSetUp)
 		expect := func(lease fencepost.LeaseInfo, message string) {
 			d.says(d.run(lease, d.write("a")), message)
 		}

@@ -23,7 +23,7 @@ import (
 func testLibrary[Tx any](d *database, guard *sqlfence.GuardOf[Tx], exec func(tx Tx, statement string) error) {
 	ctx := context.Background()
 	write := func(ctx context.Context, number int64, entry string, more func(Tx) error) error {
-		return guard.Run(ctx, d.lease(number), func(_ context.Context, tx Tx) error {
+		return guard.Fenced(ctx, d.lease(number), func(_ context.Context, tx Tx) error {
 			if err := exec(tx, fmt.Sprintf("insert into ledger values ('%s', '%s')", d.domain, entry)); err != nil {
 				return err
 			}
@@ -32,7 +32,7 @@ func testLibrary[Tx any](d *database, guard *sqlfence.GuardOf[Tx], exec func(tx 
 	}
 	succeed, failed := func(Tx) error { return nil }, errors.New("the work failed")
 	d.is(write(ctx, 1, "a", succeed), nil)
-	d.is(guard.Open(ctx, d.lease(2)), nil)
+	d.is(guard.Fenced(ctx, d.lease(2), doNothing), nil)
 	d.is(write(ctx, 1, "stale", succeed), sqlfence.ErrStale)
 	d.is(write(ctx, 2, "failed", func(Tx) error { return failed }), failed)
 	d.is(recovered(func() error { return write(ctx, 2, "panic", func(Tx) error { panic(failed) }) }), failed)
@@ -50,11 +50,12 @@ func testLibrary[Tx any](d *database, guard *sqlfence.GuardOf[Tx], exec func(tx 
 	}
 
 	for _, statement := range []string{"rollback", "commit", "commit and chain"} {
-		d.says(guard.Run(ctx, d.lease(2), func(_ context.Context, tx Tx) error { return exec(tx, statement) }), "ended the transaction early")
+		err := guard.Fenced(ctx, d.lease(2), func(_ context.Context, tx Tx) error { return exec(tx, statement) })
+		d.says(err, d.pick("leave its transaction open", "ended the transaction early"))
 	}
 	if d.Driver != "mysql" {
 		runs := 0
-		err := guard.Run(ctx, d.lease(2), func(_ context.Context, tx Tx) error {
+		err := guard.Fenced(ctx, d.lease(2), func(_ context.Context, tx Tx) error {
 			runs++
 			d.is(exec(tx, "commit and chain"), nil)
 			return exec(tx, d.deadlock())
@@ -66,7 +67,8 @@ func testLibrary[Tx any](d *database, guard *sqlfence.GuardOf[Tx], exec func(tx 
 
 	attempts := 0
 	d.is(write(ctx, 2, "b", func(tx Tx) error {
-		if attempts++; attempts > 1 {
+		// Only on PostgreSQL does the guard repeat work after a deadlock.
+		if attempts++; attempts > 1 || d.Driver == "mysql" {
 			return nil
 		}
 		return exec(tx, d.deadlock())
@@ -124,13 +126,13 @@ func TestLibraryPgx(t *testing.T) {
 			d.Cleanup(func() { conn.Close(ctx) })
 			return sqlfence.Pgx(conn)
 		}
-		d.is(connect(d.Stranger).Open(ctx, d.lease(3)), sqlfence.ErrNotSetUp)
+		d.is(connect(d.Stranger).Fenced(ctx, d.lease(3), doNothing), sqlfence.ErrNotSetUp)
 		// A single connection must survive commits and rejections.
 		guard := connect(d.App + "&default_query_exec_mode=simple_protocol")
 		for _, guard.Isolation = range []sql.IsolationLevel{sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable} {
-			d.is(guard.Open(ctx, d.lease(1)), sqlfence.ErrStale)
+			d.is(guard.Fenced(ctx, d.lease(1), doNothing), sqlfence.ErrStale)
 			var level string
-			d.is(guard.Run(ctx, d.lease(3), func(ctx context.Context, tx pgx.Tx) error {
+			d.is(guard.Fenced(ctx, d.lease(3), func(ctx context.Context, tx pgx.Tx) error {
 				return tx.QueryRow(ctx, "show transaction_isolation").Scan(&level)
 			}), nil)
 			if !strings.EqualFold(level, guard.Isolation.String()) {
@@ -153,8 +155,8 @@ func TestLibraryPgxJoinsNoTransaction(t *testing.T) {
 		d.is(err, nil)
 		defer pooled.Release()
 		for _, guard := range []*sqlfence.GuardOf[pgx.Tx]{sqlfence.Pgx(pooled), sqlfence.Pgx(pooled.Conn())} {
-			d.is(guard.Run(ctx, d.lease(1), func(ctx context.Context, tx pgx.Tx) error {
-				if err := guard.Open(ctx, d.lease(1)); err == nil || !strings.Contains(err.Error(), "already in a transaction") {
+			d.is(guard.Fenced(ctx, d.lease(1), func(ctx context.Context, tx pgx.Tx) error {
+				if err := guard.Fenced(ctx, d.lease(1), doNothing); err == nil || !strings.Contains(err.Error(), "already in a transaction") {
 					d.Errorf("got %v for a nested call", err)
 				}
 				_, err := tx.Exec(ctx, "insert into ledger values ($1, 'unfenced')", d.domain)
@@ -206,7 +208,7 @@ func TestLibraryGorm(t *testing.T) {
 
 			pool.SetMaxOpenConns(2)
 			for _, result := range []error{failed, nil} {
-				d.is(guard.Run(ctx, d.lease(3), func(_ context.Context, tx *gorm.DB) error {
+				d.is(guard.Fenced(ctx, d.lease(3), func(_ context.Context, tx *gorm.DB) error {
 					d.is(tx.Create(&ledger{d.domain, "e"}).Error, nil)
 					d.is(tx.Transaction(func(nested *gorm.DB) error {
 						d.is(nested.Create(&ledger{d.domain, "nested"}).Error, nil)

@@ -51,7 +51,7 @@ func TestRoundTrips(t *testing.T) {
 			db := sql.OpenDB(connector)
 			defer db.Close()
 			d.guard = newGuard(db)
-			d.is(d.guard.Open(context.Background(), lease), nil)
+			d.is(d.run(lease, doNothing), nil)
 			sent.writes.Store(0)
 			d.is(d.run(lease, d.write("a")), nil)
 			if got := sent.writes.Load(); got != want {

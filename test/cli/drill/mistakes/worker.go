@@ -30,7 +30,8 @@ func must[T any](value T, err error) T {
 
 func prepare(ctx context.Context, lease *fencepost.Lease, id int) (balance int, err error) {
 	if guarded {
-		if err := sqlfence.Postgres(db).Open(ctx, lease); err != nil {
+		onlyRaise := func(context.Context, *sql.Tx) error { return nil }
+		if err := sqlfence.Postgres(db).Fenced(ctx, lease, onlyRaise); err != nil {
 			return 0, err
 		}
 	}
@@ -44,7 +45,7 @@ func store(ctx context.Context, lease *fencepost.Lease, id, balance int) error {
 		_, err := db.ExecContext(ctx, update, id, balance)
 		return err
 	}
-	return sqlfence.Postgres(db).Run(ctx, lease, func(ctx context.Context, tx *sql.Tx) error {
+	return sqlfence.Postgres(db).Fenced(ctx, lease, func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, update, id, balance)
 		return err
 	})

@@ -21,7 +21,7 @@ export async function scheduledJob(stage: Stage, cluster: ProcessCluster): Promi
   // Without the option, the client is no witness.
   const { error, message = '' } = await adapter.send('acquire', plain).result();
   expect(error).toBe('not_granted');
-  await adapter.until('the explanation', () => /lifeline closed .* and none is/.test(message + adapter.stderr));
+  expect(message).toMatch(/lifeline closed .* and none is/);
   expect(await leaseInJson(cluster, domain, {})).not.toHaveProperty('lifeline');
   expect(await leaseInJson(cluster, domain, { 'fencepost-lifeline': 'true' })).toMatchObject({
     lifeline: { state: 'LIFELINE_STATE_UNWITNESSED', crashGraceMs: 2_000 },

@@ -159,7 +159,7 @@ export async function nodeRestart(subjects: readonly Subject[]): Promise<void> {
   }
 }
 
-/** The cluster is held at the version of 0.4.0, so its grants have no grace. */
+/** The cluster is held below the version of lifelines, so its grants have no grace. */
 export async function oldCluster(subjects: readonly Subject[]): Promise<void> {
   await using cluster = await ProcessCluster.started({ nodes: 1, config: { maxClusterVersion: 6 } });
   await Promise.all(

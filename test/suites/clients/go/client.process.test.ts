@@ -4,8 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
-import { buildRelease } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
 import { MARIADB, type MariadbKind, MYSQL } from '../../../support/third-party/mariadb.js';
 import { POSTGRES, type PostgresKind } from '../../../support/third-party/postgres.js';
 import { executableIn } from '../../../support/processes/package.js';
@@ -71,23 +69,6 @@ describe('the Go client', () => {
     expect(await goTest(join(MODULE, 'fenceposttest'), variables)).toEqual(
       expect.arrayContaining([EVERY_FAULT, SHARED_NODE]),
     );
-  });
-
-  it('works with a node of release 0.2.0', { tags: ['full'] }, async (context) => {
-    const old = await servers.startNode({}, (await buildRelease(RELEASES[1], context)).root);
-    const variables = { FENCEPOST_TEST_NODES: JSON.stringify({ plain: old.apiAddress, old: true }) };
-    const passed = await goTest(MODULE, variables, '-run=^TestCluster', '-skip=TLS|Certificate|WrongPort');
-    expect(passed).toContain(MANY_WAITERS);
-  });
-
-  // `sqlfence` has a file that only older toolchains compile.
-  it('builds with the oldest Go, and passes the tests of sqlfence there', { tags: ['full'] }, async (context) => {
-    const folder = process.env['FENCEPOST_GO_OLDEST_BIN'] ?? context.skip('needs FENCEPOST_GO_OLDEST_BIN');
-    const go = (...words: string[]) =>
-      run([join(folder, 'go'), ...words], MODULE, { GOROOT: '', GOTOOLCHAIN: 'local' });
-    expect(await go('version')).toContain('go1.23.');
-    await go('build', './...');
-    expect(await go('test', '-count=1', './sqlfence')).toMatch(/^ok/);
   });
 
   it('passes gofmt and go vet, and requires no other module', async () => {

@@ -1,17 +1,15 @@
-/** Runs the examples of the Go client's manual, and those of its released versions. */
+/** Runs the examples of the Go client's manual, and those of the last release. */
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import type { ProcessNode } from '../../../../src/testing/processes/nodes.js';
-import { releasedFiles, requireRelease } from '../../compat/history.js';
-import { isBefore, RELEASES } from '../../compat/releases.js';
+import { editionsOf } from '../../compat/editions.js';
 import { POSTGRES } from '../../../support/third-party/postgres.js';
 import { REDIS, RedisServer } from '../../../support/third-party/redis.js';
 import { blocksIn } from '../../../support/snippets.js';
-import { executableIn } from '../../../support/processes/package.js';
 import { GoServers } from './servers.js';
-import { buildProgram, DRIVER_TESTS, goMissing, goTest, manualBlock, MODULE, run } from './toolchain.js';
+import { DRIVER_TESTS, goMissing, goTest, manualBlock, MODULE, run } from './toolchain.js';
 
 const MODULE_PATH = 'fencepost.invalid/fencepost';
 /** Git may use only local repositories, whatever the go tool asks it for. */
@@ -29,8 +27,7 @@ let home: string;
 let plain: ProcessNode;
 let servers: GoServers;
 
-const isProgram = (code: string): boolean => code.startsWith('package main');
-const callersIn = (file: string): Promise<string> => readFile(join(import.meta.dirname, file), 'utf8');
+const [, ...released] = await editionsOf('clients/go/README.md', 'go');
 
 /** Starts PostgreSQL with the manual's table. */
 async function startStock(context: TestContext) {
@@ -40,11 +37,12 @@ async function startStock(context: TestContext) {
   return { pool, env: { FENCEPOST_API_ENDPOINTS: plain.apiAddress, DATABASE_URL: app, OWNER_URL: owner } };
 }
 
-/** Creates a module with the pinned drivers. Its test is the code `callers` and the blocks that are not programs. */
-async function createProject(folder: string, callers: string, blocks: readonly string[]): Promise<void> {
+/** Creates a module with the pinned drivers, whose test calls the functions of a manual. */
+async function createProject(folder: string, manual: string): Promise<void> {
   await mkdir(folder);
   for (const file of ['go.mod', 'go.sum']) await cp(join(DRIVER_TESTS, file), join(folder, file));
-  await writeFile(join(folder, 'main_test.go'), [callers, ...blocks.filter((code) => !isProgram(code))].join('\n'));
+  const callers = await readFile(join(import.meta.dirname, 'manual_test.go'), 'utf8');
+  await writeFile(join(folder, 'main_test.go'), [callers, ...blocksIn(manual, 'go')].join('\n'));
 }
 
 beforeAll(async () => {
@@ -63,39 +61,12 @@ afterAll(async () => {
 });
 
 describe("the Go client's manual", () => {
-  it.for(RELEASES.slice(1, 3))('of $version runs on the schema of that release', async (release, context) => {
-    await requireRelease(release, context);
-    const [manual = '', schema = ''] = (
-      await releasedFiles(release, 'clients/go/README.md', 'src/guard/postgres/fencing.sql')
-    ).values();
-    const { pool, env } = await startStock(context);
-    await pool.query(`${schema}; select fencing.grant_access('app')`);
-    const blocks = blocksIn(manual, 'go');
-    for (const source of blocks.filter(isProgram)) {
-      await using program = await buildProgram(source);
-      await run([program.path], home, env);
-    }
-    expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 999 }]);
-    if (blocks.every(isProgram)) return;
-    const project = join(home, release.version);
-    await createProject(project, await callersIn('released_manual_test.go'), blocks);
-    await run(['go', 'mod', 'edit', '-replace', `${MODULE_PATH}=${MODULE}`], project);
-    await goTest(project, { ...env, FENCEPOST_TEST_COMMAND: await executableIn(project) });
-    expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 997 }]);
-  });
-
-  // From 0.4.0 on, the manual migrates the database itself, and the release has a file that calls its functions.
-  it.for(RELEASES.slice(3))('of $version runs', async (release, context) => {
-    await requireRelease(release, context);
+  it.for(released)('of $version runs', async ({ version, text }, context) => {
     if (REDIS.missing !== undefined) context.skip(REDIS.missing);
-    const folder = isBefore(release.version, '0.6.0') ? 'test/process/go' : 'test/suites/clients/go';
-    const [manual = '', callers = ''] = (
-      await releasedFiles(release, 'clients/go/README.md', `${folder}/manual_test.go`)
-    ).values();
     await using redis = await RedisServer.start();
     const { pool, env } = await startStock(context);
-    const project = join(home, release.version);
-    await createProject(project, callers, blocksIn(manual, 'go'));
+    const project = join(home, version);
+    await createProject(project, text);
     await run(['go', 'mod', 'edit', '-replace', `${MODULE_PATH}=${MODULE}`], project);
     expect(await goTest(project, { ...env, REDIS_ADDRESS: `127.0.0.1:${redis.port}` })).toEqual(['TestManual']);
     expect((await pool.query('select qty from stock')).rows).toEqual([{ qty: 998 }]);
@@ -121,11 +92,7 @@ describe("the Go client's manual", () => {
     await shell('git init --initial-branch main; git add .; git commit --message client', source);
 
     // The project starts with the pinned drivers, but without the client.
-    await createProject(
-      project,
-      await callersIn('manual_test.go'),
-      blocksIn(await readFile(join(MODULE, 'README.md'), 'utf8'), 'go'),
-    );
+    await createProject(project, await readFile(join(MODULE, 'README.md'), 'utf8'));
     await shell(`go mod edit -module project -droprequire ${MODULE_PATH} -dropreplace ${MODULE_PATH}`);
     await shell(manualBlock('From a git URL').replace('/path/to/fencepost', source));
     await rm(source, { recursive: true });

@@ -5,7 +5,7 @@ import { type MariadbKind, MariadbServer } from '../../../support/third-party/ma
 import { type PostgresKind, PostgresServer } from '../../../support/third-party/postgres.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
-import { commandOf, ROOT } from '../../../support/processes/package.js';
+import { commandOf } from '../../../support/processes/package.js';
 import { run } from './toolchain.js';
 
 const LEDGER = 'create table ledger (domain varchar(255), entry varchar(255))';
@@ -21,8 +21,8 @@ export class GoServers implements AsyncDisposable {
   }
 
   /** Starts a cluster of one node. */
-  async startNode(config: Record<string, unknown> = {}, root = ROOT): Promise<ProcessNode> {
-    const cluster = await ProcessCluster.create({ nodes: 1, config, package: root });
+  async startNode(config: Record<string, unknown> = {}): Promise<ProcessNode> {
+    const cluster = await ProcessCluster.create({ nodes: 1, config });
     this.#started.push(cluster);
     const node = cluster.node();
     cluster.start(node, '--api-address', node.apiAddress);

@@ -98,23 +98,13 @@ export async function buildPgxProgram(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './statements'], DRIVER_TESTS));
 }
 
-/** Builds that adapter with other versions of its modules, and with one more source file. */
-export async function buildGuardAdapterWith(modules: readonly string[], source = 'package main'): Promise<Temporary> {
+/** Builds the guard's adapter with further modules, and with one more source file. */
+export async function buildGuardAdapterWith(modules: readonly string[], source: string): Promise<Temporary> {
   return built(async (folder) => {
     await cp(join(DRIVER_TESTS, 'adapter'), folder, { recursive: true });
     await writeFile(join(folder, 'more.go'), source);
-    await run(['go', 'mod', 'init', 'program'], folder);
-    await run(
-      [
-        'go',
-        'mod',
-        'edit',
-        `-replace=fencepost.invalid/fencepost=${MODULE}`,
-        '-require=fencepost.invalid/fencepost@v0.0.0',
-      ],
-      folder,
-    );
-    // This command fails if one of the modules needs a higher version of another.
+    for (const file of ['go.mod', 'go.sum']) await copyFile(join(DRIVER_TESTS, file), join(folder, file));
+    await run(['go', 'mod', 'edit', `-replace=fencepost.invalid/fencepost=${MODULE}`], folder);
     await run(['go', 'get', '.', ...modules], folder);
     await run([...BUILD, 'program', '.'], folder);
   });

@@ -85,8 +85,8 @@ func main() {
 			response := message{"id": c.ID}
 			if err := c.perform(context.Background(), response); err != nil {
 				response["error"], response["message"] = kindOf(err), err.Error()
-				var failure *fencepost.Error
-				response["notDone"] = errors.As(err, &failure) && !failure.OutcomeUnknown
+				failure, isCallError := errors.AsType[*fencepost.Error](err)
+				response["notDone"] = isCallError && !failure.OutcomeUnknown
 			}
 			write(response)
 		}()

@@ -94,7 +94,7 @@ func steps(ctx context.Context, client *fencepost.Client) {
 	nothing := func(context.Context, *sql.Tx) error { return nil }
 	expect(nil, database.Fenced(ctx, current, nothing))
 	expect(sqlfence.ErrStale, database.Fenced(ctx, stale, nothing))
-	expect(sqlfence.ErrStale, database.Run(ctx, stale, nothing))
+	expect(sqlfence.ErrStale, database.Fenced(ctx, stale, nothing))
 
 	_, err = client.Acquire(ctx, prefix+"fenced", long)
 	expect(fencepost.ErrNotGranted, err)

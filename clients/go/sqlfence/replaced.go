@@ -1,5 +1,3 @@
-//go:build go1.27 && goexperiment.jsonv2
-
 package sqlfence
 
 import (
@@ -11,16 +9,21 @@ import (
 
 // skipMarshalers leaves out the values that write their own JSON. Marshal copies that text unchanged, and their method
 // may work only once.
-var skipMarshalers = jsonv2.WithMarshalers(jsonv2.MarshalToFunc(func(encoder *jsontext.Encoder, _ json.Marshaler) error {
+var skipMarshalers = jsonv2.WithMarshalers(jsonv2.JoinMarshalers(
+	jsonv2.MarshalToFunc(skip[json.Marshaler]),
+	jsonv2.MarshalToFunc(skip[jsonv2.MarshalerTo]),
+))
+
+func skip[T any](encoder *jsontext.Encoder, _ T) error {
 	return encoder.WriteToken(jsontext.String(""))
-}))
+}
 
 // replacedBytes reports whether [json.Marshal], which made encoded from value, replaced a byte that is not UTF-8.
 func replacedBytes(value any, encoded []byte) bool {
 	if !bytes.Contains(encoded, []byte("\ufffd")) {
 		return false
 	}
-	// This Marshal writes the same character for such a byte and for a real U+FFFD, so only a strict pass can tell.
+	// Marshal writes the same character for such a byte and for a real U+FFFD, so only a strict pass can tell.
 	_, err := jsonv2.Marshal(value, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false), skipMarshalers)
 	return err != nil
 }
