@@ -20,7 +20,7 @@ const PARTS = new Map([
   ],
   ['languages', () => vitest(['test/suites/examples/languages'], { ...LONG_AND_STRICT, FENCEPOST_HOLD_SECONDS: '60' })],
   ['queues', () => vitest(['test/suites/examples/queues'], LONG_AND_STRICT)],
-  ['compat', () => vitest(['test/suites/compat/orms', 'test/suites/compat/application/application'], LONG_AND_STRICT)],
+  ['compat', () => vitest(['test/guard/orms', 'test/suites/compat/application/application'], LONG_AND_STRICT)],
   ['drill', () => vitest(['test/cli/drill/mistakes'], { ...LONG_AND_STRICT, FENCEPOST_DRILL_TABLE: 'full' })],
   ['endurance', () => vitest(['--project=soak', 'test/guard/outbox/endurance'], LONG_AND_STRICT)],
   ['history', () => vitest(['test/history/incidents'], { ...LONG_AND_STRICT, FENCEPOST_HISTORY_GRANTS: '1000000' })],

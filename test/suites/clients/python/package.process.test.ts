@@ -25,7 +25,7 @@ for (const marks of ['not full', 'full'])
 describe('the source', () => {
   const BENCH = '../../scripts/bench/load';
   const DRILL = '../../test/cli/drill/mistakes';
-  const ORMS = '../../test/suites/compat/orms';
+  const ORMS = '../../test/guard/orms';
   const EXAMPLES = ['../../examples/python', '../../examples/fastapi'];
   const ALL = ['--no-cache', '--config', 'pyproject.toml', '.', ...EXAMPLES, BENCH, DRILL, ORMS];
 

@@ -1,12 +1,12 @@
-/** Runs programs in a real ORM, with the guard of any release. */
+/** Runs programs in a real ORM. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MIGRATION } from '../../../guard/postgres/database.js';
-import { temporaryFolder } from '../../../support/cleanup.js';
-import { execute } from '../../../support/processes/child.js';
-import type { PostgresServer } from '../../../support/third-party/postgres.js';
-import { javaCommand, javaMissing } from '../../clients/java/toolchain.js';
-import { output, pythonMissing, pythonWith } from '../../clients/python/environment.js';
+import { MIGRATION } from '../postgres/database.js';
+import { temporaryFolder } from '../../support/cleanup.js';
+import { execute } from '../../support/processes/child.js';
+import type { PostgresServer } from '../../support/third-party/postgres.js';
+import { javaCommand, javaMissing } from '../../suites/clients/java/toolchain.js';
+import { output, PACKAGE, pythonMissing, pythonWith } from '../../suites/clients/python/environment.js';
 import { type Column, linesOf, type Program, type Row, type SessionKind } from './program.js';
 
 export type Values = Readonly<Record<Column | 'version', number>>;
@@ -33,21 +33,18 @@ export interface Orm {
   readonly sessions: readonly SessionKind[];
   /** Why the tests must be skipped, or undefined if they can run. */
   readonly missing: string | undefined;
-  /** Runs the interpreter with the client of the checkout `root`, and returns its output. */
-  readonly interpret: (root: string, args: readonly string[]) => Promise<string>;
+  /** Runs the interpreter, and returns its output. */
+  readonly interpret: (args: readonly string[]) => Promise<string>;
 }
 
-async function interpretInPython(orm: string, root: string, args: readonly string[]): Promise<string> {
+async function interpretInPython(orm: string, args: readonly string[]): Promise<string> {
   const command = [await pythonWith(), '-B', join(import.meta.dirname, 'interpreter.py'), orm, ...args];
-  return output(command, temporaryFolder(), { PYTHONPATH: join(root, 'clients/python/src') });
+  return output(command, temporaryFolder(), { PYTHONPATH: join(PACKAGE, 'src') });
 }
 
-async function interpretInJava(root: string, args: readonly string[]): Promise<string> {
-  const [java = '', ...flags] = await javaCommand(root);
-  // Today's build supplies only the interpreter, because two versions of Hibernate cannot share a class path.
-  const [testClasses] = (await javaCommand()).at(-1)?.split(':') ?? [];
-  const classPath = `${flags.pop()}:${testClasses}`;
-  return (await execute(java, [...flags, classPath, 'dev.fencepost.orms.Interpreter', ...args])).stdout;
+async function interpretInJava(args: readonly string[]): Promise<string> {
+  const [java = '', ...flags] = await javaCommand();
+  return (await execute(java, [...flags, 'dev.fencepost.orms.Interpreter', ...args])).stdout;
 }
 
 export const ORMS: readonly Orm[] = [
@@ -55,7 +52,7 @@ export const ORMS: readonly Orm[] = [
     name: 'SQLAlchemy',
     sessions: ['keeping', 'keeping', 'expiring', 'joined'],
     missing: pythonMissing,
-    interpret: (root, args) => interpretInPython('sqlalchemy', root, args),
+    interpret: (args) => interpretInPython('sqlalchemy', args),
   },
   {
     name: 'Hibernate',
@@ -67,7 +64,7 @@ export const ORMS: readonly Orm[] = [
     name: 'Django',
     sessions: ['keeping'],
     missing: pythonMissing,
-    interpret: (root, args) => interpretInPython('django', root, args),
+    interpret: (args) => interpretInPython('django', args),
   },
 ];
 
@@ -94,8 +91,6 @@ export interface Run {
 
 export interface Setup {
   readonly orm: Orm;
-  /** The checkout whose client runs the programs. */
-  readonly root: string;
   /** Without the guard, a call is an ordinary transaction of the ORM. */
   readonly isGuarded: boolean;
 }
@@ -105,7 +100,7 @@ export async function runPrograms(server: PostgresServer, setup: Setup, programs
   const file = join(temporaryFolder(), 'programs.txt');
   await writeFile(file, programs.flatMap(linesOf).join('\n'));
   const args = [String(server.connection.port), file, setup.isGuarded ? 'guarded' : 'unguarded'];
-  const lines = (await setup.orm.interpret(setup.root, args)).split('\n');
+  const lines = (await setup.orm.interpret(args)).split('\n');
   const results = lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as Result);
   return {
     traces: programs.map((program) => ({ program, results: results.splice(0, program.steps.length + 1) })),

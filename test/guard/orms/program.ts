@@ -1,5 +1,5 @@
 /** Draws ORM programs from a seed, and writes them in the language that the interpreters read. */
-import { createRandom, nextInt, type Random } from '../../../../src/base/random.js';
+import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 
 /** A table and an id. Only the table `versioned` is mapped with a version column. */
 export const ROWS = ['versioned 1', 'versioned 2', 'plain 1'] as const;
