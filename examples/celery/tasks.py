@@ -1,7 +1,5 @@
 """A Celery worker that applies each payment once, and only one payment of an account at a time."""
 
-from __future__ import annotations
-
 import functools
 import json
 import os

@@ -47,7 +47,7 @@ def main(args):
             lease.check()
             print(f"releasing {domain}")
             return 0 if done else 3
-    except (fencepost.LeaseLostError, fencepost.WorkTimeoutError):
+    except fencepost.LeaseLostError, fencepost.WorkTimeoutError:
         print(f"lost {domain}")
         return 3
     except (fencepost.NotGrantedError, fencepost.InvalidOptionsError) as error:

@@ -15,6 +15,7 @@ const METADATA = `Metadata-Version: 2.4
 Name: fencepost-server
 Version: ${version}
 Summary: The fencepost command with its own runtime: nodes, test clusters and administration
+Requires-Python: >=3.15
 ${LICENCES.map((path) => `License-File: ${path}\n`).join('')}`;
 
 /** The baseline manylinux_2_28 promises glibc 2.28 and a libstdc++ with GLIBCXX_3.4.24. */

@@ -155,13 +155,6 @@ def set_up_django(**urls):
     model()
 
 
-def sqlalchemy_driver(otherwise="psycopg2"):
-    """SQLAlchemy 1.4 has no dialect for psycopg 3."""
-    import sqlalchemy
-
-    return otherwise if sqlalchemy.__version__.startswith("1.") else "psycopg"
-
-
 @functools.cache
 def engine(url, asynchronous):
     import sqlalchemy.ext.asyncio
@@ -172,8 +165,8 @@ def engine(url, asynchronous):
         # A pooled connection would outlive the event loop of a test. The adapter has only one loop.
         pool = {"pool_size": 32} if "GUARD_LIBRARY" in os.environ else {"poolclass": sqlalchemy.pool.NullPool}
         return sqlalchemy.ext.asyncio.create_async_engine(f"{driver}:{rest}", **pool)
-    driver = "mysql+pymysql" if scheme == "mysql" else f"postgresql+{sqlalchemy_driver()}"
-    return sqlalchemy.create_engine(f"{driver}:{rest}", pool_size=32, future=True)
+    driver = "mysql+pymysql" if scheme == "mysql" else "postgresql+psycopg"
+    return sqlalchemy.create_engine(f"{driver}:{rest}", pool_size=32)
 
 
 async def connect(library, url):

@@ -1,14 +1,14 @@
 """Every error class can reach another process. These tests call no node."""
 
 import pickle
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 
 import fencepost
 from fencepost.testing import ControlError
 
-HOLDER = fencepost.LeaseInfo("a", 7, "worker", {"job": "1"}, 3.0, datetime.now(timezone.utc), False)
+HOLDER = fencepost.LeaseInfo("a", 7, "worker", {"job": "1"}, 3.0, datetime.now(UTC), False)
 ERRORS = [
     ControlError("message"),
     fencepost.AbortedError(),
@@ -20,7 +20,6 @@ ERRORS = [
     fencepost.FenceRejectedError("message", reason="issuer"),
     fencepost.FenceSetupError("message"),
     fencepost.FencepostError("message"),
-    fencepost.ForkError("message"),
     fencepost.InvalidOptionsError("message"),
     fencepost.LeaseLostError("a", 7, "deadline"),
     fencepost.LeftTransactionError(),

@@ -21,7 +21,6 @@ import fencepost
 
 pytestmark = pytest.mark.usefixtures("tables")
 
-OLD_PSYCOPG = psycopg.__version__.startswith("3.0.")
 SETTINGS = {
     POSTGRES: "select concat(current_setting('lock_timeout'), current_setting('transaction_isolation'))",
     MARIADB: "select concat_ws(' ', @@autocommit, @@idle_transaction_timeout, @@tx_isolation, @@net_read_timeout)",
@@ -83,7 +82,6 @@ async def test_a_batch_leaves_the_connection_as_it_was(library, lease, caplog):
         assert [record for record in caplog.records if record.name == "psycopg"] == []
 
 
-@pytest.mark.skipif(OLD_PSYCOPG, reason="psycopg 3.0 has no batches")
 @in_loop
 async def test_a_cancelled_batch_leaves_no_transaction(lease):
     async with opened("psycopg-async", POSTGRES) as db, opened("asyncpg", POSTGRES) as other:
@@ -131,9 +129,6 @@ async def test_migrate_can_follow_its_own_failure(library, url, lease):
 @pytest.mark.parametrize(("library", "url"), gate_has({"asyncpg"}, [pair for pair in PAIRS if "async" in pair.id]))
 @in_loop
 async def test_a_cancellation_at_any_await_leaves_no_transaction(library, url, lease):
-    if OLD_PSYCOPG and library == "psycopg-async":
-        pytest.skip("psycopg 3.0 cannot use a connection after a cancellation")
-
     class CancelledAt:
         def __init__(self, turn, steps):
             self.turn, self.steps = turn, steps

@@ -31,7 +31,7 @@ def test_a_fork_beside_open_streams_prints_nothing(scenario, domain):
 
 
 def run(scenario, domain):
-    # Python 3.12 and later warn about every fork of a process with threads.
+    # Python warns about every fork of a process with threads.
     command = [sys.executable, "-Wignore::DeprecationWarning", Path(__file__).with_name("fork_scenarios.py")]
     done = subprocess.run([*command, scenario, domain], capture_output=True, text=True, timeout=2 * LIMIT)
     assert (done.returncode, done.stdout) == (0, "passed\n"), done.stderr

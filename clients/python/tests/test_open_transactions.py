@@ -118,16 +118,14 @@ def test_an_explicit_begin_is_kept(lease, warned):
         db.exec_driver_sql("select 1")
         fencepost.write(db, lease, [])
         assert warned("whether begin() opened it")
-    if hasattr(orm, "SessionTransactionOrigin"):
-        with orm.Session(engine(MARIADB, False)) as session:
-            session.begin()
-            with pytest.raises(fencepost.OpenTransactionError):
-                fencepost.write(session, lease, [])
+    with orm.Session(engine(MARIADB, False)) as session:
+        session.begin()
+        with pytest.raises(fencepost.OpenTransactionError):
+            fencepost.write(session, lease, [])
 
 
 @pytest.mark.parametrize("url", [POSTGRES, MARIADB], ids=["postgres", "mariadb"])
-def test_a_legacy_engine_with_execution_options(url, lease):
-    """On SQLAlchemy 1.4, its connections have no `commit` and no `rollback`, and take no listeners."""
+def test_an_engine_with_execution_options(url, lease):
     with sqlalchemy.create_engine(engine(url, False).url).execution_options(logging_token="a").connect() as db:
         db.exec_driver_sql("select count(*) from notes").all()
         with contextlib.suppress(KeyError), fencepost.fenced(db, lease):

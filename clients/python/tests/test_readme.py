@@ -10,10 +10,11 @@ import psycopg
 import pytest
 from support import ENDPOINTS, LIMIT, SERVERS
 
-PAGES = [Path(__file__).parents[1] / "README.md", Path(__file__).parents[3] / "docs/test-your-application.md"]
+README = os.environ.get("RELEASED_README") or (Path(__file__).parents[1] / "README.md").read_text()
+PAGES = [README, (Path(__file__).parents[3] / "docs/test-your-application.md").read_text()]
 # test_recipes.py runs the blocks whose first line names a test file.
 BLOCK = re.compile(r"^```python\n(?!# test_\w+\.py\n)(.*?)^```$", re.M | re.S)
-BLOCKS = [code for page in PAGES for code in BLOCK.findall(page.read_text())]
+BLOCKS = [code for page in PAGES for code in BLOCK.findall(page)]
 OUTPUTS = [r"", r"balance \d+0\n", r"balance \d+0\n", r"\[\d+\]\n\d+\n", r"(?s).*\n1 passed in .*"]
 
 

@@ -1,6 +1,5 @@
 """Leases in the workers of real application servers."""
 
-import json
 import os
 import re
 import signal
@@ -14,9 +13,8 @@ from support import ENDPOINTS, LIMIT, until
 
 GUNICORN = [sys.executable, "-m", "gunicorn", "--bind=fd://{fd}", "--no-control-socket", "served_app"]
 CELERY = [sys.executable, "-m", "celery", "--app=served_app:tasks", "worker", "--concurrency=1"]
-# Only the environment of requirements-uwsgi.txt has this program.
-UWSGI = [os.environ.get("PATH_OF_UWSGI", "uwsgi")]
-UWSGI += ["--http-socket=fd://{fd}", "--master", "--need-app", f"--virtualenv={sys.prefix}", "--module=served_app"]
+UWSGI = [sys.executable, "-c", "import pyuwsgi; pyuwsgi.run()"]
+UWSGI += ["--http-socket=fd://{fd}", "--master", "--need-app", "--module=served_app"]
 COMMANDS = {
     "gunicorn sync": [*GUNICORN, "--preload"],
     "gunicorn gevent": [*GUNICORN, "--worker-class=gevent"],
@@ -63,16 +61,10 @@ app.conf.broker_transport_options = dict(global_keyprefix={domain!r})
 
 
 def test_the_celery_beat_recipe_runs_the_task_of_two_schedulers_once(tmp_path, domain):
-    page = (Path(__file__).parents[3] / "docs/guides/coming-from.md").read_text()
+    page = os.environ.get("RELEASED_PAGE") or (Path(__file__).parents[3] / "docs/guides/coming-from.md").read_text()
     log = run_two_schedulers(page, tmp_path, domain)
     assert log.count("report under token") == 1
     assert log.count("succeeded") == 1
-
-
-def test_the_released_celery_beat_recipes_still_run_the_task_once(tmp_path_factory, domain):
-    for version, page in json.loads(os.environ["RELEASED_PAGES"]).items():
-        log = run_two_schedulers(page, tmp_path_factory.mktemp("beat"), f"{domain}/{version}")
-        assert log.count("report under token") == 1, version
 
 
 def run_two_schedulers(page, tmp_path, domain):

@@ -13,7 +13,6 @@ import pymysql
 import pytest
 import sqlalchemy
 from databases import POSTGRES as DSN
-from guard_libraries import sqlalchemy_driver
 from sqlalchemy import orm
 from sqlalchemy.ext import asyncio as sqlalchemy_async
 from support import SERVERS, until
@@ -23,8 +22,8 @@ import fencepost
 MY = SERVERS["mariadb"]
 URLS = {
     "asyncpg": DSN.replace(":", "+asyncpg:", 1),
-    "psycopg": DSN.replace(":", f"+{sqlalchemy_driver()}:", 1),
-    "async": DSN.replace(":", f"+{sqlalchemy_driver('asyncpg')}:", 1),
+    "psycopg": DSN.replace(":", "+psycopg:", 1),
+    "async": DSN.replace(":", "+psycopg:", 1),
     "psycopg2": DSN.replace(":", "+psycopg2:", 1),
     "mariadb": "mysql+pymysql://{user}@{host}:{port}/{database}".format(**MY),
 }

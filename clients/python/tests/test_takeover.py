@@ -58,8 +58,8 @@ def test_a_rejection_warns_once_and_is_no_break(node, scripted, streams, caplog)
     assert (third.resumed, lease.in_jeopardy(), caplog.text.count("was rejected")) == (False, False, 1)
 
 
-def test_an_old_node_causes_a_warning(node, scripted, streams, caplog):
-    node.script["Lifeline"] = lambda _, context: context.abort(grpc.StatusCode.UNIMPLEMENTED, "old")
+def test_a_proxy_that_does_not_forward_the_lifeline_causes_a_warning(node, scripted, streams, caplog):
+    node.script["Lifeline"] = lambda _, context: context.abort(grpc.StatusCode.UNIMPLEMENTED, "no route")
     scripted.acquire("a", crash_grace=1)
     until(lambda: "relies on its TTL" in caplog.text)
 

@@ -57,10 +57,7 @@ class Acquisition:
         with self._lifeline.acquiring():
             # A silent node must leave the acquire most of its time.
             await self._lifeline.await_first_attempt(self._call_timeout / 4)
-            grant = await self._acquire()
-        if not grant.response.granted.crash_grace_ms:
-            self._lifeline.warn_of_old_node()
-        return grant
+            return await self._acquire()
 
     async def _acquire(self) -> Reply[pb.AcquireResponse]:
         if not (self._transport.agreed and self._transport.seen_revision):
@@ -77,8 +74,10 @@ class Acquisition:
             except (Exception, asyncio.CancelledError) as error:
                 if self._recorded:
                     self._give_up(request)
-                if not self._needs_new_id(error):
+                is_late = _clock.now() >= self._ends_at
+                if is_late or not isinstance(error, ClusterError) or error.code != "REQUEST_TOO_OLD":
                     raise
+                self._seen_revision = error.revision
             else:
                 if grant is not None:
                     return grant
@@ -201,13 +200,6 @@ class Acquisition:
                 return None
             sent_at = reply.sent_at
         return Reply(grant.response, sent_at)
-
-    def _needs_new_id(self, error: BaseException) -> bool:
-        if isinstance(error, ClusterError) and error.code == "REQUEST_TOO_OLD":
-            self._seen_revision = error.revision
-            return _clock.now() < self._ends_at
-        # A node of an older release limits the wait of one request id to a day.
-        return isinstance(error, NotGrantedError) and error.reason == "wait_over" and self._wanted.wait == math.inf
 
     async def _pause_or_raise(self, error: FencepostError) -> None:
         if not error.retryable or _clock.now() >= self._wait_ends_at:

@@ -1,11 +1,9 @@
 """The asyncio API."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable
-from typing import TYPE_CHECKING, TypeVar
+from typing import Unpack
 
 from ._base_client import BaseClient
 from ._cancel import cancelled_on_loss
@@ -19,11 +17,6 @@ from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOpti
 from ._several import acquire_all
 from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, domain_summary
 from ._work import check_work, checked_decorator, run_work_async
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-T = TypeVar("T")
 
 
 class AsyncClient(BaseClient):
@@ -82,7 +75,7 @@ class AsyncClient(BaseClient):
         engine = self._engine()
         return tuple(AsyncLease(engine, each) for each in await engine.run_async(acquire_all(engine, domains, options)))
 
-    async def elect(
+    async def elect[T](
         self, domain: str, lead: Callable[[AsyncLease], Awaitable[T]], **options: Unpack[LeaseOptions]
     ) -> T:
         """Works like `Client.elect`, but cancels `lead` when the lease is lost or the client is closed.
@@ -98,7 +91,7 @@ class AsyncClient(BaseClient):
                 async with lease:
                     with self._around_work([lease]):
                         return await self._lead_while_held(lease, lead)
-            except (LeaseLostError, StaleTokenError, WorkTimeoutError):
+            except LeaseLostError, StaleTokenError, WorkTimeoutError:
                 lease._raise_if_closed()
                 if not lease._was_deposed():
                     raise
@@ -127,7 +120,7 @@ class AsyncClient(BaseClient):
             for domain in page.domains:
                 yield domain_summary(domain)
 
-    async def observe(self, prefix: str = "", *, from_revision: int = 0) -> AsyncGenerator[Observation, None]:
+    async def observe(self, prefix: str = "", *, from_revision: int = 0) -> AsyncGenerator[Observation]:
         """Works like `Client.observe`, for `async for`. A cancellation ends the watch."""
         with contextlib.closing(Observer(prefix, from_revision)) as observer:
             while True:
@@ -165,7 +158,7 @@ class AsyncClient(BaseClient):
     async def __aexit__(self, *exception: object) -> None:
         await self.close()
 
-    async def _lead_while_held(self, lease: AsyncLease, lead: Callable[[AsyncLease], Awaitable[T]]) -> T:
+    async def _lead_while_held[T](self, lease: AsyncLease, lead: Callable[[AsyncLease], Awaitable[T]]) -> T:
         leading: asyncio.Task[T] = asyncio.create_task(run_work_async(lead, lease))
 
         def stop() -> None:

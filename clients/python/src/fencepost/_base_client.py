@@ -21,9 +21,6 @@ _open_engines: set[Engine] = set()
 
 
 class BaseClient:
-    # A client that an earlier release has pickled lacks this attribute.
-    _listener: LeaseListener | None = None
-
     def __init__(
         self,
         endpoints: str | Sequence[str] | None = None,

@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import functools
-import sys
 from collections.abc import Iterator, Sequence
 
 from ._lease import AsyncLease
@@ -11,12 +10,12 @@ from ._lease import AsyncLease
 
 @contextlib.contextmanager
 def cancelled_on_loss(leases: Sequence[AsyncLease]) -> Iterator[None]:
-    """Replaces its own cancellation with the lease's error. From Python 3.11, any other one takes precedence."""
+    """Replaces its own cancellation with the lease's error. Any other one takes precedence."""
     task = asyncio.current_task()
     if task is None or not leases:
         yield
         return
-    earlier, inside = _cancellations(task), True
+    earlier, inside = task.cancelling(), True
     causes: list[AsyncLease] = []
 
     def on_end(lease: AsyncLease) -> None:
@@ -29,16 +28,10 @@ def cancelled_on_loss(leases: Sequence[AsyncLease]) -> Iterator[None]:
     try:
         yield
     except asyncio.CancelledError:
-        if causes and _cancellations(task) <= earlier + 1:
+        if causes and task.cancelling() <= earlier + 1:
             causes[0]._raise_if_interrupted()
         raise
     finally:
         inside = False
-        if sys.version_info >= (3, 11) and causes:
+        if causes:
             task.uncancel()
-
-
-def _cancellations(task: asyncio.Task[object]) -> int:
-    if sys.version_info >= (3, 11):
-        return task.cancelling()
-    return 0

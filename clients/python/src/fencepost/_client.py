@@ -1,11 +1,9 @@
 """The synchronous API."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Callable, Generator, Iterable, Iterator
-from typing import TYPE_CHECKING, TypeVar
+from typing import Unpack
 
 from ._base_client import BaseClient
 from ._elect import campaign_job, next_leader
@@ -18,11 +16,6 @@ from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOpti
 from ._several import acquire_all
 from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, domain_summary
 from ._work import check_work, checked_decorator, run_work
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
-T = TypeVar("T")
 
 
 class Client(BaseClient):
@@ -95,7 +88,7 @@ class Client(BaseClient):
         engine = self._engine()
         return tuple(Lease(engine, each) for each in engine.run(acquire_all(engine, domains, options), abort))
 
-    def elect(
+    def elect[T](
         self,
         domain: str,
         lead: Callable[[Lease], T],
@@ -117,7 +110,7 @@ class Client(BaseClient):
             try:
                 with lease, self._around_work([lease]):
                     return run_work(lead, lease)
-            except (LeaseLostError, StaleTokenError, WorkTimeoutError):
+            except LeaseLostError, StaleTokenError, WorkTimeoutError:
                 lease._raise_if_closed()
                 if not lease._was_deposed():
                     raise
@@ -155,7 +148,7 @@ class Client(BaseClient):
 
     def observe(
         self, prefix: str = "", *, from_revision: int = 0, abort: threading.Event | None = None
-    ) -> Generator[Observation, None, None]:
+    ) -> Generator[Observation]:
         """Yields the changes under a prefix, each once and in order, until `abort` is set or the generator is closed.
 
         The watch starts at `from_revision`, or by default with its first item. It resumes on any node, and fails after

@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple
 
 from . import _times
 
-Reconnect = Literal["keep", "replace", "redial"]
+type Reconnect = Literal["keep", "replace", "redial"]
 """`replace` sends later calls over a new connection, to the name's next address. `redial` starts another handshake."""
 
 NO_RESPONSE = "NO_RESPONSE"

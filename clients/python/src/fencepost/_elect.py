@@ -3,7 +3,6 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from . import _times
 from ._engine import Engine, Job
@@ -17,14 +16,12 @@ from ._views import LeaseInfo, Observation, QueueChanged, optional_lease_info
 from ._warnings import WaitWarnings, Warn
 from .v1 import lease_pb2 as pb
 
-T = TypeVar("T")
-
 # The leader is read again after this many seconds, because a hung node looks like an idle one.
 _WATCH = 5.0
 _WATCH_PAUSE = 0.2
 
 
-async def persist(attempt: Callable[[], Awaitable[T]], warn: Warn) -> T:
+async def persist[T](attempt: Callable[[], Awaitable[T]], warn: Warn) -> T:
     """Starts over after every error that may pass."""
     while True:
         try:

@@ -17,7 +17,7 @@ from ._grpc.channel import Channel
 from ._grpc.link import Target
 from ._grpc.resolver import Resolver
 from ._grpc.tls import context_for
-from ._pipeline_channel import M, PipelineChannel
+from ._pipeline_channel import PipelineChannel
 from ._settings import Settings
 from ._token_callback import TokenCallback
 from .v1 import lease_pb2 as pb
@@ -54,7 +54,7 @@ class Endpoint:
         self._connected_at = -math.inf
         self._has_responded = False
 
-    async def send(self, request: Message, kind: type[M], timeout: float, *, unary: bool) -> M:
+    async def send[M: Message](self, request: Message, kind: type[M], timeout: float, *, unary: bool) -> M:
         """Makes one attempt."""
         if self._bearer_callback:
             timeout = await self._bearer_callback.ready(timeout)

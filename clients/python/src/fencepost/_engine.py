@@ -10,7 +10,7 @@ import os
 import socket
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from . import _clock, _times
 from ._aborts import POLL_INTERVAL, Abort, AbortWatcher, caller_must_poll
@@ -31,13 +31,11 @@ from ._views import DomainInfo, domain_info, reason_of
 from ._warnings import Warn
 from .v1 import lease_pb2 as pb
 
-T = TypeVar("T")
-
 # A caller that need not poll wakes only to notice a stall, this many times within its limit. Thousands may wait.
 _STALL_CHECKS = 4
 
 
-class Job(Generic[T]):
+class Job[T]:
     """An operation that a caller waits for. `undo` gets a result that arrives after the caller has left."""
 
     def __init__(self, work: Callable[[], Awaitable[T]], undo: Callable[[T], object] | None = None) -> None:
@@ -94,7 +92,7 @@ class Engine:
             self._loop.poller.close()
             raise
 
-    def run(self, job: Job[T], abort: threading.Event | None = None) -> T:
+    def run[T](self, job: Job[T], abort: threading.Event | None = None) -> T:
         """Blocks until the job ends. `abort`, or an interrupt such as Ctrl-C, abandons it."""
         if abort is not None and abort.is_set():
             raise AbortedError
@@ -117,7 +115,7 @@ class Engine:
             raise
         return job.result()
 
-    async def run_async(self, job: Job[T]) -> T:
+    async def run_async[T](self, job: Job[T]) -> T:
         """Waits for the job on the caller's event loop. A cancellation, or the close of that loop, abandons it."""
         loop = asyncio.get_running_loop()
         # A task of a closed loop never resumes. This callback is the first, so the task cannot have the result yet.
@@ -216,7 +214,7 @@ class Engine:
         """Returns how many seconds a waiting task may sleep."""
         return self._stall_limit() / _STALL_CHECKS
 
-    def prepare_wait(self, job: Job[T], abort: threading.Event | None, wake: Callable[[], object]) -> float:
+    def prepare_wait[T](self, job: Job[T], abort: threading.Event | None, wake: Callable[[], object]) -> float:
         """Returns how many seconds the calling thread may sleep. If that is long, `wake` reports an abort sooner."""
         if caller_must_poll(abort):
             return POLL_INTERVAL
@@ -338,11 +336,11 @@ class Engine:
         if self._dropped and not self._tasks and not self._cleanups and self._renewer.is_empty():
             self.close()
 
-    def spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def spawn[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts a task that a close cancels."""
         return self._spawn(work, self._tasks)
 
-    def _spawn(self, work: Coroutine[Any, Any, T], group: set[asyncio.Future[Any]]) -> asyncio.Task[T]:
+    def _spawn[T](self, work: Coroutine[Any, Any, T], group: set[asyncio.Future[Any]]) -> asyncio.Task[T]:
         task = self._loop.create_task(work)
         group.add(task)
         task.add_done_callback(self._forget)
@@ -355,7 +353,7 @@ class Engine:
             resolve(self._flushes.pop(), None)
         self._close_if_unused()
 
-    def start(self, job: Job[T]) -> None:
+    def start[T](self, job: Job[T]) -> None:
         def report(task: asyncio.Future[T]) -> None:
             self._forget(task)
             # asyncio would log the error of an abandoned job as never retrieved.
@@ -369,7 +367,7 @@ class Engine:
         if job.abort is not None:
             self._aborts.watch(job.task, job.abort)
 
-    def _abandon(self, job: Job[T]) -> None:
+    def _abandon[T](self, job: Job[T]) -> None:
         def abandon() -> None:
             task = job.task
             if task is None:

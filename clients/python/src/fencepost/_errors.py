@@ -3,23 +3,21 @@
 import copy
 import functools
 from collections.abc import Callable
-from typing import Any, Literal, TypeVar, cast
+from typing import Any, Literal, cast
 
 from ._views import LeaseInfo
 
 Outcome = Literal["not-done", "unknown"]
 
-_Init = TypeVar("_Init", bound=Callable[..., None])
 
-
-def _or_message(**placeholders: object) -> Callable[[_Init], _Init]:
+def _or_message[Init: Callable[..., None]](**placeholders: object) -> Callable[[Init], Init]:
     """Lets a constructor also take a finished message alone. The attributes then get the values of `placeholders`.
 
     Celery's JSON backend stores only the class and the `args` of an error. If the class rejects those arguments, the
     task's caller gets a plain `Exception`.
     """
 
-    def decorate(init: _Init) -> _Init:
+    def decorate(init: Init) -> Init:
         @functools.wraps(init)
         def init_or_restore(self: Exception, *args: object, **kwargs: object) -> None:
             is_message = len(args) == 1 and isinstance(args[0], str) and not kwargs
@@ -29,7 +27,7 @@ def _or_message(**placeholders: object) -> Callable[[_Init], _Init]:
             else:
                 init(self, *args, **kwargs)
 
-        return cast(_Init, init_or_restore)
+        return cast(Init, init_or_restore)
 
     return decorate
 
@@ -76,13 +74,6 @@ class AbortedError(FencepostError):
     @_or_message()
     def __init__(self) -> None:
         super().__init__("The acquire was aborted, and its request is withdrawn.")
-
-
-class ForkError(FencepostError):
-    """Deprecated: the client no longer raises this error, because a fork needs no helper process."""
-
-    def __init__(self, cause: str) -> None:
-        super().__init__(cause)
 
 
 class UnreachableError(FencepostError):

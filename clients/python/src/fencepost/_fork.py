@@ -43,7 +43,7 @@ class Process:
                 with contextlib.suppress(OSError):
                     sock.close()
 
-    def after_fork(self) -> "Process":
+    def after_fork(self) -> Process:
         """Returns the state of the child. Threads that race get the same one."""
         created = Process()
         if self._successors.setdefault(created.pid, created) is created:

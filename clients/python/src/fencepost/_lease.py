@@ -181,7 +181,7 @@ class Lease(BaseLease):
         else:
             self._holding.listen(on_end)
 
-    def __enter__(self) -> "Lease":
+    def __enter__(self) -> Lease:
         self._begin_work(threading.get_ident())
         return self
 
@@ -217,7 +217,7 @@ class AsyncLease(BaseLease):
 
         self._listen(on_end)
 
-    async def __aenter__(self) -> "AsyncLease":
+    async def __aenter__(self) -> AsyncLease:
         self._begin_work(asyncio.current_task())
         return self
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from . import _times
 from ._holding import Holding
-from ._lifeline_attempts import OLD_NODE, Attempts
+from ._lifeline_attempts import Attempts
 from ._renewer import Renewer
 from ._retry import Transport
 from ._threads import log, on_this_loop, urgent_context
@@ -56,9 +56,6 @@ class Lifeline:
         self._graces[holding] = grace
         self._linger_if_unused()
         holding.listen(on_this_loop(remove))
-
-    def warn_of_old_node(self) -> None:
-        self._warn_once(OLD_NODE)
 
     def _linger_if_unused(self) -> None:
         if self._linger:

@@ -28,13 +28,12 @@ from .v1 import lease_pb2 as pb
 _MAX_OPEN_ATTEMPTS = 4
 # After a long wait for the GIL, timers run before the loop sees what has arrived meanwhile. It gets this many seconds.
 _LAST_LOOK = 0.05
-# These get the pause of an old node. A cluster below version 7 responds with the second.
+# These get a long pause. A cluster below version 7 responds with the second.
 _LASTING_REJECTIONS = ("QUOTA_EXCEEDED", "INVALID_REQUEST")
 _UNCONFIRMED = (
     "No node has confirmed the lifeline, so a lease with crash_grace may rely on its TTL. "
     "Check that the nodes are reachable, and that no proxy buffers responses."
 )
-OLD_NODE = "A node does not support crash_grace, so the lease relies on its TTL. Upgrade all nodes."
 
 
 @dataclass(eq=False)
@@ -165,14 +164,13 @@ class Attempts:
             return
 
         was_slow = not attempt.is_confirmed and _clock.now() - attempt.started_at >= _times.LIFELINE_SLOW
-        is_old_node = failure.status == "UNIMPLEMENTED" and not was_rejected and not self._was_ever_confirmed
-        if is_old_node:
-            self._warn(OLD_NODE)
-        if (was_rejected and failure.retry_delay is None) or failure.reason == "QUOTA_EXCEEDED":
-            cause = f"{attempt.endpoint.address}: {failure.details} ({failure.reason})"
+        is_not_forwarded = failure.status == "UNIMPLEMENTED" and not was_rejected and not self._was_ever_confirmed
+        is_permanent = was_rejected and failure.retry_delay is None
+        if is_not_forwarded or is_permanent or failure.reason == "QUOTA_EXCEEDED":
+            cause = f"{attempt.endpoint.address}: {failure.details} ({failure.reason or failure.status})"
             self._warn(f"The lifeline was rejected, so the lease relies on its TTL: {cause}")
 
-        if is_old_node or failure.reason in _LASTING_REJECTIONS:
+        if is_not_forwarded or failure.reason in _LASTING_REJECTIONS:
             self._schedule(_times.LIFELINE_REJECTED * random.uniform(0.75, 1.25), self._open_next)
         elif was_rejected or was_slow:
             self._back_off()

@@ -87,7 +87,7 @@ class Dispatcher:
         else:
             start_thread("fencepost-listener", self._serve)
 
-    def begin(self, domain: str) -> "Reporter | None":
+    def begin(self, domain: str) -> Reporter | None:
         """Skips a whole acquire if the queue is full, so that each reported grant still gets its end."""
         if len(self._queue) < _MAX_BACKLOG:
             return Reporter(self, domain)

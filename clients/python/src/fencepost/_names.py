@@ -40,5 +40,5 @@ def shard_of(key: str, shards: int) -> int:
 def _utf8(name: str, text: str) -> bytes:
     try:
         return str.encode(text)
-    except (TypeError, UnicodeEncodeError):
+    except TypeError, UnicodeEncodeError:
         raise InvalidOptionsError(f"{name} must be a string without lone surrogates.") from None

@@ -38,7 +38,7 @@ class Position(NamedTuple):
     incarnation: str = ""
 
     @staticmethod
-    def after(header: pb.ResponseHeader) -> "Position":
+    def after(header: pb.ResponseHeader) -> Position:
         return Position(header.revision + 1, header.incarnation)
 
 

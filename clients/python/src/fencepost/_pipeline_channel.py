@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from google.protobuf.message import DecodeError, Message
 
@@ -12,8 +12,6 @@ from ._grpc.channel import Channel
 from ._pipeline_stream import FIELDS, PipelineStream
 from ._threads import resolve
 from .v1 import lease_pb2 as pb
-
-M = TypeVar("M", bound=Message)
 
 # A stream takes longer to open than a unary call. While none is open, this many operations a second are unary.
 _LONE_CALLS = 2
@@ -35,7 +33,7 @@ class PipelineChannel:
         self._watches: set[asyncio.Queue[bytes | Failure]] = set()
         self._lone_calls_at: list[float] = []
 
-    async def send(
+    async def send[M: Message](
         self, request: Message, kind: type[M], timeout: float, token: str | None, *, unary: bool
     ) -> M | Failure:
         if not unary and self._has_pipeline and type(request) in FIELDS and not self._take_lone_call():
@@ -100,7 +98,9 @@ class PipelineChannel:
         self._streams.append(PipelineStream(self._channel, token, self._streams.remove))
         return self._streams[-1]
 
-    async def _send_unary(self, request: Message, kind: type[M], timeout: float, token: str | None) -> M | Failure:
+    async def _send_unary[M: Message](
+        self, request: Message, kind: type[M], timeout: float, token: str | None
+    ) -> M | Failure:
         loop = asyncio.get_running_loop()
         reply: asyncio.Future[bytes | Failure] = loop.create_future()
         method, data = kind.__name__.removesuffix("Response"), request.SerializeToString()

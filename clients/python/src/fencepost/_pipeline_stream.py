@@ -50,7 +50,7 @@ class _Operation:
 class PipelineStream:
     """Sends the operations that start together as one message. Only the engine's thread uses a stream."""
 
-    def __init__(self, channel: Channel, token: str | None, on_end: Callable[["PipelineStream"], object]) -> None:
+    def __init__(self, channel: Channel, token: str | None, on_end: Callable[[PipelineStream], object]) -> None:
         self.names: dict[str | None, int] = {}
         """The number of open operations on each domain or semaphore. Unordered ones have no name."""
         self._token = token

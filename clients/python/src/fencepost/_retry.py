@@ -6,7 +6,6 @@ import random
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from google.protobuf.message import Message
 
@@ -20,15 +19,14 @@ from ._token_callback import TokenCallback
 from ._window import Window
 from .v1 import lease_pb2 as pb
 
-Response = TypeVar(
-    "Response",
-    pb.AcquireResponse,
-    pb.RenewResponse,
-    pb.ReleaseResponse,
-    pb.WithdrawResponse,
-    pb.GetResponse,
-    pb.ListResponse,
-    pb.VerifyResponse,
+type _Response = (
+    pb.AcquireResponse
+    | pb.RenewResponse
+    | pb.ReleaseResponse
+    | pb.WithdrawResponse
+    | pb.GetResponse
+    | pb.ListResponse
+    | pb.VerifyResponse
 )
 
 _TRAITS = Traits(multiplexes=True, redials=False)
@@ -43,7 +41,7 @@ _FIRST_READS = 8
 
 
 @dataclass
-class Reply(Generic[Response]):
+class Reply[Response: _Response]:
     response: Response
     sent_at: float
     """The clock reading just before the successful attempt was sent."""
@@ -104,7 +102,7 @@ class Transport:
             self._reject_foreign(endpoint)
         self.agreed = True
 
-    async def call(
+    async def call[Response: _Response](
         self,
         request: Message,
         kind: type[Response],
@@ -193,7 +191,7 @@ class Transport:
         for endpoint in self._endpoints:
             endpoint.close()
 
-    async def _attempt(
+    async def _attempt[Response: _Response](
         self, endpoint: Endpoint, request: Message, kind: type[Response], timeout: float, *, unary: bool = False
     ) -> Reply[Response]:
         if isinstance(request, pb.AcquireRequest) and endpoint.cluster != self._cluster:

@@ -17,7 +17,7 @@ from ._folder import FOLDER_VARIABLE, ClientFolder
 from ._fork import this_process
 from ._options import seconds, utf8_length
 
-FilePath = str | os.PathLike[str]
+type FilePath = str | os.PathLike[str]
 
 _DEFAULT_ENDPOINTS = "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103"
 _ENDPOINT = re.compile(r"(?:(https?|grpcs?)://)?(\[[0-9a-f:.%]+\]|[^\s:/@?#\[\]]*)(?::([0-9]{1,5}))?/?", re.IGNORECASE)
@@ -66,8 +66,7 @@ class Settings:
     call_timeout: float
     default_endpoints: bool
     """Whether neither an argument nor the environment names the endpoints."""
-    # Settings that an earlier release has pickled lack this attribute.
-    token_callback: Callable[[], str] | None = None
+    token_callback: Callable[[], str] | None
 
 
 def resolve_settings(

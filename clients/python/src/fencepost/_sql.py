@@ -1,4 +1,4 @@
-"""Fences a transaction that the caller owns. It also works with the SQL of earlier releases."""
+"""Fences a transaction that the caller owns."""
 
 import contextlib
 import sys

@@ -183,7 +183,6 @@ class Latch:
             event = importlib.import_module("gevent.event").Event()
             wake, block = functools.partial(hub.loop.run_callback_threadsafe, event.set), event.wait
         else:
-            # Before Python 3.13, SimpleQueue.get would wait for ever if its timeout ended during a signal handler.
             unwoken = native("_thread", "allocate_lock")()
             unwoken.acquire()
             wake, block = unwoken.release, unwoken.acquire

@@ -116,5 +116,5 @@ def _expiry_of(token: str) -> float:
         encoded_claims = token.split(".")[1]
         claims = json.loads(base64.urlsafe_b64decode(encoded_claims + "=="))
         return float(math.floor(claims["exp"]))
-    except (LookupError, OverflowError, TypeError, ValueError):
+    except LookupError, OverflowError, TypeError, ValueError:
         return 0

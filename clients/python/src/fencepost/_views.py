@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from .v1 import lease_pb2 as pb
 
@@ -110,7 +110,7 @@ def ref_of(lease: pb.Lease) -> pb.LeaseRef:
 
 
 def lease_info(lease: pb.Lease) -> LeaseInfo:
-    granted_at = datetime.fromtimestamp(lease.granted_at_unix_ms / 1000, timezone.utc)
+    granted_at = datetime.fromtimestamp(lease.granted_at_unix_ms / 1000, UTC)
     return LeaseInfo(
         lease.domain, lease.token, lease.holder, dict(lease.metadata), lease.ttl_ms / 1000, granted_at, lease.shared
     )

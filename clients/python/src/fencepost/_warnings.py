@@ -6,7 +6,7 @@ from collections.abc import Callable
 from . import _clock
 from ._threads import log
 
-Warn = Callable[[Exception], object]
+type Warn = Callable[[Exception], object]
 
 _REPEAT_SECONDS = 60.0
 

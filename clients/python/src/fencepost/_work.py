@@ -7,12 +7,9 @@ import functools
 import inspect
 import logging
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._errors import InvalidOptionsError
-
-T = TypeVar("T")
-F = TypeVar("F", bound=Callable[..., Any])
 
 _ASYNC = "Use AsyncClient for asynchronous work."
 _GENERATOR = "Hold the lease in a `with` block inside the generator, or around the loop that reads it."
@@ -32,7 +29,7 @@ def check_work(work: object, *, awaited: bool) -> None:
         raise _runs_later(work, "a coroutine", _ASYNC)
 
 
-def run_work(work: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
+def run_work[T](work: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
     return _finished(work, work(*args, **kwargs), is_read=True)
 
 
@@ -65,7 +62,7 @@ def start_task(work: Coroutine[Any, Any, object]) -> asyncio.Task[object]:
     return task
 
 
-def checked_decorator(method: F) -> F:
+def checked_decorator[F: Callable[..., Any]](method: F) -> F:
     """Makes the context managers of `method` check a function that they decorate. Those of contextlib accept any."""
 
     @functools.wraps(method)
@@ -106,7 +103,7 @@ class _AsyncBlock:
         return functools.wraps(work)(self._manager(functools.partial(run_work_async, work)))
 
 
-def _finished(work: Callable[..., Any], result: T, *, is_read: bool) -> T:
+def _finished[T](work: Callable[..., Any], result: T, *, is_read: bool) -> T:
     """Rejects work that has not run. Finished work may return a generator or a future that needs no lease."""
     if inspect.iscoroutine(result):
         result.close()

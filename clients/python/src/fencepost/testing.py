@@ -147,7 +147,7 @@ class Cluster:
             self._process.kill()
             self._process.wait()
 
-    def __enter__(self) -> "Cluster":
+    def __enter__(self) -> Cluster:
         return self
 
     def __exit__(self, *exception: object) -> None:
@@ -186,7 +186,7 @@ class Cluster:
             for line in output:
                 try:
                     self._responses.put(dict(json.loads(line)))
-                except (TypeError, ValueError):
+                except TypeError, ValueError:
                     self._other_output.append(line.decode(errors="replace"))
         self._responses.put(None)
 
@@ -228,7 +228,7 @@ def _find_command() -> str | None:
     return shutil.which("fencepost", path=os.pathsep.join(folders))
 
 
-def _start(nodes: int) -> "subprocess.Popen[bytes]":
+def _start(nodes: int) -> subprocess.Popen[bytes]:
     next_step = (
         "Install a release's wheel fencepost-server (Linux) or its npm package, "
         "or set FENCEPOST_TEST_COMMAND to the path of the executable."

@@ -15,12 +15,12 @@ const WHEELS = resolve(PACKAGE, '../../.cache/wheels');
 /** The path of a list of pinned packages, relative to `clients/python/tests`. */
 type Requirements = string;
 
-const IDENTIFY = 'import ensurepip, sys; assert sys.version_info >= (3, 10); print(sys.executable, sys.version)';
+const IDENTIFY = 'import ensurepip, sys; assert sys.version_info >= (3, 15); print(sys.executable, sys.version)';
 const interpreter = spawnSync('python3', ['-c', IDENTIFY]);
 
 /** Why the tests of the Python package must be skipped, or undefined if they can run. */
 export const pythonMissing: string | undefined =
-  interpreter.status === 0 ? undefined : 'needs python3 on the path, version 3.10 or newer, with its venv module';
+  interpreter.status === 0 ? undefined : 'needs python3 on the path, version 3.15 or newer, with its venv module';
 
 /** Runs a program and returns its standard output. If it fails, the error contains all its output. */
 export async function output(
@@ -32,14 +32,13 @@ export async function output(
   return (await execute(program, args, { cwd, env })).stdout;
 }
 
-/** Returns the interpreter of the cached environment of `base` that has `requirements`. Start its tools with `-m`. */
-export async function pythonWith(requirements: Requirements = 'requirements.txt', base = 'python3'): Promise<string> {
+/** Returns the interpreter of the cached environment that has `requirements`. Start its tools with `-m`. */
+export async function pythonWith(requirements: Requirements = 'requirements.txt'): Promise<string> {
   const file = resolve(PACKAGE, 'tests', requirements);
   const pins = await readFile(file);
-  const identity = base === 'python3' ? interpreter.stdout : await output([base, '-c', IDENTIFY], PACKAGE);
-  const key = createHash('sha256').update(identity).update(pins).digest('hex').slice(0, 16);
+  const key = createHash('sha256').update(interpreter.stdout).update(pins).digest('hex').slice(0, 16);
   const venv = await cachedFolder(join(USER_CACHE, 'python', key), async (folder) => {
-    await output([base, '-m', 'venv', folder], folder);
+    await output(['python3', '-m', 'venv', folder], folder);
     await output(
       [join(folder, 'bin/python'), '-m', 'pip', 'install', '--only-binary=:all:', '--requirement', file],
       folder,
@@ -61,15 +60,12 @@ export async function wheelFolder(): Promise<string> {
  * Installs the wheel into a temporary environment that also sees the packages of `requirements`. pip checks that those
  * satisfy the wheel.
  */
-export async function installedWheel(
-  requirements?: Requirements,
-  base?: string,
-): Promise<{ python: string } & AsyncDisposable> {
+export async function installedWheel(requirements?: Requirements): Promise<{ python: string } & AsyncDisposable> {
   const home = await mkdtemp(join(tmpdir(), 'fencepost-python-'));
   const dispose = (): Promise<void> => rm(home, { recursive: true, force: true });
   const python = join(home, 'venv/bin/python');
   try {
-    const cached = await pythonWith(requirements, base);
+    const cached = await pythonWith(requirements);
     await output([cached, '-m', 'venv', '--without-pip', 'venv'], home);
     await writeFile(join(await sitePackages(python), 'requirements.pth'), await sitePackages(cached));
     const install = ['install', '--no-index', '--find-links', await wheelFolder(), '--only-binary=:all:', 'fencepost'];

@@ -7,18 +7,15 @@ import { connect } from '../../../../src/client/index.js';
 import { startTestCluster, type TestCluster } from '../../../../src/testing/cluster.js';
 import { temporaryFolder } from '../../../support/cleanup.js';
 import { IS_SOAK } from '../../../support/gate.js';
-import { blocksIn } from '../../../support/snippets.js';
 import { pythonWith } from '../../clients/python/environment.js';
-import { editionsOf } from '../../compat/editions.js';
 import { releasedFiles } from '../../compat/history.js';
-import { RELEASES } from '../../compat/releases.js';
+import { LAST_RELEASE } from '../../compat/releases.js';
 import { FOLDER, shell } from '../examples.js';
 import { BULLMQ, CELERY, QUEUE_EXAMPLES, toolsMissing } from './examples.js';
 import { shuffledFaults, startFleet } from './faults.js';
 import { type Payment, Shop } from './shop.js';
 
 const SEED = Number(process.env['FENCEPOST_QUEUE_SEED'] ?? 1);
-const GUIDE = 'docs/guides/one-job-per-key.md';
 const JOBS = IS_SOAK ? 2_000 : 600;
 const KEYS = 50;
 
@@ -73,16 +70,14 @@ it.concurrent.for(QUEUE_EXAMPLES)(
   },
 );
 
-const editions = await editionsOf(GUIDE, 'python');
+const releasedCelery = await releasedFiles(LAST_RELEASE, 'examples/celery/tasks.py', 'examples/celery/enqueue.py');
+const hasCeleryChanged = [...releasedCelery].some(([path, text]) => readFileSync(path, 'utf8') !== text);
 
-it.for(RELEASES.filter(({ version }) => editions.some((edition) => edition.version === version)))(
+it.for(hasCeleryChanged ? [LAST_RELEASE] : [])(
   "the Celery worker of $version runs with today's client",
-  async (release, context) => {
-    const files = await releasedFiles(release, GUIDE, 'examples/celery/tasks.py', 'examples/celery/enqueue.py');
-    for (const block of blocksIn(files.get(GUIDE) ?? '', 'python'))
-      context.expect(files.get('examples/celery/tasks.py')).toContain(block);
+  async (_, context) => {
     const folder = temporaryFolder();
-    for (const [path, text] of files) writeFileSync(join(folder, basename(path)), text);
+    for (const [path, text] of releasedCelery) writeFileSync(join(folder, basename(path)), text);
     const enqueue = CELERY.enqueue.replace('celery/enqueue.py', join(folder, 'enqueue.py'));
     const worker = CELERY.worker.replace('--workdir celery', `--workdir ${folder}`).replace(' --beat', '');
 

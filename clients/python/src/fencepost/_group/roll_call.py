@@ -62,14 +62,9 @@ async def attend(worker: Worker) -> None:
 async def _until_due(worker: Worker, mark: Holding) -> None:
     """Waits for a roll call, or until the mark is old."""
     watch = Watch(worker.engine, worker.calling_prefix, Position(mark.info.token + 1), _has_no_call)
-    called = worker.engine.spawn(watch.run())
-    try:
-        # Before Python 3.12, `wait_for` can swallow a cancellation.
-        await asyncio.wait([called], timeout=worker.period / _MARKS_PER_PERIOD)
-    finally:
-        called.cancel()
-    if called.done():
-        called.result()
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(worker.period / _MARKS_PER_PERIOD):
+            await watch.run()
 
 
 def _has_no_call(seen: Observation) -> bool:

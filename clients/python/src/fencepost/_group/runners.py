@@ -7,7 +7,7 @@ import os
 import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .._engine import Engine, Job
 from .._errors import ClosedError, UnreachableError
@@ -19,10 +19,8 @@ from .._work import run_for_effect, run_for_effect_async, start_task
 from .lifecycle import take_part
 from .worker import Done, Worker
 
-Handle = TypeVar("Handle")
 
-
-class _Runner(Worker, Generic[Handle]):
+class _Runner[Handle](Worker):
     def __init__(
         self, engine: Engine, name: str, shards: int, options: Mapping[str, Any], work: Callable[..., object]
     ) -> None:

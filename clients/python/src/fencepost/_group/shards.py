@@ -21,10 +21,10 @@ _RETURNED_EARLY = (
     "Make the work run until that signal."
 )
 
-Failures = dict[int, tuple[float, float]]
+type Failures = dict[int, tuple[float, float]]
 """For each shard, when its last failed run started, and until when it counts as failing."""
 
-Claim = asyncio.Future[Any]
+type Claim = asyncio.Future[Any]
 """The task of an open acquire, or a future for a held shard. A cancellation gives either up."""
 
 

@@ -33,7 +33,7 @@ from .._threads import Latch, log
 from .._warnings import WaitWarnings
 from .._work import run_for_effect
 
-Done = Callable[[BaseException | None], object]
+type Done = Callable[[BaseException | None], object]
 
 _MAX_NAME_BYTES = 210
 _MAX_DELAY = 3_600

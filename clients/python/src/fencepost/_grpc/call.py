@@ -72,7 +72,7 @@ CANCELLED = Failure("CANCELLED", "the call was cancelled")
 SOCKET_CLOSED = Failure("UNAVAILABLE", "Socket closed", causes=Cause.CLOSED_BY_PEER)
 DENIED = {"UNAUTHENTICATED", "PERMISSION_DENIED"}
 
-Receive = Callable[[bytes | Failure], object]
+type Receive = Callable[[bytes | Failure], object]
 
 
 class Call:

@@ -32,7 +32,7 @@ _RESETS: dict[int, str] = {
 class Connection:
     """Calls `on_change` in a later turn when it is ready, has room again, is draining or has ended."""
 
-    def __init__(self, loop: Loop, target: Target, to: Address, on_change: Callable[["Connection"], None]) -> None:
+    def __init__(self, loop: Loop, target: Target, to: Address, on_change: Callable[[Connection], None]) -> None:
         self.ready = False
         """Whether the peer's settings have arrived."""
         self.closed = False

@@ -15,7 +15,7 @@ from .tls import TlsSession, UntrustedError
 
 _READ_BYTES = 64 * 1024
 
-Address = tuple[int, Any]
+type Address = tuple[int, Any]
 """An address family and a socket address."""
 
 

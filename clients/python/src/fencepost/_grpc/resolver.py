@@ -11,7 +11,7 @@ from .._threads import on_this_loop, start_thread
 from .call import Failure
 from .link import Address, Target, failure_of
 
-Found = list[Address] | Failure
+type Found = list[Address] | Failure
 
 
 class Resolver:

@@ -12,12 +12,14 @@ from .._errors import InvalidOptionsError, OpenTransactionError
 from .driver import MYSQL_ROLLBACK, Driver, Values, first_column, killer, start_timer
 from .open_transaction import in_transaction, require_only_reads
 from .support import is_a, settled
+from .versions import require_usable
 
 
 class Psycopg(Driver):
     """Uses psycopg's own block, which rejects `commit()` and turns inner blocks into savepoints."""
 
     def __init__(self, db: Any) -> None:
+        require_usable("psycopg")
         super().__init__(db)
         self.asynchronous = is_a(db, "psycopg", "AsyncConnection")
         self._block = contextlib.AsyncExitStack()
@@ -75,11 +77,10 @@ class Psycopg(Driver):
         return await settled(cursor.execute(sql, values or None, prepare=False))
 
     def _in_pipeline(self) -> bool:
-        # psycopg 3.0 has no pipelines.
-        return bool(getattr(self.db.pgconn, "pipeline_status", False))
+        return bool(self.db.pgconn.pipeline_status)
 
     def can_batch(self) -> bool:
-        pipeline: Any = getattr(sys.modules["psycopg"], "Pipeline", None)
+        pipeline = sys.modules["psycopg"].Pipeline
         # Without the private method of `_record_errors`, a batch could not report why it failed.
         supported = hasattr(pipeline, "_process_results") and pipeline.is_supported()
         return supported and not self.db.closed and not self._in_pipeline() and self.db.read_only is None
@@ -195,7 +196,7 @@ class Psycopg2(Driver):
 class Asyncpg(Driver):
     asynchronous = True
     _transaction: Any = None
-    _starting: "asyncio.Task[None] | None" = None
+    _starting: asyncio.Task[None] | None = None
 
     async def take(self) -> None:
         if self.db.is_in_transaction():

@@ -12,7 +12,7 @@ from .grant import Grant
 from .support import warn_once
 
 # Domains and tokens, by the alias of their database.
-Tokens = Mapping[str, frozenset[tuple[str, int]]]
+type Tokens = Mapping[str, frozenset[tuple[str, int]]]
 
 _NO_TOKENS: Tokens = {}
 _running: ContextVar[Tokens] = ContextVar("fencepost_tokens", default=_NO_TOKENS)
@@ -110,7 +110,7 @@ def _check(instance: Any, using: str, **_: object) -> None:
                 "any other write to its row since then. If there can be one, call refresh_from_db() in this block."
             )
     elif covers("fencepost_built"):
-        # Release 0.4.0 accepts this save, which is correct if it depends on no value that was read.
+        # This save is correct if it depends on no value that was read.
         warn_once(
             f"An instance of {instance._meta.label} comes from an iterator() that started before this lease, so saving "
             "it can undo a write of the previous holder. Inside fenced, start a new query or call refresh_from_db()."

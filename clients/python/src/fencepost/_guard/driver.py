@@ -11,9 +11,8 @@ from typing import Any
 from .._errors import InvalidOptionsError
 from .._threads import log
 from .grant import Grant
-from .support import T
 
-Values = Sequence[Any] | Mapping[str, Any]
+type Values = Sequence[Any] | Mapping[str, Any]
 
 MYSQL_ROLLBACK = "call fencing_leave(false)"
 
@@ -37,7 +36,7 @@ class Driver(ABC):
     def __init__(self, db: Any) -> None:
         self.db = db
 
-    async def run(self, steps: Coroutine[Any, Any, T]) -> T:
+    async def run[T](self, steps: Coroutine[Any, Any, T]) -> T:
         """Runs the steps of an asynchronous driver."""
         return await steps
 

@@ -5,7 +5,7 @@ import json
 from collections.abc import Callable, Iterator
 from datetime import timedelta
 from types import TracebackType
-from typing import Any, Generic, Literal, get_args
+from typing import Any, Literal, get_args
 
 from .. import _clock, _times
 from .._errors import (
@@ -25,7 +25,7 @@ from .driver import Driver
 from .grant import Leases, grants_of, listed, note_write, reporting
 from .libraries import driver_of
 from .sql_errors import CONTENTION, READ_ONLY, STANDBY_STATES, diagnosis, left_transaction, rejection, typed_errors
-from .support import T, run_now
+from .support import run_now
 
 Isolation = Literal["read committed", "repeatable read", "serializable"]
 
@@ -38,17 +38,17 @@ _DROP_CLAIMS = "set_config('fencing.claims', '', true)"
 _MYSQL_DROP_CLAIMS = "set @fencing_claims = '{}'"
 committed = CommittedTokens()
 # The running call of each connection, by its id. psycopg lets threads and tasks share a connection and its transaction.
-_running: dict[int, "Call"] = {}
+_running: dict[int, Call] = {}
 
 
-def fenced(
+def fenced[T](
     db: T,
     lease: Leases,
     *,
     limit: float | timedelta | None = None,
     isolation: Isolation | None = None,
     reload_once: bool = False,
-) -> "Fenced[T]":
+) -> Fenced[T]:
     """Runs a `with` or `async with` block in a transaction that no stale holder can follow. It commits or raises.
 
     The block sees every commit of earlier holders. Under a shared lease it may only read. The database decides, so a
@@ -87,15 +87,15 @@ def checked_limit(lease: Leases, limit: float | timedelta | None, isolation: Iso
     return ttl if limit is None else seconds("limit", limit, 0.1, DAY)
 
 
-class Fenced(Generic[T]):
+class Fenced[T]:
     """The context manager of `fenced`. It gives `db` to the block."""
 
-    def __init__(self, db: T, create: Callable[[Driver], "Call"]) -> None:
+    def __init__(self, db: T, create: Callable[[Driver], Call]) -> None:
         self._db = db
         self._create = create
         self._unused = [True]
 
-    def _new_call(self, driver: Driver) -> "Call":
+    def _new_call(self, driver: Driver) -> Call:
         # Behind a scoped session or Django's proxy, a second thread would replace the call of the first.
         try:
             self._unused.pop()
@@ -198,7 +198,7 @@ class Call:
         return not (others or first.shared or committed.reached(first))
 
     async def _flush(self, error: BaseException) -> None:
-        """Makes an early raise durable after a rollback. An older schema lacks the function, and needs none."""
+        """Makes an early raise durable after a rollback."""
         if not self._raised_early or not isinstance(error, Exception):
             return
         [grant] = self._grants

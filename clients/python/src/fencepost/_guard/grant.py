@@ -52,14 +52,14 @@ class Grant:
 
 
 AnyLease = BaseLease | Grant | Successor
-Leases = AnyLease | Sequence[AnyLease]
+type Leases = AnyLease | Sequence[AnyLease]
 
 
 class _HeaderMap(Protocol):
     def items(self) -> Iterable[tuple[Any, Any]]: ...
 
 
-Headers = _HeaderMap | Iterable[Sequence[Any]] | None
+type Headers = _HeaderMap | Iterable[Sequence[Any]] | None
 
 
 def check_lease(lease: AnyLease) -> None:

@@ -4,7 +4,6 @@ from collections.abc import Coroutine, Sequence
 from typing import Any, NamedTuple
 
 from .driver import Driver, Values
-from .support import T
 
 
 class Boundaries(NamedTuple):
@@ -34,7 +33,7 @@ class Joined(Driver):
         """Whether `commit` leaves the caller's transaction open."""
         return self._boundaries is not TRANSACTION
 
-    async def run(self, steps: Coroutine[Any, Any, T]) -> T:
+    async def run[T](self, steps: Coroutine[Any, Any, T]) -> T:
         return await self._inner.run(steps)
 
     async def take(self) -> None:

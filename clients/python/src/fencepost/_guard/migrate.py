@@ -21,8 +21,8 @@ from .support import run_now, shipped, warn_once
 _MYSQL_ATTEMPTS = 4
 _UNLOCK = ("unlock tables", "drop view if exists fencing_locked")
 
-Tables = Mapping[str, str]
-Names = Mapping[str, Sequence[str]]
+type Tables = Mapping[str, str]
+type Names = Mapping[str, Sequence[str]]
 
 _OPERATIONS = ("insert", "update", "delete")
 
@@ -174,7 +174,7 @@ def _belongs_to_alembic(db: object) -> bool:
     """Until a revision writes, Alembic's transaction looks like an implicit one that has only read."""
     try:
         return "alembic.op" in sys.modules and sys.modules["alembic.op"].get_bind() is db
-    except (NameError, AttributeError):
+    except NameError, AttributeError:
         # Alembic raises the first before its migrations, and the second after them.
         return False
 

@@ -13,6 +13,7 @@ from .committed import CommittedTokens
 from .grant import Grant, Leases, grants_of, note_write, reporting
 from .sql_errors import rejection
 from .support import is_a, run_now, settled, shipped
+from .versions import require_usable
 
 Value = str | bytes | int | float
 
@@ -83,6 +84,7 @@ class _Guard:
                 f"The client must be a {module}.Redis or {module}.RedisCluster, not {type(client)}. "
                 "RedisFence takes a synchronous client, and AsyncRedisFence an asynchronous one."
             )
+        require_usable("redis")
         self._client = client
         self._cluster = is_a(client, module, "RedisCluster")
         self._errors = sys.modules["redis.exceptions"]
@@ -165,9 +167,7 @@ class _Guard:
             await settled(client)
             # With a named node, the client follows redirections but makes no retry.
             return await settled(client.execute_command(*command, target_nodes=client.get_node_from_key(key)))
-        # redis-py needs the command's name before 5.3, and deprecates it since then.
-        name = command[:1] if sys.modules["redis"].VERSION[:2] < (5, 3) else ()
-        connection = await settled(client.connection_pool.get_connection(*name))
+        connection = await settled(client.connection_pool.get_connection())
         try:
             await settled(connection.send_command(*command))
             return await settled(client.parse_response(connection, command[0]))

@@ -3,10 +3,8 @@
 import asyncio
 import contextlib
 import sys
-import threading
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, cast
-from weakref import WeakKeyDictionary
 
 from .._errors import InvalidOptionsError, LeftTransactionError, OpenTransactionError
 from .._work import start_task
@@ -16,16 +14,12 @@ from .grant import Grant
 from .open_transaction import in_transaction, require_only_reads, warn_of_commit
 from .repeated_reload import others_than, reload_again
 from .session_tokens import tokens_of
-from .support import T, is_a, run_now
+from .support import is_a, run_now
+from .versions import require_usable
 
 _MAYBE_EXPLICIT = (
     "SQLAlchemy does not record whether begin() opened it. A test that rolls back needs fencepost.testing.savepoints."
 )
-
-# The listener of each connection for one event.
-_Listeners = dict[Any, Callable[..., None]]
-_relays: WeakKeyDictionary[Any, dict[str, _Listeners]] = WeakKeyDictionary()
-_relay_lock = threading.Lock()
 
 
 def unscoped(db: Any) -> Any:
@@ -38,6 +32,7 @@ class SqlAlchemyConnection(Driver):
 
     def __init__(self, db: Any, twin: Any = None) -> None:
         """`twin` is the asynchronous object, if the caller has one."""
+        require_usable("sqlalchemy")
         super().__init__(db)
         self.asynchronous = twin is not None
         self._twin = twin
@@ -48,7 +43,7 @@ class SqlAlchemyConnection(Driver):
         self._last: tuple[Any, ...] | None = None
         self._left = False
 
-    async def run(self, steps: Coroutine[Any, Any, T]) -> T:
+    async def run[T](self, steps: Coroutine[Any, Any, T]) -> T:
         return cast(T, await self._twin.run_sync(lambda _: run_now(steps)))
 
     def _bind(self) -> Any:
@@ -65,20 +60,18 @@ class SqlAlchemyConnection(Driver):
 
     async def take(self) -> None:
         db = self.join()
-        # A legacy connection of SQLAlchemy 1.4 has no `commit`, and records only explicit transactions.
-        begun, legacy = db.in_transaction(), not hasattr(db, "commit")
-        if begun and (legacy or in_block(db)):
+        begun = db.in_transaction()
+        if begun and in_block(db):
             raise OpenTransactionError
         on_server = in_transaction(db.connection.driver_connection)
         # On PostgreSQL, the statement that begins an implicit transaction also begins the server's.
         if begun and on_server is False and not self.mysql and not autocommits(db):
             raise OpenTransactionError
-        may_have_unrecorded_reads = legacy and self.mysql and on_server is not None
-        if begun or on_server or may_have_unrecorded_reads:
+        if begun or on_server:
             await _require_only_reads(db)
             if begun:
                 warn_of_commit(_MAYBE_EXPLICIT)
-            (db.connection if legacy else db).commit()
+            db.commit()
 
     async def begin(self) -> None:
         self._last, self._left = None, False
@@ -95,14 +88,8 @@ class SqlAlchemyConnection(Driver):
 
     def _listen(self, target: Any, name: str, listener: Callable[..., None]) -> None:
         event = sys.modules["sqlalchemy.event"]
-        try:
-            event.listen(target, name, listener)
-            self._listeners.callback(event.remove, target, name, listener)
-        except sys.modules["sqlalchemy.exc"].InvalidRequestError:
-            # Older versions take no listener on a connection of `engine.execution_options()`.
-            listeners = _relay(target.engine, name)
-            listeners[target] = listener
-            self._listeners.callback(listeners.pop, target)
+        event.listen(target, name, listener)
+        self._listeners.callback(event.remove, target, name, listener)
 
     def _on_commit(self, connection: Any) -> None:
         try:
@@ -218,9 +205,8 @@ class SqlAlchemySession(SqlAlchemyConnection):
             await SqlAlchemyConnection(bind).take()
 
     async def _end_reads(self, transaction: Any) -> None:
-        # SQLAlchemy 1.4 has no `origin`.
-        origin, connections = getattr(transaction, "origin", None), connections_of(self.db)
-        explicit = (origin.name != "AUTOBEGIN" or self.db.in_nested_transaction()) if origin else in_block(self.db)
+        connections = connections_of(self.db)
+        explicit = transaction.origin.name != "AUTOBEGIN" or self.db.in_nested_transaction()
         # On MariaDB, a flush may use INSERT … RETURNING, which looks like a read, and would only cause a warning.
         has_inserted = bool(getattr(transaction, "_new", None))
         if explicit or connections is None or has_inserted:
@@ -228,8 +214,6 @@ class SqlAlchemySession(SqlAlchemyConnection):
         if not self.in_test:
             for connection in connections:
                 await _require_only_reads(connection)
-            if origin is None:
-                warn_of_commit(_MAYBE_EXPLICIT)
         with self._keeping_entities():
             self.db.commit()
 
@@ -305,16 +289,6 @@ class SessionInTest(SqlAlchemySession):
         await super().rollback()
         if self._savepoint is not None and self._savepoint.is_active:
             self._savepoint.rollback()
-
-
-def _relay(engine: Any, name: str) -> _Listeners:
-    """The engine's own listener stays, because another thread may be running it."""
-    new: _Listeners = {}
-    with _relay_lock:
-        listeners = _relays.setdefault(engine, {}).setdefault(name, new)
-        if listeners is new:
-            sys.modules["sqlalchemy.event"].listen(engine, name, lambda db: new[db](db) if db in new else None)
-    return listeners
 
 
 def autocommits(connection: Any) -> bool:

@@ -6,18 +6,16 @@ import inspect
 import logging
 import sys
 from collections.abc import Coroutine
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from .._threads import log
-
-T = TypeVar("T")
 
 
 def is_a(value: object, module: str, *classes: str) -> bool:
     return any(isinstance(value, getattr(sys.modules.get(module), name, ())) for name in classes)
 
 
-def run_now(steps: Coroutine[Any, Any, T]) -> T:
+def run_now[T](steps: Coroutine[Any, Any, T]) -> T:
     """Runs the steps of a synchronous driver without an event loop."""
     try:
         steps.send(None)

@@ -18,8 +18,8 @@ from .outbox import OutboxEntry, add_entry
 from .sql_errors import CONTENTION, SETUP_STATES, STANDBY_STATES, diagnosis
 from .support import run_now
 
-Statement = str | tuple[str, Values] | OutboxEntry
-_Checked = tuple[str, Values] | OutboxEntry
+type Statement = str | tuple[str, Values] | OutboxEntry
+type _Checked = tuple[str, Values] | OutboxEntry
 
 _START_BATCH = "select fencing.start_batch(cast(%s as integer), cast(%s as text))"
 # After these errors the batch has written nothing, and the steps of `fenced` can repeat it or name the reason.
