@@ -21,33 +21,23 @@
   </modules>
 
   <properties>
-    <!-- Applications on Java 17 use the libraries, and install them with that JDK. -->
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <grpc.version>1.86.0</grpc.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>
     <protobuf.version>4.37.1</protobuf.version>
     <shedlock.version>7.12.0</shedlock.version>
-    <!--
-      Applications provide these libraries. Code that is compiled for a newer major version can link to methods that
-      an older one lacks, so each stays on a major version of Spring Boot 3.5. The tests use the latest releases.
-    -->
-    <hibernate.version>6.6.59.Final</hibernate.version>
-    <jedis.version>6.2.0</jedis.version>
-    <junit.version>5.14.5</junit.version>
-    <lettuce.version>6.9.0.RELEASE</lettuce.version>
-    <spring.version>6.2.19</spring.version>
-    <spring-boot.version>3.5.16</spring-boot.version>
+    <!-- Applications provide these libraries. -->
+    <hibernate.version>7.4.18.Final</hibernate.version>
+    <jedis.version>8.0.2</jedis.version>
+    <junit.version>6.1.3</junit.version>
+    <lettuce.version>7.9.0.RELEASE</lettuce.version>
+    <spring.version>7.1.1</spring.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
   </properties>
 
   <dependencies>
-    <!--
-      Only compilers need the annotations. Public types are @NullMarked, and NullAway checks the marked code. A method
-      of 0.4.0 with a reference parameter is unmarked, because Kotlin would reject a nullable argument that it used to
-      accept. So is a method or record with a generic result, which Kotlin code may assign to an Optional<T?>.
-      A class with a generic method marks its other methods singly, because Kotlin ignores a method's
-      @NullUnmarked for its type parameters.
-    -->
+    <!-- Only compilers need the annotations. Public types are @NullMarked, and NullAway checks the marked code. -->
     <dependency>
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
@@ -57,38 +47,32 @@
   </dependencies>
 
   <build>
-    <pluginManagement>
-      <plugins>
-        <plugin>
-          <artifactId>maven-enforcer-plugin</artifactId>
-          <version>3.8.0</version>
-          <executions>
-            <!-- The profiles "check" and "release" bind this to a phase. An installation also works with older tools. -->
-            <execution>
-              <id>toolchain</id>
-              <phase>none</phase>
-              <goals>
-                <goal>enforce</goal>
-              </goals>
-              <configuration>
-                <rules>
-                  <requireJavaVersion>
-                    <version>25</version>
-                  </requireJavaVersion>
-                  <requireMavenVersion>
-                    <version>3.10</version>
-                  </requireMavenVersion>
-                </rules>
-              </configuration>
-            </execution>
-          </executions>
-        </plugin>
-      </plugins>
-    </pluginManagement>
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
+      </plugin>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.8.0</version>
+        <executions>
+          <execution>
+            <id>toolchain</id>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireJavaVersion>
+                  <version>25</version>
+                </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>3.10</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <artifactId>maven-install-plugin</artifactId>
@@ -100,7 +84,7 @@
         <configuration>
           <archive>
             <manifestEntries>
-              <!-- Each name is the one that the JDK derives from the file's name, which programs may already require. -->
+              <!-- Each name is the one that the JDK would derive from the file's name. -->
               <Automatic-Module-Name>${module.name}</Automatic-Module-Name>
             </manifestEntries>
           </archive>
@@ -123,15 +107,6 @@
       <id>release</id>
       <build>
         <plugins>
-          <plugin>
-            <artifactId>maven-enforcer-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>toolchain</id>
-                <phase>validate</phase>
-              </execution>
-            </executions>
-          </plugin>
           <plugin>
             <artifactId>maven-deploy-plugin</artifactId>
             <version>3.2.0</version>
@@ -175,15 +150,6 @@
       </modules>
       <build>
         <plugins>
-          <plugin>
-            <artifactId>maven-enforcer-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>toolchain</id>
-                <phase>validate</phase>
-              </execution>
-            </executions>
-          </plugin>
           <plugin>
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>

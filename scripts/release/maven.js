@@ -8,7 +8,7 @@ const QUICK_JAVA = '-XX:TieredStopAtLevel=1';
 /** Relative to the parent module, because Maven misreads a file URL with characters outside ASCII. */
 const STAGE = 'target/repository';
 
-/** Returns whether Maven and its JDK are new enough for the profile "release". A JRE has no compiler. */
+/** Returns whether Maven and its JDK are new enough for the build. A JRE has no compiler. */
 export function hasJavaToolchain() {
   const { status, stdout } = spawnSync('mvn', ['--batch-mode', '--version'], { encoding: 'utf8' });
   if (status !== 0) return false;

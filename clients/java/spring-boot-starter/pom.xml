@@ -8,7 +8,7 @@
     <version>0.9.0</version>
   </parent>
   <artifactId>fencepost-spring-boot-starter</artifactId>
-  <description>The client, the guard, the ShedLock provider and a health indicator for Spring Boot 3.5 and 4</description>
+  <description>The client, the guard, the ShedLock provider and a health indicator for Spring Boot</description>
 
   <properties>
     <module.name>fencepost.spring.boot.starter</module.name>
@@ -46,15 +46,8 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator</artifactId>
-      <version>${spring-boot.version}</version>
-      <scope>provided</scope>
-    </dependency>
-    <!-- Spring Boot 4 has moved the health API to this module. -->
-    <dependency>
-      <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-health</artifactId>
-      <version>4.2.1</version>
+      <version>${spring-boot.version}</version>
       <scope>provided</scope>
     </dependency>
     <!-- The health API has these annotations, and javac warns if they are missing. -->

@@ -12,13 +12,6 @@
 
   <properties>
     <module.name>fencepost.tests</module.name>
-    <maven.compiler.release>25</maven.compiler.release>
-    <hibernate.version>7.4.18.Final</hibernate.version>
-    <jedis.version>8.0.2</jedis.version>
-    <junit.version>6.1.3</junit.version>
-    <lettuce.version>7.9.0.RELEASE</lettuce.version>
-    <spring.version>7.1.1</spring.version>
-    <spring-boot.version>4.2.1</spring-boot.version>
   </properties>
 
   <dependencies>

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { BOOT, resolveJars } from '../../suites/clients/java/libraries.js';
+import { resolveJars } from '../../suites/clients/java/libraries.js';
 import { javaMissing, QUICK_JAVA } from '../../suites/clients/java/toolchain.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { FenceStage } from './fence-stage.js';
@@ -14,10 +14,7 @@ describe.each(POSTGRES.slice(0, 1))('$name', (kind) => {
     const stage = new FenceStage(kind);
     let classPath: string;
     beforeAll(async () => {
-      const jars = await resolveJars(BOOT.newest, [
-        'org.flywaydb:flyway-database-postgresql',
-        'org.postgresql:postgresql',
-      ]);
+      const jars = await resolveJars(['org.flywaydb:flyway-database-postgresql', 'org.postgresql:postgresql']);
       classPath = jars.join(':');
     });
     beforeEach(async () => {

@@ -6,7 +6,7 @@ import { blocksIn, readPlace, UserProject } from '../../support/snippets.js';
 import { DRIVER_TESTS, goMissing, goTest, MODULE, run } from '../../suites/clients/go/toolchain.js';
 import { execute } from '../../support/processes/child.js';
 import { ENVIRONMENT, ROOT } from '../../support/processes/package.js';
-import { BOOT, javaFlags, JUNIT } from '../../suites/clients/java/libraries.js';
+import { javaFlags, JUNIT } from '../../suites/clients/java/libraries.js';
 import { javaMissing } from '../../suites/clients/java/toolchain.js';
 import { type Database, SERVERS } from './database.js';
 
@@ -135,7 +135,7 @@ describe.skipIf(server === undefined)('the recipe (needs PostgreSQL)', () => {
   });
 
   it.skipIf(javaMissing)('for Spring rolls back', async () => {
-    const flags = await javaFlags(BOOT.newest, ['org.springframework:spring-test', 'org.mockito:mockito-core']);
+    const flags = await javaFlags(['org.springframework:spring-test', 'org.mockito:mockito-core']);
     const options = { cwd: project.home, env: ENVIRONMENT };
     await save('LedgerTest.java', springTests(jdbcUrl('app')));
     await execute('javac', [...flags.slice(-2), 'LedgerTest.java'], options);
@@ -149,7 +149,7 @@ describe.skipIf(server === undefined)('the recipe (needs PostgreSQL)', () => {
   });
 
   it.skipIf(javaMissing)('for Flyway backfills', async () => {
-    const flags = await javaFlags(BOOT.newest, ['org.flywaydb:flyway-database-postgresql']);
+    const flags = await javaFlags(['org.flywaydb:flyway-database-postgresql']);
     await mkdir(join(project.home, 'migration'));
     await save('migration/beforeEachMigrate.sql', block('beforeEachMigrate.sql'));
     await save('migration/V2__Backfill.sql', 'update ledger set balance = 0');

@@ -1,8 +1,8 @@
-/** Runs the suite on the ends of the version ranges in docs/guards/README.md#tested-versions. */
+/** Runs the suite on Java's libraries under OpenTelemetry's agent. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { execute } from '../../../support/processes/child.js';
 import { ENVIRONMENT } from '../../../support/processes/package.js';
-import { AGENT, BOOT, javaFlags, JUNIT } from '../../../suites/clients/java/libraries.js';
+import { AGENT, javaFlags, JUNIT } from '../../../suites/clients/java/libraries.js';
 import { serversMissing, startDatabases } from '../../../suites/clients/java/servers.js';
 import { javaMissing } from '../../../suites/clients/java/toolchain.js';
 import { FIRST_SERVERS } from '../database.js';
@@ -10,13 +10,10 @@ import { guardSuite } from '../suite.js';
 
 const SQL = ['jdbc', 'spring-data-jpa'];
 
-describe.skipIf(javaMissing).each([
-  { name: 'oldest', boot: BOOT.oldest, more: [] },
-  { name: 'newest, instrumented', boot: BOOT.newest, more: [AGENT] },
-])('the $name libraries', ({ boot, more }) => {
+describe.skipIf(javaMissing)('the instrumented libraries', () => {
   let flags: string[];
   beforeAll(async () => {
-    flags = await javaFlags(boot, more);
+    flags = await javaFlags([AGENT]);
   });
 
   it.skipIf(serversMissing)('pass the tests of entities and connections', async ({ onTestFinished }) => {
@@ -24,8 +21,7 @@ describe.skipIf(javaMissing).each([
     onTestFinished(async () => {
       for (const each of started) await each[Symbol.asyncDispose]();
     });
-    // With cleanupSavepoints, the guard rejects a shared lease on an older pgjdbc.
-    const urls = (await startDatabases(started)).join('\n').replaceAll('&cleanupSavepoints=true', '');
+    const urls = (await startDatabases(started)).join('\n');
     const classes = ['fenced.EntitiesTest', 'FencedTest'].map((name) => `--select-class=dev.fencepost.${name}`);
     const { stdout } = await execute('java', [...flags, ...JUNIT, ...classes], {
       env: { ...ENVIRONMENT, TEST_DATABASES: urls },

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { execute } from '../../../support/processes/child.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { ENVIRONMENT, ROOT } from '../../../support/processes/package.js';
-import { javaArtefacts, javaCommand, javaMissing, QUICK_JAVA } from './toolchain.js';
+import { javaArtefacts, javaMissing, QUICK_JAVA } from './toolchain.js';
 
 const ACQUIRE = 'System.out.println(dev.fencepost.FencepostClient.connect().acquire("a").isHeld());';
 const OWN_FILE = /^(dev\/fencepost\/|META-INF\/(MANIFEST|fencepost\/|maven\/|services\/dev\.fencepost\.))|\/$/;
@@ -97,15 +97,6 @@ describe.skipIf(javaMissing)("the Java client's jar (needs a JDK and Maven)", ()
         } } }`;
     await writeFile(join(cwd, 'Catches.java'), code);
     expect((await run('javac', '-Xlint:all', '-cp', jar, 'Catches.java')).stderr).not.toContain('warning');
-  });
-
-  it('declares no parameter of 0.4.0 non-null, for which Kotlin would reject a nullable argument', async () => {
-    const baselines = ['0.3.0', '0.4.0'].map((version) =>
-      join(ROOT, 'test/suites/compat/api/baselines', version, 'java.txt'),
-    );
-    const [java = '', ...flags] = await javaCommand();
-    const { stdout } = await run(java, ...flags, join(import.meta.dirname, 'NonNullParameters.java'), ...baselines);
-    expect(stdout).toBe('');
   });
 
   it('keeps the bearer token out of the debug log', async () => {

@@ -1,4 +1,4 @@
-/** Runs the built classes with the libraries that a version of Spring Boot manages, as an application does. */
+/** Runs the built classes with the libraries that Spring Boot manages, as an application does. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
 import { javaCommand, QUICK_JAVA } from './toolchain.js';
 
-export const BOOT = { oldest: '3.3.0', oldestForStarter: '3.5.6', newest: '4.2.1' };
+const BOOT = '4.2.1';
 /** As one of the further libraries, it instruments the program. */
 export const AGENT = 'io.opentelemetry.javaagent:opentelemetry-javaagent:2.34.0';
 export const JUNIT = [
@@ -45,10 +45,10 @@ function coordinates(library: string): string {
     .join('');
 }
 
-/** Returns the paths of `libraries` and their dependencies, in the versions that this Spring Boot manages. */
-export async function resolveJars(boot: string, libraries: readonly string[]): Promise<string[]> {
+/** Returns the paths of `libraries` and their dependencies, in the versions that Spring Boot manages. */
+export async function resolveJars(libraries: readonly string[]): Promise<string[]> {
   const pom = `<project><modelVersion>4.0.0</modelVersion><artifactId>libraries</artifactId>
-    <parent>${coordinates(`org.springframework.boot:spring-boot-dependencies:${boot}`)}<relativePath/></parent>
+    <parent>${coordinates(`org.springframework.boot:spring-boot-dependencies:${BOOT}`)}<relativePath/></parent>
     <dependencies>${libraries.map((each) => `<dependency>${coordinates(each)}</dependency>`).join('')}</dependencies></project>`;
   const words = [
     '--batch-mode',
@@ -56,8 +56,6 @@ export async function resolveJars(boot: string, libraries: readonly string[]): P
     'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath',
     '-Dmdep.outputFile=path',
   ];
-  // The tests are compiled for a newer JUnit than Spring Boot 3 has.
-  if (boot !== BOOT.newest) words.push('-Djunit-jupiter.version=6.1.3');
   const cwd = await mkdtemp(join(tmpdir(), 'fencepost-jars-'));
   try {
     await writeFile(join(cwd, 'pom.xml'), pom);
@@ -69,10 +67,10 @@ export async function resolveJars(boot: string, libraries: readonly string[]): P
 }
 
 /** Returns the flags of `java`. The last one is the class path. */
-export async function javaFlags(boot: string, more: readonly string[]): Promise<string[]> {
+export async function javaFlags(more: readonly string[]): Promise<string[]> {
   const [, ...flags] = await javaCommand();
   const own = (flags.pop() ?? '').split(':').filter((path) => path.startsWith(ROOT));
-  const jars = await resolveJars(boot, [...LIBRARIES, ...more]);
+  const jars = await resolveJars([...LIBRARIES, ...more]);
   const agent = jars.find((jar) => jar.includes('opentelemetry-javaagent'));
   const path = [...own, ...jars.filter((jar) => jar !== agent)].join(':');
   return [...(agent === undefined ? [] : [`-javaagent:${agent}`, ...AGENT_FLAGS]), ...flags, path];

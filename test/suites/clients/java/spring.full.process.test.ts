@@ -51,7 +51,7 @@ const GRADLE_PROJECT = `
 plugins { id 'java' }
 test { useJUnitPlatform() }
 dependencies {
-  implementation platform('org.springframework.boot:spring-boot-dependencies:3.5.6')
+  implementation platform('org.springframework.boot:spring-boot-dependencies:4.2.1')
   implementation '${STARTER}-jdbc', 'org.postgresql:postgresql'
   testImplementation '${STARTER}-test', 'org.junit.platform:junit-platform-launcher'
 }
@@ -137,7 +137,7 @@ describe.skipIf(missing)('the Spring Boot application', () => {
     expect((await shell('guarded', EXPORTS + DRILL).success()).stderr).toContain('FenceRejectedException');
   });
 
-  it.skipIf(gradleMissing)('builds with Gradle on Spring Boot 3.5 (needs gradle or FENCEPOST_GRADLE_BIN)', async () => {
+  it.skipIf(gradleMissing)('builds with Gradle (needs gradle or FENCEPOST_GRADLE_BIN)', async () => {
     const app = block('App.java').replace(/^.*(shedlock|SchedulerLock).*\n|@Component[^]*/gm, '');
     await create('gradle', [block('build.gradle').replace('\n', GRADLE_PROJECT), app, block('ClusterTestBase.java')]);
     await shell('gradle', BUILD.replace(/^mvn .*/m, `${GRADLE} --no-daemon test`)).success();

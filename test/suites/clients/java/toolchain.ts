@@ -1,21 +1,21 @@
 /** Builds `clients/java` with the JDK and the Maven on the path. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execute } from '../../../support/processes/child.js';
 import { ROOT } from '../../../support/processes/package.js';
 import { QUICK_JAVA_FLAGS } from '../../../support/third-party/daemon.js';
 
-const SOURCES = ['clients/java', 'proto'];
-/** The jar's SQL and Lua, and the example. An earlier release may lack these folders. */
-const NEWER_SOURCES = ['clients/go/sqlfence/fencing', 'clients/go/redisfence/fencing', 'examples/java'];
-
-/** Returns the folders that the build reads, relative to `root`. */
-export function sourcesIn(root: string): string[] {
-  return [...SOURCES, ...NEWER_SOURCES.filter((folder) => existsSync(join(root, folder)))];
-}
+/** The folders that the build reads. The Go module has the jar's SQL and Lua. */
+const SOURCES = [
+  'clients/java',
+  'proto',
+  'clients/go/sqlfence/fencing',
+  'clients/go/redisfence/fencing',
+  'examples/java',
+];
 
 /** Why the tests that need Java must be skipped, or undefined if they can run. */
 export const javaMissing =
@@ -42,7 +42,7 @@ function sourceHash(root: string): string {
       else if (!['target', 'build'].includes(entry.name)) add(path);
     }
   };
-  for (const folder of sourcesIn(root)) add(join(root, folder));
+  for (const folder of SOURCES) add(join(root, folder));
   return hash.digest('hex');
 }
 
@@ -52,9 +52,8 @@ rm -rf java && mkdir java
 tar -c -C "$1" --exclude=target --exclude=build $3 | tar -x -C java
 cd java/clients/java
 # The example gets the same checks. The linter requires a package.
-test ! -e ../../examples ||
-  sed '1s/^/package dev.fencepost.example; /' ../../examples/java/Worker.java >tests/src/test/java/Worker.java
-# Another release's linter may not run on this JDK, and a newer javac has more warnings.
+sed '1s/^/package dev.fencepost.example; /' ../../examples/java/Worker.java >tests/src/test/java/Worker.java
+# The linter takes most of the time, and a release has already passed it.
 test "$4" = lint || sed -i '/<compilerArgs>/,/<.compilerArgs>/d; /<annotationProcessorPaths>/,/<.annotationProcessorPaths>/d' pom.xml
 mvn --batch-mode --no-transfer-progress -Pcheck package -DskipTests
 touch "../../$2"`;
@@ -67,20 +66,11 @@ export async function javaCommand(root = ROOT): Promise<string[]> {
   const cwd = join(root, '.cache');
   mkdirSync(cwd, { recursive: true });
   const env = { ...process.env, ...QUICK_JAVA };
-  const operands = [root, sourceHash(root), sourcesIn(root).join(' '), root === ROOT ? 'lint' : 'compile'];
+  const operands = [root, sourceHash(root), SOURCES.join(' '), root === ROOT ? 'lint' : 'compile'];
   await execute('flock', ['java.lock', 'sh', '-ec', BUILD, 'build', ...operands], { cwd, env });
   const target = join(cwd, 'java/clients/java/tests/target');
   const classPath = `${join(target, 'test-classes')}:${readFileSync(join(target, 'classpath'), 'utf8')}`;
   return ['java', ...QUICK_JAVA_FLAGS, '-cp', classPath];
-}
-
-/** Builds like {@link javaCommand}, and returns the folders with the classes that users get. */
-export async function javaClasses(root: string): Promise<string[]> {
-  await javaCommand(root);
-  // An earlier release lacks some modules.
-  return ['client', 'junit', 'shedlock', 'spring-boot-starter']
-    .map((name) => join(root, '.cache/java/clients/java', name, 'target/classes'))
-    .filter((folder) => existsSync(folder));
 }
 
 /** Builds like {@link javaCommand}, and returns the paths of the client's published files. */
@@ -92,8 +82,8 @@ export async function javaArtefacts(): Promise<{ jar: string; pom: string }> {
 }
 
 /** Returns the command of the adapter of test/suites/clients/conformance/README.md. */
-export async function javaAdapter(): Promise<string[]> {
-  return [...(await javaCommand()), 'dev.fencepost.conformance.Adapter'];
+export async function javaAdapter(root = ROOT): Promise<string[]> {
+  return [...(await javaCommand(root)), 'dev.fencepost.conformance.Adapter'];
 }
 
 /** Returns the command of the adapter of test/guard/fenced/README.md. */

@@ -69,9 +69,6 @@ final class Acquire {
           return lease;
         }
         if (Clock.ms() >= endsAt) throw FencepostException.unreachable(domain + ": no grant arrived in time.");
-      } catch (NotGrantedException error) {
-        // A node of an older release limits the wait of one request id to a day.
-        if (!error.reason().equals("wait_over") || options.waitMs <= Checks.DAY_MS) throw error;
       } catch (FencepostException error) {
         if (!error.is("REQUEST_TOO_OLD") || Clock.ms() >= endsAt) throw error;
         seenRevision = error.revision;
@@ -102,7 +99,7 @@ final class Acquire {
         .setRequestId(UUID.randomUUID().toString())
         .setLifelineId(lifelineId)
         .setHolder(settings.holder)
-        .setWaitMs((int) Math.min(Math.max(waitEndsAt - Clock.ms(), 0), Checks.DAY_MS))
+        .setWaitMs(Math.clamp(waitEndsAt - Clock.ms(), 0, Checks.DAY_MS))
         .setWaitForever(options.waitMs > Checks.DAY_MS)
         .setSeenRevision(Math.max(seenRevision, retry.endpoints.seenRevision()))
         .build();

@@ -43,7 +43,7 @@ final class Addresses {
   private static InetAddress[] lookUp(String host) throws UnknownHostException {
     try {
       return InetAddress.getAllByName(currentSpelling(host));
-    } catch (UnknownHostException error) {
+    } catch (UnknownHostException _) {
       // A custom resolver may compare names exactly, as the JDK does with the zone of an IPv6 address.
       return InetAddress.getAllByName(host);
     }

@@ -82,7 +82,7 @@ final class CallbackTokens {
       accept(task.result.get(LIMIT_SECONDS, SECONDS));
     } catch (ExecutionException | CancellationException error) {
       fail(Settings.withoutBearerTokens(Objects.requireNonNullElse(error.getCause(), error).toString()));
-    } catch (TimeoutException | InterruptedException abandoned) {
+    } catch (TimeoutException | InterruptedException _) {
       fail("it has not returned within " + LIMIT_SECONDS + " s.");
       task.interrupt();
     }
@@ -125,7 +125,7 @@ final class CallbackTokens {
     try {
       var claim = EXPIRY.matcher(new String(Base64.getUrlDecoder().decode(parts[1]), UTF_8));
       return claim.find() ? Long.parseLong(claim.group(1)) * 1_000 : 0;
-    } catch (IllegalArgumentException notBase64) {
+    } catch (IllegalArgumentException _) {
       return 0;
     }
   }

@@ -1,23 +1,16 @@
 package dev.fencepost;
 
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /** A change that a {@link Watch} reports. Later versions may add kinds. */
 @NullMarked
 public interface Change {
   /** A lease was granted. */
-  record Granted(LeaseInfo lease) implements Change {
-    @NullUnmarked public Granted {}
-  }
+  record Granted(LeaseInfo lease) implements Change {}
 
   /** A lease ended, for a reason such as released, expired, withdrawn or force_released. */
-  record Ended(String domain, long token, String reason) implements Change {
-    @NullUnmarked public Ended {}
-  }
+  record Ended(String domain, long token, String reason) implements Change {}
 
   /** The number of waiters changed. */
-  record QueueChanged(String domain, int queueLength) implements Change {
-    @NullUnmarked public QueueChanged {}
-  }
+  record QueueChanged(String domain, int queueLength) implements Change {}
 }

@@ -59,9 +59,9 @@ final class Cleanup {
         response.complete(retry.attempt(retry.endpoints.choose(rpc), rpc, request, Times.FIRST_ATTEMPT_MS).body());
         noteProgress();
         done.complete(null);
-      } catch (InterruptedException error) {
+      } catch (InterruptedException _) {
         Thread.currentThread().interrupt();
-      } catch (RuntimeException ignored) {
+      } catch (RuntimeException _) {
         // The retries report a failure that lasts.
       } finally {
         if (!done.isDone()) start();

@@ -9,9 +9,7 @@ import javax.net.ssl.KeyManager;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509TrustManager;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,8 +38,7 @@ public final class ClientBuilder {
    * Sets 1 to 100 comma-separated addresses as {@code host:port}. The scheme {@code https://} turns TLS on. Default:
    * FENCEPOST_ENDPOINTS, or else the ports 7101 to 7103 of 127.0.0.1.
    */
-  @NullUnmarked
-  public @NonNull ClientBuilder endpoints(String endpoints) {
+  public ClientBuilder endpoints(String endpoints) {
     this.endpoints = Objects.requireNonNull(endpoints);
     return this;
   }
@@ -56,30 +53,26 @@ public final class ClientBuilder {
   }
 
   /** Sets the name that operators see, of 1 to 255 bytes. Default: the host name and the process id. */
-  @NullUnmarked
-  public @NonNull ClientBuilder holder(String holder) {
+  public ClientBuilder holder(String holder) {
     Checks.range("The bytes of the holder", Checks.utf8("The holder", holder).length, 1, 255);
     this.holder = holder;
     return this;
   }
 
   /** Turns TLS on, and trusts the CAs of a PEM file instead of the JVM's. Each connection reads the file again. */
-  @NullUnmarked
-  public @NonNull ClientBuilder caFile(Path caFile) {
+  public ClientBuilder caFile(Path caFile) {
     trust = Tls.pemTrust(Objects.requireNonNull(caFile));
     return this;
   }
 
   /** Like {@link #caFile}, for a PKCS #12 or JKS file. The password is null if the store has none. */
-  @NullUnmarked
-  public @NonNull ClientBuilder trustStore(Path file, char @Nullable [] password) {
+  public ClientBuilder trustStore(Path file, char @Nullable [] password) {
     trust = Tls.storedTrust(Objects.requireNonNull(file), password == null ? null : password.clone());
     return this;
   }
 
   /** Turns TLS on, and lets the first {@link X509TrustManager} verify the nodes. */
-  @NullUnmarked
-  public @NonNull ClientBuilder trustManagers(TrustManager... managers) {
+  public ClientBuilder trustManagers(TrustManager... managers) {
     var copy = List.of(managers);
     Checks.require(copy.stream().anyMatch(X509TrustManager.class::isInstance), "trustManagers needs an X509TrustManager.");
     trust = () -> copy.toArray(TrustManager[]::new);
@@ -90,22 +83,19 @@ public final class ClientBuilder {
    * Turns mutual TLS on. The files are PEM, and the key is PKCS #8, SEC 1 or PKCS #1 without a passphrase. Each
    * connection reads the files again.
    */
-  @NullUnmarked
-  public @NonNull ClientBuilder certificate(Path certFile, Path keyFile) {
+  public ClientBuilder certificate(Path certFile, Path keyFile) {
     keys = Tls.pemKeys(Objects.requireNonNull(certFile), Objects.requireNonNull(keyFile));
     return this;
   }
 
   /** Like {@link #certificate}, for a PKCS #12 or JKS file. The password opens both the store and its key. */
-  @NullUnmarked
-  public @NonNull ClientBuilder keyStore(Path file, char[] password) {
+  public ClientBuilder keyStore(Path file, char[] password) {
     keys = Tls.storedKeys(Objects.requireNonNull(file), password.clone());
     return this;
   }
 
   /** Turns mutual TLS on, and lets the first {@link X509ExtendedKeyManager} choose the client's certificate. */
-  @NullUnmarked
-  public @NonNull ClientBuilder keyManagers(KeyManager... managers) {
+  public ClientBuilder keyManagers(KeyManager... managers) {
     // An SSLEngine silently sends no certificate for a plain X509KeyManager.
     var usable = List.of(managers).stream().filter(X509ExtendedKeyManager.class::isInstance).toList();
     Checks.require(!usable.isEmpty(), "keyManagers needs an X509ExtendedKeyManager, as from a KeyManagerFactory.");
@@ -114,15 +104,13 @@ public final class ClientBuilder {
   }
 
   /** Sets a token from {@code fencepost token create}. It is sent only over TLS or loopback. */
-  @NullUnmarked
-  public @NonNull ClientBuilder bearerToken(String token) {
+  public ClientBuilder bearerToken(String token) {
     this.bearerToken = Objects.requireNonNull(token);
     return this;
   }
 
   /** Reads the bearer token from a file. A replacement takes effect within a second. */
-  @NullUnmarked
-  public @NonNull ClientBuilder bearerTokenFile(Path file) {
+  public ClientBuilder bearerTokenFile(Path file) {
     this.bearerTokenFile = Objects.requireNonNull(file);
     return this;
   }
@@ -134,15 +122,13 @@ public final class ClientBuilder {
   }
 
   /** Sets the time limit of one call including its retries, from 100 ms to an hour. Default: 30 s. */
-  @NullUnmarked
-  public @NonNull ClientBuilder callTimeout(Duration timeout) {
+  public ClientBuilder callTimeout(Duration timeout) {
     this.callTimeoutMs = Checks.millis("callTimeout", timeout, Times.MIN_CALL_TIMEOUT_MS, Times.MAX_CALL_MS);
     return this;
   }
 
   /** Sets the listener for waits, grants, losses and releases, and for the rejections of the leases at a fence. */
-  @NullUnmarked
-  public @NonNull ClientBuilder listener(LeaseListener listener) {
+  public ClientBuilder listener(LeaseListener listener) {
     this.listener = Objects.requireNonNull(listener);
     return this;
   }

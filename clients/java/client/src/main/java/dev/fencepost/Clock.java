@@ -72,7 +72,7 @@ final class Clock {
     try (var file = new FileInputStream(UPTIME)) {
       String text = new String(file.readNBytes(32), UTF_8);
       return Math.round(1_000 * Double.parseDouble(text.split(" ", 2)[0]));
-    } catch (IOException | NumberFormatException unreadable) {
+    } catch (IOException | NumberFormatException _) {
       return 0;
     }
   }

@@ -3,21 +3,20 @@ package dev.fencepost;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import java.util.function.UnaryOperator;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** A lease as the guards take it: a {@link Lease} of this process, or one that another process has sent. */
+@NullMarked
 public sealed interface FencedLease permits Lease, RemoteLease {
   /** Returns the values that a guard checks. */
-  @NullMarked
   Grant grant();
 
   /** Returns whether this is a reader's lease, under which {@code fenced} cannot write. */
   boolean isShared();
 
   /** Returns the HTTP headers that carry this lease, such as {@code Fencing-Token}. */
-  default @NonNull Map<String, String> toHeaders() {
+  default Map<String, String> toHeaders() {
     return RemoteLease.headersOf(this);
   }
 
@@ -28,8 +27,8 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * @param header returns a header's value or null, as {@code request::getHeader} and {@code map::get} do
    * @throws IllegalArgumentException with every header that is missing or invalid
    */
-  static @NonNull FencedLease fromHeaders(UnaryOperator<String> header) {
-    return RemoteLease.parse(header);
+  static FencedLease fromHeaders(Function<String, @Nullable String> header) {
+    return RemoteLease.parse(header::apply);
   }
 
   /**
@@ -40,7 +39,7 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * @param headers the headers, or null if the message has none
    * @throws IllegalArgumentException with every header that is missing, repeated or invalid
    */
-  static @NonNull FencedLease fromHeaders(Map<String, ?> headers) {
+  static FencedLease fromHeaders(@Nullable Map<String, ?> headers) {
     Map<String, ?> given = headers == null ? Map.of() : headers;
     return fromHeaders(given.entrySet(), Map.Entry::getKey, Map.Entry::getValue);
   }
@@ -49,13 +48,13 @@ public sealed interface FencedLease permits Lease, RemoteLease {
    * Reads one lease from a sequence of headers, by the rules of {@link #fromHeaders(Map)}. For Kafka, call
    * {@code fromHeaders(record.headers(), Header::key, Header::value)}.
    */
-  static <H> @NonNull FencedLease fromHeaders(
-      Iterable<H> headers, Function<? super H, String> name, Function<? super H, ?> value) {
+  static <H> FencedLease fromHeaders(
+      @Nullable Iterable<H> headers, Function<? super H, String> name, Function<? super H, ?> value) {
     return RemoteLease.parse(headers == null ? List.<H>of() : headers, name, value);
   }
 
   /** Returns the exclusive lease of a grant, such as that of a test's successor. */
-  static @NonNull FencedLease of(Grant grant) {
+  static FencedLease of(Grant grant) {
     Checks.require(grant.token() > 0, "The token must be positive, not %d.", grant.token());
     return new RemoteLease(grant, false, RemoteLease.clusterOf(grant));
   }

@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The client of one cluster. It is safe for concurrent use, and a program needs only one.
@@ -23,10 +23,11 @@ import org.jspecify.annotations.NullMarked;
  * <p>Every call blocks, and retries across the endpoints for up to the call timeout. It throws a
  * {@link FencepostException} if it fails, and an {@link IllegalArgumentException} for an invalid option.
  */
+@NullMarked
 public final class FencepostClient implements AutoCloseable {
   /** The work of an elected leader. An interrupt tells it to stop. */
   @FunctionalInterface
-  public interface Leader<T> {
+  public interface Leader<T extends @Nullable Object> {
     /** Leads for one term. */
     T lead(Lease lease) throws Exception;
   }
@@ -56,19 +57,17 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Creates a client from the FENCEPOST_ variables of the environment. */
-  @NullMarked
   public static FencepostClient connect() {
     return builder().connect();
   }
 
   /** Starts the settings of a client. */
-  @NullMarked
   public static ClientBuilder builder() {
     return new ClientBuilder();
   }
 
   /** Acquires a lease with the {@linkplain LeaseOptions#LeaseOptions() default options}. */
-  public @NonNull Lease acquire(String domain) throws InterruptedException {
+  public Lease acquire(String domain) throws InterruptedException {
     return acquire(domain, new LeaseOptions());
   }
 
@@ -79,7 +78,7 @@ public final class FencepostClient implements AutoCloseable {
    * @param domain segments of {@code [A-Za-z0-9._~:@+=-]} between single slashes, at most 255 bytes
    * @throws NotGrantedException if the domain is not available within the wait
    */
-  public @NonNull Lease acquire(String domain, LeaseOptions options) throws InterruptedException {
+  public Lease acquire(String domain, LeaseOptions options) throws InterruptedException {
     return acquire(domain, options, new Acquire.Listener() {});
   }
 
@@ -102,12 +101,12 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Returns the listener's context of the current thread, or null. */
-  Supplier<LeaseListener.Scope> captureContext() {
+  @Nullable Supplier<LeaseListener.Scope> captureContext() {
     return settings.listener == null ? null : Reporter.orNull(settings.listener::captureContext);
   }
 
   /** Works like {@code acquire}, but returns nothing if the domain is not available. A wrong slot count throws. */
-  public @NonNull Optional<Lease> tryAcquire(String domain, LeaseOptions options) throws InterruptedException {
+  public Optional<Lease> tryAcquire(String domain, LeaseOptions options) throws InterruptedException {
     try {
       return Optional.of(acquire(domain, options));
     } catch (NotGrantedException error) {
@@ -123,7 +122,7 @@ public final class FencepostClient implements AutoCloseable {
    * @throws NotGrantedException if a domain is not available within the wait
    * @throws LeaseLostException if one lease is lost during the wait for another
    */
-  public @NonNull Several acquireAll(Collection<String> domains, LeaseOptions options) throws InterruptedException {
+  public Several acquireAll(Collection<String> domains, LeaseOptions options) throws InterruptedException {
     return new Several(this, domains, options);
   }
 
@@ -134,7 +133,7 @@ public final class FencepostClient implements AutoCloseable {
    * @throws InterruptedException after the interrupt was forwarded, the leader has ended and the lease is released
    * @throws ExecutionException if the leader throws under a lease that is not lost
    */
-  public <T> T elect(String domain, LeaseOptions options, Leader<T> leader)
+  public <T extends @Nullable Object> T elect(String domain, LeaseOptions options, Leader<T> leader)
       throws InterruptedException, ExecutionException {
     return Elect.run(this, domain, options, Objects.requireNonNull(leader));
   }
@@ -152,7 +151,7 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Reads a domain or a slot linearizably. An unused domain has no lease, which is not an error. */
-  public @NonNull DomainInfo get(String domain) throws InterruptedException {
+  public DomainInfo get(String domain) throws InterruptedException {
     var request = GetRequest.newBuilder().setDomain(domain).build();
     return Views.domain(retry.call(Rpc.GET, request, settings.callTimeoutMs).body().getDomain());
   }
@@ -164,7 +163,7 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Lists the domains under a prefix that are held, in cool-down or have waiters. The pages are not one snapshot. */
-  public @NonNull Listing list(String prefix) throws InterruptedException {
+  public Listing list(String prefix) throws InterruptedException {
     var request = ListRequest.newBuilder().setPrefix(prefix).setPageSize(1_000);
     List<DomainInfo> domains = new ArrayList<>();
     long revision = 0;
@@ -188,12 +187,12 @@ public final class FencepostClient implements AutoCloseable {
   }
 
   /** Starts a watch of the changes under a prefix. It reports every change after this call has returned. */
-  public @NonNull Watch observe(String prefix) throws InterruptedException {
+  public Watch observe(String prefix) throws InterruptedException {
     return observe(prefix, 0);
   }
 
   /** Starts a watch at a revision, such as that of a listing plus 1. It fails like {@link Watch#next}. */
-  public @NonNull Watch observe(String prefix, long fromRevision) throws InterruptedException {
+  public Watch observe(String prefix, long fromRevision) throws InterruptedException {
     var watch = new Watch(settings, retry.endpoints, Objects.requireNonNull(prefix), fromRevision, watches::remove);
     watches.add(watch);
     try {

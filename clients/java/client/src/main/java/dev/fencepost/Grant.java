@@ -2,7 +2,6 @@ package dev.fencepost;
 
 import java.util.Objects;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The part of a lease that a guard checks. Another process can write under it.
@@ -13,7 +12,6 @@ import org.jspecify.annotations.NullUnmarked;
 @NullMarked
 public record Grant(String domain, long token, String issuer, String incarnation) {
   /** Rejects null, for which a guard would skip its comparison. */
-  @NullUnmarked
   public Grant {
     Objects.requireNonNull(domain, "domain");
     Objects.requireNonNull(issuer, "issuer");

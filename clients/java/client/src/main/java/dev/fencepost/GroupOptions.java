@@ -4,9 +4,7 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.function.BiConsumer;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The immutable options of {@link FencepostClient#group}. Each method returns a copy, or throws an
@@ -36,8 +34,7 @@ public final class GroupOptions {
   }
 
   /** Sets the {@linkplain LeaseOptions#withTtl TTL} of the worker's leases. Default: 15 s. */
-  @NullUnmarked
-  public @NonNull GroupOptions withTtl(Duration ttl) {
+  public GroupOptions withTtl(Duration ttl) {
     return new GroupOptions(shards, lease.withTtl(ttl), rebalanceDelayMs, stopTimeoutMs, onError);
   }
 
@@ -58,15 +55,13 @@ public final class GroupOptions {
   }
 
   /** Sets how long the shards of a worker that left wait for its replacement, up to an hour. Default: 0. */
-  @NullUnmarked
-  public @NonNull GroupOptions withRebalanceDelay(Duration delay) {
+  public GroupOptions withRebalanceDelay(Duration delay) {
     int delayMs = Checks.millis("rebalanceDelay", delay, 0, Checks.HOUR_MS);
     return new GroupOptions(shards, lease, delayMs, stopTimeoutMs, onError);
   }
 
   /** Sets how long a handoff waits for the interrupted work, from 1 ms to an hour. Default: 4 s. */
-  @NullUnmarked
-  public @NonNull GroupOptions withStopTimeout(Duration timeout) {
+  public GroupOptions withStopTimeout(Duration timeout) {
     int timeoutMs = Checks.millis("stopTimeout", timeout, 1, Checks.HOUR_MS);
     return new GroupOptions(shards, lease, rebalanceDelayMs, timeoutMs, onError);
   }
@@ -75,8 +70,7 @@ public final class GroupOptions {
    * Sets the handler of the errors after which the worker continues. An error of the work comes with its shard. Several
    * threads may call the handler at once. If it throws, the worker leaves with that error. Default: a logged warning.
    */
-  @NullUnmarked
-  public @NonNull GroupOptions withErrorHandler(BiConsumer<Throwable, OptionalInt> handler) {
+  public GroupOptions withErrorHandler(BiConsumer<Throwable, OptionalInt> handler) {
     return new GroupOptions(shards, lease, rebalanceDelayMs, stopTimeoutMs, Objects.requireNonNull(handler));
   }
 

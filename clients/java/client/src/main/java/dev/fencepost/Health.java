@@ -71,7 +71,7 @@ final class Health {
   private Optional<Lease> tryAcquire(String domainPrefix) throws InterruptedException {
     try {
       return Optional.of(group.acquireOptional(domainPrefix + group.id));
-    } catch (FencepostException error) {
+    } catch (FencepostException _) {
       // The next check tries again, and the other calls of the worker report an outage.
       return Optional.empty();
     }

@@ -16,7 +16,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -184,7 +183,6 @@ public final class Lease implements AutoCloseable, FencedLease {
    * Calls the listener once if the lease is or becomes lost. A release is no loss. The listener has a thread of its
    * own, so it may block. Its exception is logged.
    */
-  @NullUnmarked
   public void onLost(Consumer<? super LeaseLostException> listener) {
     loss.thenAcceptAsync(listener, Task.POOL).whenComplete((nothing, error) -> {
       if (error != null) Task.warn("A listener of the " + this + " failed.", error.getCause());

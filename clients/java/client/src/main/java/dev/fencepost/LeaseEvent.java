@@ -1,11 +1,8 @@
 package dev.fencepost;
 
-import com.google.common.collect.MapMaker;
 import java.time.Duration;
-import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The end of a wait, the end of a lease, or a rejection at a fence.
@@ -14,12 +11,12 @@ import org.jspecify.annotations.NullUnmarked;
  * @param lease empty for {@link Type#NOT_ACQUIRED}
  * @param reason a fixed word, such as held, cancelled, deadline or stale; empty for a grant and a release
  * @param duration the length of the wait or the hold that the event ends, or else zero
+ * @param error what the acquire threw, for the reason {@code error}, or what the work threw before
+ *     {@link Type#RELEASED} or {@link Type#LOST}
  */
-@NullUnmarked
-public record LeaseEvent(Type type, String domain, Optional<Lease> lease, String reason, Duration duration) {
-  /** A further component would break the record patterns of programs. Weak keys are compared by identity. */
-  private static final Map<LeaseEvent, Throwable> ERRORS = new MapMaker().weakKeys().makeMap();
-
+@NullMarked
+public record LeaseEvent(
+    Type type, String domain, Optional<Lease> lease, String reason, Duration duration, Optional<Throwable> error) {
   /** What has happened. */
   public enum Type {
     /** A wait ended with a grant. Exactly one of {@link #RELEASED} and {@link #LOST} follows. */
@@ -34,18 +31,5 @@ public record LeaseEvent(Type type, String domain, Optional<Lease> lease, String
     LOST_BEFORE_RELEASE,
     /** A fence rejected the lease, perhaps after its end. */
     REJECTED
-  }
-
-  /**
-   * Returns what the acquire threw, for the reason {@code error}, or what the work threw before {@link Type#RELEASED}
-   * or {@link Type#LOST}. It is no component, so a copy of the event lacks it.
-   */
-  @NullMarked
-  public Optional<Throwable> error() {
-    return Optional.ofNullable(ERRORS.get(this));
-  }
-
-  void attach(Throwable error) {
-    ERRORS.put(this, error);
   }
 }

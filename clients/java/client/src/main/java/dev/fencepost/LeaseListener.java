@@ -1,14 +1,14 @@
 package dev.fencepost;
 
 import java.util.function.Supplier;
-import org.jspecify.annotations.NullUnmarked;
+import org.jspecify.annotations.NullMarked;
 
 /**
  * Gets the events of all leases of a client. It must be safe for concurrent use. It never delays a renewal, and its
  * exception is only logged.
  */
 @FunctionalInterface
-@NullUnmarked
+@NullMarked
 public interface LeaseListener {
   /** A change to the context of a thread. The same thread undoes it with {@link #close}. */
   @FunctionalInterface

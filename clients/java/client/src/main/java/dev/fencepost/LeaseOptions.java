@@ -5,9 +5,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The immutable options of an acquire. Each method returns a copy, or throws an {@link IllegalArgumentException} for a
@@ -36,14 +34,12 @@ public final class LeaseOptions {
   }
 
   /** Sets how long the lease lasts after its last renewal, from the cluster's minimum (3 s by default) to a day. */
-  @NullUnmarked
-  public @NonNull LeaseOptions withTtl(Duration ttl) {
+  public LeaseOptions withTtl(Duration ttl) {
     return with(template.toBuilder().setTtlMs(Checks.millis("ttl", ttl, 1, Times.MAX_TTL_MS)));
   }
 
   /** Sets how long to wait in the queue, or for the cluster to start, up to a day. */
-  @NullUnmarked
-  public @NonNull LeaseOptions withWait(Duration wait) {
+  public LeaseOptions withWait(Duration wait) {
     return withWaitMs(Checks.millis("wait", wait, 0, Times.MAX_WAIT_MS));
   }
 
@@ -53,8 +49,7 @@ public final class LeaseOptions {
   }
 
   /** Limits how long the acquire may take beyond its wait, from 100 ms to a day. A shorter limit of the client wins. */
-  @NullUnmarked
-  public @NonNull LeaseOptions withCallTimeout(Duration timeout) {
+  public LeaseOptions withCallTimeout(Duration timeout) {
     int timeoutMs = Checks.millis("callTimeout", timeout, Times.MIN_CALL_TIMEOUT_MS, Checks.DAY_MS);
     return new LeaseOptions(template.toBuilder(), waitMs, timeoutMs, progressTimeoutMs);
   }
@@ -65,22 +60,19 @@ public final class LeaseOptions {
   }
 
   /** Sets how long the domain stays unavailable if the lease expires, up to 10 minutes. */
-  @NullUnmarked
-  public @NonNull LeaseOptions withCoolDown(Duration coolDown) {
+  public LeaseOptions withCoolDown(Duration coolDown) {
     return with(template.toBuilder().setCoolDownMs(Checks.millis("coolDown", coolDown, 0, Times.MAX_COOL_DOWN_MS)));
   }
 
   /** Sets how long after the grant the domain stays unavailable even if the lease ends, up to a day. */
-  @NullUnmarked
-  public @NonNull LeaseOptions withMinHold(Duration minHold) {
+  public LeaseOptions withMinHold(Duration minHold) {
     return with(template.toBuilder().setMinHoldMs(Checks.millis("minHold", minHold, 0, Times.MAX_MIN_HOLD_MS)));
   }
 
   /**
    * Ends the lease this long after the process has died, whatever its TTL: zero for never, or 1 s to 10 minutes. A live
    * holder can then lose the lease before its safe deadline, so use a guard, and a grace above the restart time of a
-   * sidecar. The successor needs this option and the same endpoints. On older nodes, the client warns and relies on the
-   * TTL. See docs/guides/takeover.md.
+   * sidecar. The successor needs this option and the same endpoints. See docs/guides/takeover.md.
    */
   public LeaseOptions withCrashGrace(Duration grace) {
     int graceMs =
@@ -109,8 +101,7 @@ public final class LeaseOptions {
   }
 
   /** Sets labels for operators. Keys and values may total 4 096 bytes. */
-  @NullUnmarked
-  public @NonNull LeaseOptions withMetadata(Map<String, String> metadata) {
+  public LeaseOptions withMetadata(Map<String, String> metadata) {
     int bytes = Stream.concat(metadata.keySet().stream(), metadata.values().stream())
         .mapToInt(text -> Checks.utf8("The metadata", text).length)
         .sum();

@@ -43,8 +43,8 @@ final class Lifeline {
       release();
       throw error;
     }
+    // A cluster below version 7 drops the option. It also rejects the lifeline, which causes a warning.
     if (lease.crashGraceMs > 0) leases.add(lease);
-    else warnOnce(LifelineAttempts.OLD_NODE);
     lease.ended.thenRun(() -> {
       leases.remove(lease);
       release();

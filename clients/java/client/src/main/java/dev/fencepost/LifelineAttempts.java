@@ -25,8 +25,7 @@ import java.util.function.Consumer;
  * of a later one closes it.
  */
 final class LifelineAttempts {
-  static final String OLD_NODE =
-      "A node does not support crashGrace, so the lease relies on its TTL. Upgrade all nodes.";
+  private static final String REJECTED = "The lifeline was rejected, so a lease with crashGrace relies on its TTL: ";
   private static final String UNCONFIRMED =
       "No node has confirmed the lifeline, so a lease with crashGrace may rely on its TTL. "
           + "Check that the nodes are reachable, and that no proxy buffers responses.";
@@ -74,7 +73,7 @@ final class LifelineAttempts {
     turn = retry.endpoints.policy.chooseFollower(Clock.ms());
     try {
       while (true) runStep();
-    } catch (FencepostException | InterruptedException ignored) {
+    } catch (FencepostException | InterruptedException _) {
       // The lifeline was stopped.
     } finally {
       tried.complete(null);
@@ -93,7 +92,7 @@ final class LifelineAttempts {
       Step event = events.poll(dueAt - Clock.ms(), MILLISECONDS);
       scope.requireOpen();
       (event == null ? next : event).run();
-    } catch (OutOfMemoryError error) {
+    } catch (OutOfMemoryError _) {
       // A JVM survives a lack of heap. Without this thread, it would look dead.
       request.setResumed(wasEverConfirmed);
       schedule(Times.LIFELINE_BACKOFF_MS, openNext);
@@ -114,7 +113,7 @@ final class LifelineAttempts {
       String token = settings.awaitBearerToken(Times.FIRST_ATTEMPT_MS, scope);
       request.setNumber(request.getNumber() + 1);
       new Attempt(endpoint, token, request.build()).start();
-    } catch (FencepostException error) {
+    } catch (FencepostException _) {
       // Without a token or valid TLS files, nothing was sent.
       tried.complete(null);
       schedule(Clock.jitter(Times.LIFELINE_BACKOFF_MS), openNext);
@@ -122,12 +121,12 @@ final class LifelineAttempts {
   }
 
   private void closeBefore(int number) {
-    while (!open.isEmpty() && open.get(0).own.getNumber() < number) open.get(0).close();
+    while (!open.isEmpty() && open.getFirst().own.getNumber() < number) open.getFirst().close();
   }
 
   private void afterRejection(FencepostException error) {
     if (!error.isRetryable() || error.is("QUOTA_EXCEEDED")) {
-      warn.accept("The lifeline was rejected, so a lease with crashGrace relies on its TTL: " + error.getMessage());
+      warn.accept(REJECTED + error.getMessage());
     }
     // A cluster below version 7 responds with the second.
     if (error.is("QUOTA_EXCEEDED", "INVALID_REQUEST")) schedule(Clock.jitter(Times.LIFELINE_REJECTED_MS), openNext);
@@ -277,7 +276,8 @@ final class LifelineAttempts {
       if (!isNewest()) return;
       if (!link.unimplemented) endpoint.noteFailure(link);
       if (link.unimplemented && !wasEverConfirmed) {
-        warn.accept(OLD_NODE);
+        // A proxy does not forward the method.
+        warn.accept(REJECTED + end.getMessage());
         schedule(Clock.jitter(Times.LIFELINE_REJECTED_MS), openNext);
       } else if (wasRejected) {
         afterRejection(endpoint.classify(end, token));

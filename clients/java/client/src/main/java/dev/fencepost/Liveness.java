@@ -79,9 +79,9 @@ final class Liveness {
       if (header.getLeaderId().isEmpty()) return;
       endpoints.learn(endpoint, header);
       leader = header.getLeaderId();
-    } catch (FencepostException ignored) {
+    } catch (FencepostException _) {
       // A failed check proves nothing about the other endpoints.
-    } catch (InterruptedException error) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     } finally {
       policy.checked(endpoint.at, leader).forEach(this::move);
@@ -105,12 +105,16 @@ final class Liveness {
   }
 
   private static String subjectOf(Object request) {
-    if (request instanceof AcquireRequest acquire) return acquire.getDomain();
-    if (request instanceof WithdrawRequest withdraw) return withdraw.getDomain();
-    if (request instanceof GetRequest get) return get.getDomain();
-    if (request instanceof ReleaseRequest release) return release.getLease().getDomain();
-    if (request instanceof VerifyRequest verify) return verify.getLease().getDomain();
-    if (request instanceof RenewRequest renew) return renew.getLeases(0).getDomain();
-    return request instanceof ListRequest list ? list.getPrefix() : ((WatchRequest) request).getPrefix();
+    return switch (request) {
+      case AcquireRequest acquire -> acquire.getDomain();
+      case WithdrawRequest withdraw -> withdraw.getDomain();
+      case GetRequest get -> get.getDomain();
+      case ReleaseRequest release -> release.getLease().getDomain();
+      case VerifyRequest verify -> verify.getLease().getDomain();
+      case RenewRequest renew -> renew.getLeases(0).getDomain();
+      case ListRequest list -> list.getPrefix();
+      case WatchRequest watch -> watch.getPrefix();
+      default -> throw new IllegalArgumentException("The request names no domain: " + request.getClass());
+    };
   }
 }

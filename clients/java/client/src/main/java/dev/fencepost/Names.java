@@ -4,9 +4,7 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /** Maps texts to domains and shards, with the same results as the other clients. */
 @NullMarked
@@ -21,8 +19,7 @@ public final class Names {
    *
    * @throws IllegalArgumentException if the text has a lone surrogate
    */
-  @NullUnmarked
-  public static @NonNull String encodeDomain(String text) {
+  public static String encodeDomain(String text) {
     byte[] bytes = Checks.utf8("The text", text);
     if (bytes.length == 0) return "=";
     var domain = new StringBuilder();
@@ -42,7 +39,6 @@ public final class Names {
    *
    * @throws IllegalArgumentException if shards is not from 1 to 1 000, or the key has a lone surrogate
    */
-  @NullUnmarked
   public static int shardOf(String key, int shards) {
     int hash = ByteBuffer.wrap(sha256(Checks.utf8("The key", key))).getInt();
     return Integer.remainderUnsigned(hash, Checks.range("shards", shards, 1, Checks.MAX_SLOTS));

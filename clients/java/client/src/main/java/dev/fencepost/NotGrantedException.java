@@ -1,9 +1,7 @@
 package dev.fencepost;
 
 import java.util.Optional;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /** The domain was not available within the wait. The code is {@code NOT_GRANTED}. */
@@ -26,8 +24,7 @@ public final class NotGrantedException extends FencepostException {
   }
 
   /** Returns the lease that holds the domain, if any. */
-  @NullUnmarked
-  public @NonNull Optional<LeaseInfo> current() {
+  public Optional<LeaseInfo> current() {
     return Optional.ofNullable(current);
   }
 

@@ -69,7 +69,7 @@ final class Renewer {
       try {
         sleepUntilDue();
         if (!visitAll()) return;
-      } catch (OutOfMemoryError | InterruptedException ignored) {
+      } catch (OutOfMemoryError | InterruptedException _) {
         // A JVM survives a lack of heap or threads. Without this thread, no lease would be renewed or report its loss.
       }
     }
@@ -185,7 +185,7 @@ final class Renewer {
   private void onError(List<Entry> batch, FencepostException error) {
     boolean denied = error.is("PERMISSION_DENIED");
     int size = batch.size();
-    if (denied && size > 1 && (size <= MAX_SPLIT_AGAIN || !batch.get(0).denied)) {
+    if (denied && size > 1 && (size <= MAX_SPLIT_AGAIN || !batch.getFirst().denied)) {
       // Repeated halving finds the denied leases. Roles go by prefix, so sorting keeps those together.
       var sorted = batch.stream().sorted(Comparator.comparing(entry -> entry.lease.domain())).toList();
       send(sorted.subList(0, size / 2));

@@ -100,8 +100,8 @@ final class Reporter implements Rejections.Hook {
 
   private void deliver(LeaseEvent.Type type, String reason, long nanos, Throwable error) {
     var granted = Optional.ofNullable(lease);
-    var event = new LeaseEvent(type, granted.map(Lease::domain).orElse(domain), granted, reason, Duration.ofNanos(nanos));
-    if (error != null) event.attach(error);
+    String subject = granted.map(Lease::domain).orElse(domain);
+    var event = new LeaseEvent(type, subject, granted, reason, Duration.ofNanos(nanos), Optional.ofNullable(error));
     logFailure(() -> listener.onEvent(event));
   }
 }

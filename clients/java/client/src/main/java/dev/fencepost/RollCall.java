@@ -38,7 +38,7 @@ final class RollCall {
         Thread.sleep(pollMs);
         waitedMs += pollMs;
       }
-    } catch (FencepostException ignored) {
+    } catch (FencepostException _) {
       // The roll call must never keep a worker out. The join reports an error that lasts.
     }
   }

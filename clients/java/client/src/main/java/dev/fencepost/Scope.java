@@ -20,7 +20,7 @@ final class Scope {
     try {
       requireOpen();
       return future.get(timeoutMs, MILLISECONDS);
-    } catch (TimeoutException timeout) {
+    } catch (TimeoutException _) {
       return null;
     } catch (ExecutionException error) {
       throw (FencepostException) error.getCause();

@@ -105,7 +105,7 @@ final class Settings {
       tokenReadAt = Clock.ms();
       try {
         token = readToken();
-      } catch (IllegalArgumentException ignored) {
+      } catch (IllegalArgumentException _) {
         // The file may be half replaced.
       }
     }
@@ -200,8 +200,8 @@ final class Settings {
   private static String defaultHolder(Map<String, String> environment) {
     String host;
     try {
-      host = Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
-    } catch (IOException notLinux) {
+      host = Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).getFirst();
+    } catch (IOException _) {
       host = environment.getOrDefault("COMPUTERNAME", environment.getOrDefault("HOSTNAME", "java"));
     }
     return host + "/pid-" + ProcessHandle.current().pid();

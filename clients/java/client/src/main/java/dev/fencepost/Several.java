@@ -6,9 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /** The leases of {@link FencepostClient#acquireAll}. Each has its own token, and can be lost on its own. */
 @NullMarked
@@ -46,8 +44,7 @@ public final class Several implements AutoCloseable {
   }
 
   /** Returns the leases in the order of the given domains. */
-  @NullUnmarked
-  public @NonNull List<Lease> leases() {
+  public List<Lease> leases() {
     return domains.stream().map(held::get).toList();
   }
 

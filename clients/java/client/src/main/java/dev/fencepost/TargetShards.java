@@ -27,11 +27,11 @@ final class TargetShards {
   /** Estimates the size that the older workers use, from each owner's number of shards and the queued acquires. */
   static int estimateSize(int shards, Collection<Integer> counts, int older, int queued) {
     if (counts.isEmpty()) return Integer.MAX_VALUE;
-    int size = ceilDiv(shards * counts.size(), counts.stream().reduce(0, Integer::sum));
+    int size = Math.ceilDiv(shards * counts.size(), counts.stream().reduce(0, Integer::sum));
     if (queued == 0 || older == 0) return size;
     // The surplus workers of a deploy may own some shards already. Each adds about one target to the queue.
-    int surplus = ceilDiv(queued, Math.min(Shards.MAX_OPEN, Math.max(1, shards / older)));
-    return Math.min(size, Math.max(older - surplus, ceilDiv(shards, Collections.max(counts) + 1)));
+    int surplus = Math.ceilDiv(queued, Math.min(Shards.MAX_OPEN, Math.max(1, shards / older)));
+    return Math.min(size, Math.max(older - surplus, Math.ceilDiv(shards, Collections.max(counts) + 1)));
   }
 
   synchronized void update(Collection<Long> tokens, long own) {
@@ -63,10 +63,6 @@ final class TargetShards {
   }
 
   private void publish() {
-    resize.accept(rank >= options.shards ? 0 : ceilDiv(options.shards - rank, rank < size ? size : workers));
-  }
-
-  private static int ceilDiv(int dividend, int divisor) {
-    return (dividend + divisor - 1) / divisor;
+    resize.accept(rank >= options.shards ? 0 : Math.ceilDiv(options.shards - rank, rank < size ? size : workers));
   }
 }

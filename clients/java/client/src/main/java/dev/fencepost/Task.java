@@ -33,9 +33,8 @@ final class Task<T> {
   }
 
   static Thread daemon(Runnable work) {
-    var thread = new Thread(work, "fencepost");
-    thread.setDaemon(true);
-    return thread;
+    // Behind the application's busy virtual threads, a virtual one could renew too late.
+    return Thread.ofPlatform().name("fencepost").daemon().unstarted(work);
   }
 
   /** Waits for the end of a future or for the timeout. An interrupt does not end the wait, and stays set. */
@@ -58,7 +57,7 @@ final class Task<T> {
     try {
       Runtime.getRuntime().removeShutdownHook(daemon(() -> {}));
       return false;
-    } catch (IllegalStateException shutdown) {
+    } catch (IllegalStateException _) {
       return true;
     }
   }

@@ -111,11 +111,11 @@ final class Tls {
     String text = Files.readString(file, ISO_8859_1);
     Checks.require(!ENCRYPTED.matcher(text).find(),
         "The key is encrypted. Decrypt it with `openssl pkey -in %s -out NEW_FILE`, or use a key store.", file);
-    byte[] key = blocks(file, text, "PRIVATE KEY").get(0);
+    byte[] key = blocks(file, text, "PRIVATE KEY").getFirst();
     var factory = KeyFactory.getInstance(certified.getAlgorithm());
     try {
       return factory.generatePrivate(new PKCS8EncodedKeySpec(key));
-    } catch (InvalidKeySpecException notPkcs8) {
+    } catch (InvalidKeySpecException _) {
       // Java reads only PKCS #8, which is a version and an algorithm in front of a SEC 1 or PKCS #1 key (RFC 5208 §5).
       byte[] wrapped = der(SEQUENCE, der(INTEGER, new byte[1]), algorithmOf(certified), der(OCTET_STRING, key));
       return factory.generatePrivate(new PKCS8EncodedKeySpec(wrapped));

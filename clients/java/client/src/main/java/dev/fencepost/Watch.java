@@ -13,7 +13,6 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,7 +26,6 @@ public final class Watch implements AutoCloseable {
    *
    * @param revision all changes up to this revision have been reported
    */
-  @NullUnmarked
   public record Observation(long revision, List<Change> changes) {}
 
   private final Settings settings;

@@ -155,7 +155,7 @@ final class ScriptedNode extends LeaseServiceGrpc.LeaseServiceImplBase implement
     server.shutdownNow();
   }
 
-  /** Ignores every option but the TTL, like a node of an old release. */
+  /** Ignores every option but the TTL. */
   private AcquireResponse grant(AcquireRequest request) {
     onAcquire.accept(request);
     var response = AcquireResponse.newBuilder().setHeader(header).setRequestId(request.getRequestId());

@@ -42,10 +42,6 @@ final class Deadline {
       } catch (SQLException | RuntimeException error) {
         Guards.warn("A fenced transaction could not be ended at its limit, so it may block the next holder.", error);
       }
-    }, work -> {
-      var thread = new Thread(work, "fencepost-limit");
-      thread.setDaemon(true);
-      thread.start();
-    });
+    }, Thread.ofPlatform().name("fencepost-limit").daemon()::start);
   }
 }

@@ -15,7 +15,7 @@ final class EarlyRaise {
 
   /** Returns whether the guard may send its own BEGIN in a string of statements. */
   static boolean canBatch(Connection connection) throws SQLException {
-    return connection.getMetaData().getDriverName().equals("PostgreSQL JDBC Driver") && !connection.isReadOnly();
+    return Pgjdbc.isDriverOf(connection) && !connection.isReadOnly();
   }
 
   /** Commits the raise, and returns the report of the transaction that is then open. */
@@ -46,15 +46,15 @@ final class EarlyRaise {
 
   /** Makes the raise durable after a rollback, and returns whether it did. Autocommit must be off. */
   static boolean flush(FencedCall call, Connection connection) throws SQLException {
-    var grant = call.grants.get(0);
+    var grant = call.grants.getFirst();
     try {
       // A pooler hides a crash after the rollback, so the flush also checks that the raise still exists.
       String flush = "select fencing.flush() where fencing.highest(?) >= ?";
       var rows = Sql.column(connection, flush, grant.domain(), grant.token());
       connection.commit();
       return !rows.isEmpty();
-    } catch (SQLException olderSchema) {
-      // A schema without the function has no early raise either.
+    } catch (SQLException _) {
+      // The caller reports the work's own error, which is more useful.
       connection.rollback();
       return false;
     }

@@ -11,37 +11,38 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import javax.sql.DataSource;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** Fences a JDBC transaction on PostgreSQL, MySQL or MariaDB. The database needs {@link #migrate}. */
+@NullMarked
 public final class Fence {
   /** One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit. */
   private static final String POSTGRES =
-      "select fencing.advance(?, ?, ?, ?), fencing.limit_transaction(?), current_setting('fencing.found', true)";
+      "select fencing.advance(?, ?, ?, ?), fencing.limit_transaction(?), current_setting('fencing.found')";
   private static final String MYSQL = "call fencing_advance(?, ?, ?, ?)";
   private static final Map<String, String> REJECTIONS =
       Map.of("FT001", "stale", "FT003", "issuer", "FT004", "incarnation", "FT005", "jump");
 
   /** The reads and writes of one transaction. The connection and its statements are valid until the work ends. */
   @FunctionalInterface
-  public interface Work<T, E extends Exception> {
+  public interface Work<T extends @Nullable Object, E extends Exception> {
     T run(Connection connection) throws SQLException, E;
   }
 
-  /** The time for one statement, and the previous fence. That is the grant's token if the schema does not report it. */
+  /** The time for one statement, and the previous fence. That is the grant's token on MySQL, which does not report it. */
   record Advanced(long workMs, long found) {}
 
   private Fence() {}
 
   /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, with the default options. */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       DataSource source, FencedLease lease, Work<T, E> work) throws SQLException, E {
     return fenced(source, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, for one lease. */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       DataSource source, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
     return fenced(source, List.of(lease), options, work);
   }
@@ -58,23 +59,26 @@ public final class Fence {
    *     transaction or writes under a shared lease
    * @throws SQLException for any other error. If the connection is lost during the commit, the result is unknown.
    */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws SQLException, E {
-    try (var call = new FencedCall(leases, options.limit); var connection = source.getConnection()) {
-      call.ownsConnection = true;
-      return run(call, connection, options, work);
-    }
+    var call = new FencedCall(leases, options.limit);
+    call.ownsConnection = true;
+    return call.<T, E>runSql(() -> {
+      try (var connection = source.getConnection()) {
+        return run(call, connection, options, work);
+      }
+    });
   }
 
   /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, with the default options. */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       Connection connection, FencedLease lease, Work<T, E> work) throws SQLException, E {
     return fenced(connection, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(Connection, List, FenceOptions, Work)}, for one lease. */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       Connection connection, FencedLease lease, FenceOptions options, Work<T, E> work) throws SQLException, E {
     return fenced(connection, List.of(lease), options, work);
   }
@@ -83,15 +87,14 @@ public final class Fence {
    * Works like {@link #fenced(DataSource, List, FenceOptions, Work)}, on a connection without an open transaction. The
    * connection keeps its settings, and stays open unless the limit passes.
    */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       Connection connection, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws SQLException, E {
-    try (var call = new FencedCall(leases, options.limit)) {
-      return run(call, connection, options, work);
-    }
+    var call = new FencedCall(leases, options.limit);
+    return call.<T, E>runSql(() -> run(call, connection, options, work));
   }
 
-  private static <T, E extends Exception> T run(
+  private static <T extends @Nullable Object, E extends Exception> T run(
       FencedCall call, Connection connection, FenceOptions options, Work<T, E> work) throws SQLException, E {
     try (var borrowed = new BorrowedConnection(connection)) {
       if (options.isolation != null) borrowed.setIsolation(options.isolation);
@@ -116,7 +119,7 @@ public final class Fence {
   }
 
   /** Works like {@link #write(DataSource, List, FenceOptions, List)}, for one lease and with the default options. */
-  public static long @NonNull [] write(DataSource source, FencedLease lease, SqlStatement... statements) throws SQLException {
+  public static long[] write(DataSource source, FencedLease lease, SqlStatement... statements) throws SQLException {
     return write(source, List.of(lease), new FenceOptions(), List.of(statements));
   }
 
@@ -128,27 +131,29 @@ public final class Fence {
    * <p>With pgjdbc it takes one round trip. The statements travel in turn with another driver, or if one has a
    * question mark that is no placeholder.
    */
-  public static long @NonNull [] write(
+  public static long[] write(
       DataSource source, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
       throws SQLException {
-    try (var call = new FencedCall(leases, options.limit); var connection = source.getConnection()) {
-      call.ownsConnection = true;
-      return runStatements(call, connection, options, List.copyOf(statements));
-    }
+    var call = new FencedCall(leases, options.limit);
+    call.ownsConnection = true;
+    return call.runSql(() -> {
+      try (var connection = source.getConnection()) {
+        return runStatements(call, connection, options, List.copyOf(statements));
+      }
+    });
   }
 
   /** Works like {@link #write(Connection, List, FenceOptions, List)}, for one lease and with the default options. */
-  public static long @NonNull [] write(Connection connection, FencedLease lease, SqlStatement... statements) throws SQLException {
+  public static long[] write(Connection connection, FencedLease lease, SqlStatement... statements) throws SQLException {
     return write(connection, List.of(lease), new FenceOptions(), List.of(statements));
   }
 
   /** Works like {@link #write(DataSource, List, FenceOptions, List)}, on a connection without an open transaction. */
-  public static long @NonNull [] write(
+  public static long[] write(
       Connection connection, List<? extends FencedLease> leases, FenceOptions options, List<SqlStatement> statements)
       throws SQLException {
-    try (var call = new FencedCall(leases, options.limit)) {
-      return runStatements(call, connection, options, List.copyOf(statements));
-    }
+    var call = new FencedCall(leases, options.limit);
+    return call.runSql(() -> runStatements(call, connection, options, List.copyOf(statements)));
   }
 
   /**
@@ -159,7 +164,6 @@ public final class Fence {
    * @throws IllegalArgumentException if the database is not PostgreSQL
    * @throws IllegalStateException if the database is not set up for this role and version
    */
-  @NullMarked
   public static String enqueue(Connection connection, OutboxEntry entry) throws SQLException {
     return OutboxEntry.enqueue(connection, entry.values());
   }
@@ -230,8 +234,7 @@ public final class Fence {
       if (!postgres) return new Advanced(Long.MAX_VALUE, grant.token());
       try (var row = statement.getResultSet()) {
         row.next();
-        String found = row.getString(3);
-        return new Advanced(row.getLong(2), found == null || found.isEmpty() ? grant.token() : Long.parseLong(found));
+        return new Advanced(row.getLong(2), row.getLong(3));
       }
     } catch (SQLException error) {
       forbidWrites(connection, postgres, error);

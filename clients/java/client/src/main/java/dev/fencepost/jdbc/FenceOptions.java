@@ -2,9 +2,7 @@ package dev.fencepost.jdbc;
 
 import java.sql.Connection;
 import java.time.Duration;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /** The options of {@code fenced}. Each method returns a copy, or throws an {@link IllegalArgumentException}. */
@@ -32,8 +30,7 @@ public final class FenceOptions {
    * Sets how long the work may take, and so block the next holder, from 100 ms to a day. The default is Spring's
    * transaction timeout, or else the shortest TTL. A lease from another process has no TTL, and gets 3 s.
    */
-  @NullUnmarked
-  public @NonNull FenceOptions withLimit(Duration value) {
+  public FenceOptions withLimit(Duration value) {
     checkLimit(value);
     return new FenceOptions(value, isolation, reloadOnce);
   }

@@ -3,7 +3,6 @@ package dev.fencepost.jdbc;
 import dev.fencepost.GuardException;
 import java.sql.SQLException;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /**
  * The store rejected the token. Stop the work of this lease. The exception is unchecked, because Spring commits a
@@ -16,7 +15,6 @@ public final class FenceRejectedException extends GuardException {
   private final String reason;
 
   /** Describes a rejection with its {@link #reason}. */
-  @NullUnmarked
   public FenceRejectedException(String reason, String message) {
     super(message);
     this.reason = reason;

@@ -14,8 +14,8 @@ import java.util.StringJoiner;
 final class FencedBatch {
   private static final Map<Integer, String> LEVELS = Map.of(Connection.TRANSACTION_READ_COMMITTED, "read committed",
       Connection.TRANSACTION_REPEATABLE_READ, "repeatable read", Connection.TRANSACTION_SERIALIZABLE, "serializable");
-  /** pgjdbc limits the values of a whole string. Its older versions take 32 767, of which the guard needs four. */
-  private static final int MAX_VALUES = 32_763;
+  /** pgjdbc limits the values of a whole string to 65 535, of which the guard needs four. */
+  private static final int MAX_VALUES = 65_531;
 
   private final FencedCall call;
   private final Connection connection;

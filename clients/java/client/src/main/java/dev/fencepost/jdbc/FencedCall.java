@@ -6,14 +6,19 @@ import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.Lease;
 import dev.fencepost.internal.Guards;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 
 /** One call of {@code fenced}, which may take several transactions. */
-final class FencedCall implements AutoCloseable {
+final class FencedCall {
   private static final Duration WITHOUT_TTL = Duration.ofSeconds(3);
-  private static final ThreadLocal<FencedCall> CURRENT = new ThreadLocal<>();
+  private static final ScopedValue<FencedCall> CURRENT = ScopedValue.newInstance();
+
+  interface SqlSteps<T, E extends Exception> {
+    T run() throws SQLException, E;
+  }
 
   final List<Grant> grants;
   final String json;
@@ -30,17 +35,33 @@ final class FencedCall implements AutoCloseable {
     json = leases.stream().map(FencedCall::jsonOf).collect(joining(",", "[", "]"));
     readOnly = leases.stream().allMatch(FencedLease::isShared);
     limitMs = (int) Math.min((limit == null ? shortestTtl(leases) : limit).toMillis(), FenceOptions.MAX_LIMIT.toMillis());
+  }
+
+  /** Runs all transactions of this call. */
+  <T, X extends Throwable> T run(ScopedValue.CallableOp<T, X> steps) throws X {
     // The inner call could wait for the locks of the outer one, or for its connection.
-    if (CURRENT.get() != null) {
+    if (CURRENT.isBound()) {
       throw new IllegalStateException("Calls of fenced cannot be nested. Pass all leases to the outer call.");
     }
-    CURRENT.set(this);
+    return ScopedValue.where(CURRENT, this).call(steps);
+  }
+
+  /** Works like {@link #run}, for steps that throw two kinds of checked exception. */
+  @SuppressWarnings("unchecked") // The steps can throw no other checked exception than E.
+  <T, E extends Exception> T runSql(SqlSteps<T, E> steps) throws SQLException, E {
+    try {
+      return run(steps::run);
+    } catch (SQLException | RuntimeException error) {
+      throw error;
+    } catch (Exception error) {
+      throw (E) error;
+    }
   }
 
   /** Returns whether the call has one exclusive lease, whose token this process has not committed. */
   boolean hasNewToken() {
     if (grants.size() != 1 || readOnly) return false;
-    var grant = grants.get(0);
+    var grant = grants.getFirst();
     return FencedTransaction.COMMITTED.highest(grant) < grant.token();
   }
 
@@ -52,11 +73,6 @@ final class FencedCall implements AutoCloseable {
   /** Counts a failed attempt, and returns whether another may follow. */
   boolean backOff() {
     return Guards.backOff(++failures);
-  }
-
-  @Override
-  public void close() {
-    CURRENT.remove();
   }
 
   private static Duration shortestTtl(List<? extends FencedLease> leases) {

@@ -72,7 +72,7 @@ final class FencedTransaction {
     var known = call.grants.stream().map(COMMITTED::reached).toList();
     String sql = postgres ? "select fencing.start(?, ?)" : "call fencing_start(?, ?, null, false)";
     report = raisesEarly ? EarlyRaise.start(call, connection)
-        : Json.fields(Sql.column(connection, sql, call.limitMs, call.json).get(0));
+        : Json.fields(Sql.column(connection, sql, call.limitMs, call.json).getFirst());
     String status = report.get("status");
     if (!status.equals("ready") && !status.equals("raised")) {
       Rejections.report(call.grants, status);
@@ -152,7 +152,7 @@ final class FencedTransaction {
     Sql.abort(connection, error);
     try {
       Sql.execute(connection, "select 1");
-    } catch (SQLException expected) {
+    } catch (SQLException _) {
       // A pool such as HikariCP drops a connection only when it sees a statement fail.
     }
   }

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
+import org.hibernate.Version;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -55,6 +56,7 @@ final class JoinedFence implements TransactionSynchronization {
           + "from another bean: Spring ignores the annotation on a call within one bean.");
     }
     try {
+      if (SpringFence.HAS_HIBERNATE) Library.HIBERNATE.require(Version.getVersionString());
       var holder = requireHolder();
       int timeout = holder.hasTimeout() ? holder.getTimeToLiveInSeconds() : 0;
       // A shorter timeout needs no help, and a third of it would end statements that Spring allows.

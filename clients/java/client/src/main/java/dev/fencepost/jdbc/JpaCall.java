@@ -8,6 +8,7 @@ import java.sql.SQLException;
 import java.util.List;
 import org.hibernate.CacheMode;
 import org.hibernate.ConnectionReleaseMode;
+import org.hibernate.Version;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.springframework.dao.support.DataAccessUtils;
 import org.springframework.orm.jpa.EntityManagerHolder;
@@ -35,6 +36,7 @@ final class JpaCall extends SpringCall {
   }
 
   static SpringCall create(PlatformTransactionManager manager) {
+    Library.HIBERNATE.require(Version.getVersionString());
     var call = new JpaCall((JpaTransactionManager) manager);
     call.withEntities(() -> {
       // A refresh would discard such changes, and a flush would store values that were computed outside the fence.
@@ -67,7 +69,7 @@ final class JpaCall extends SpringCall {
     try {
       var handling = session().getJdbcCoordinator().getLogicalConnection().getConnectionHandlingMode();
       return handling.getReleaseMode() == ConnectionReleaseMode.ON_CLOSE;
-    } catch (LinkageError unsupported) {
+    } catch (LinkageError _) {
       // The guard then commits by itself, which is safe in either mode.
       return false;
     }

@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
+import org.hibernate.BatchSize;
 import org.hibernate.CacheMode;
 import org.hibernate.FlushMode;
 import org.hibernate.Hibernate;
@@ -31,6 +32,8 @@ import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
+import org.hibernate.event.spi.PostLoadEvent;
+import org.hibernate.event.spi.PostLoadEventListener;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
@@ -124,9 +127,9 @@ final class LoadedEntities {
 
   /** Loads the rows in batches, so that the reader then finds each entity without a query. */
   private static void preload(Session reader, List<Loaded> chosen) {
-    var idsByType = new LinkedHashMap<String, List<Object>>();
-    for (var each : chosen) idsByType.computeIfAbsent(each.persister.getEntityName(), type -> new ArrayList<>()).add(each.id);
-    idsByType.forEach((type, ids) -> reader.byMultipleIds(type).with(CacheMode.IGNORE).withBatchSize(BATCH).multiLoad(ids));
+    var idsByType = new LinkedHashMap<Class<?>, List<Object>>();
+    for (var each : chosen) idsByType.computeIfAbsent(each.persister.getMappedClass(), _ -> new ArrayList<>()).add(each.id);
+    idsByType.forEach((type, ids) -> reader.findMultiple(type, ids, CacheMode.IGNORE, new BatchSize(BATCH)));
   }
 
   /** This session shares the tenant and the connection, but its errors do not mark the transaction for rollback. */
@@ -334,8 +337,7 @@ final class LoadedEntities {
       var kept = new ArrayList<>(edited);
       if (hasOtherVersionThan(copy)) {
         // The program may have computed new values from the old ones, and relies on the flush to report the conflict.
-        // Hibernate 7 has renamed getVersionProperty.
-        kept.add(persister.getVersionMapping().getVersionAttribute().getStateArrayPosition());
+        kept.add(persister.getVersionPropertyIndex());
         Guards.warnOnce("Another writer has changed the version of an entity of the class " + persister.getEntityName()
             + ". Only its other columns were refreshed, so a change fails the optimistic lock, unless it assigns the row's "
             + "current values. To change it, call EntityManager.refresh in the work, and compute the new values there.");
@@ -344,7 +346,9 @@ final class LoadedEntities {
     }
 
     private void runPostLoad() {
-      session.getFactory().getEventEngine().getCallbackRegistry().postLoad(entity);
+      var event = new PostLoadEvent(id, persister, entity, session.asEventSource());
+      session.getFactory().getEventListenerGroups().eventListenerGroup_POST_LOAD
+          .fireEventOnEachListener(event, PostLoadEventListener::onPostLoad);
     }
 
     /** Returns whether a value has changed. The properties in {@code kept} are not copied. */

@@ -8,9 +8,7 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /** What {@link Fence#migrate} sets up beside the guard's schema. Each method returns a copy with one more step. */
@@ -41,20 +39,17 @@ public final class Migration {
   }
 
   /** Lets an existing role use the guard. On MySQL and MariaDB, it is USER or USER@HOST. */
-  @NullUnmarked
-  public @NonNull Migration withGrant(String role) {
+  public Migration withGrant(String role) {
     return new Migration(Stream.concat(roles.stream(), Stream.of(Objects.requireNonNull(role))).toList(), tables);
   }
 
   /** Makes a table reject every write outside a transaction that is fenced on this domain. */
-  @NullUnmarked
-  public @NonNull Migration withProtected(String table, String domain) {
+  public Migration withProtected(String table, String domain) {
     return with(new Table(table, false, Objects.requireNonNull(domain), null, null));
   }
 
   /** Works like {@link #withProtected}, for a table that has the domain of each row in a column. */
-  @NullUnmarked
-  public @NonNull Migration withProtectedByColumn(String table, String column) {
+  public Migration withProtectedByColumn(String table, String column) {
     return with(new Table(table, true, Objects.requireNonNull(column), null, null));
   }
 
@@ -99,7 +94,7 @@ public final class Migration {
     } catch (Throwable error) {
       try {
         connection.rollback();
-      } catch (SQLException broken) {
+      } catch (SQLException _) {
         Sql.abort(connection, error);
       }
       throw error;
@@ -124,8 +119,8 @@ public final class Migration {
   private void applyToMysql(Connection connection) throws SQLException {
     var accounts = roles.stream().map(Migration::quoteAccount).toList();
     String restore = Sql.column(connection, "select concat('set session sql_mode = ', quote(@@sql_mode), "
-        + "', lock_wait_timeout = ', @@lock_wait_timeout, ', innodb_lock_wait_timeout = ', @@innodb_lock_wait_timeout)").get(0);
-    if (!"1".equals(Sql.column(connection, "select get_lock('fencing_migrate', 600)").get(0))) {
+        + "', lock_wait_timeout = ', @@lock_wait_timeout, ', innodb_lock_wait_timeout = ', @@innodb_lock_wait_timeout)").getFirst();
+    if (!"1".equals(Sql.column(connection, "select get_lock('fencing_migrate', 600)").getFirst())) {
       throw new SQLException("Another session has held the lock fencing_migrate for 10 minutes. End it, and try again.");
     }
     String release = "do release_lock('fencing_migrate')";
@@ -139,7 +134,7 @@ public final class Migration {
     } catch (SQLException error) {
       try {
         runAll(connection, List.of("unlock tables", "drop view if exists fencing_locked", restore, release));
-      } catch (SQLException broken) {
+      } catch (SQLException _) {
         Sql.abort(connection, error);
       }
       throw error;

@@ -55,7 +55,7 @@ public final class OutboxEntry {
           "The outbox needs PostgreSQL. On MySQL and MariaDB, insert the message into a table of your own.");
     }
     try {
-      return Sql.column(connection, SQL, values).get(0);
+      return Sql.column(connection, SQL, values).getFirst();
     } catch (SQLException error) {
       Sql.requireSetUp(error);
       throw error;

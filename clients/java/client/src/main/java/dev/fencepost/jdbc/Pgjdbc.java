@@ -10,6 +10,10 @@ final class Pgjdbc {
 
   private Pgjdbc() {}
 
+  static boolean isDriverOf(Connection connection) throws SQLException {
+    return connection.getMetaData().getDriverName().equals("PostgreSQL JDBC Driver");
+  }
+
   static boolean isVisibleIn(Connection connection) throws SQLException {
     return CONNECTION != null && connection.isWrapperFor(CONNECTION);
   }
@@ -24,7 +28,7 @@ final class Pgjdbc {
   private static Class<?> findConnectionType() {
     try {
       return Class.forName("org.postgresql.PGConnection");
-    } catch (ClassNotFoundException absent) {
+    } catch (ClassNotFoundException _) {
       return null;
     }
   }

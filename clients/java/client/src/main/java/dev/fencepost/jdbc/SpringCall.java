@@ -63,7 +63,8 @@ class SpringCall {
       List<? extends FencedLease> leases, FenceOptions options, SpringFence.Work<T, E> work) throws E {
     int declared = manager.getDefaultTimeout();
     var limit = options.limit == null && declared > 0 ? Duration.ofSeconds(declared) : options.limit;
-    try (var call = new FencedCall(leases, limit)) {
+    var call = new FencedCall(leases, limit);
+    return call.run(() -> {
       checkSharedConnection(call);
       var definition = new DefaultTransactionDefinition();
       if (options.isolation != null) definition.setIsolationLevel(options.isolation);
@@ -92,7 +93,7 @@ class SpringCall {
           throw error;
         }
       }
-    }
+    });
   }
 
   private void checkSharedConnection(FencedCall call) {

@@ -11,6 +11,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -22,32 +23,33 @@ import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.ClassUtils;
 
 /** Fences Spring transactions, with {@code JdbcTemplate} or with JPA on Hibernate. It needs spring-jdbc. */
+@NullMarked
 public final class SpringFence {
   static final boolean HAS_HIBERNATE = Stream.of("org.hibernate.Session", "org.springframework.orm.jpa.JpaDialect")
       .allMatch(name -> ClassUtils.isPresent(name, SpringFence.class.getClassLoader()));
 
   /** The reads and writes of one transaction. Templates, repositories and {@code @Transactional} methods join it. */
   @FunctionalInterface
-  public interface Work<T, E extends Exception> {
+  public interface Work<T extends @Nullable Object, E extends Exception> {
     T run() throws E;
   }
 
   private SpringFence() {}
 
   /** Works like {@link #fenced(PlatformTransactionManager, List, FenceOptions, Work)}, with the default options. */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       PlatformTransactionManager manager, FencedLease lease, Work<T, E> work) throws E {
     return fenced(manager, lease, new FenceOptions(), work);
   }
 
   /** Works like {@link #fenced(PlatformTransactionManager, List, FenceOptions, Work)}, for one lease. */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       PlatformTransactionManager manager, FencedLease lease, FenceOptions options, Work<T, E> work) throws E {
     return fenced(manager, List.of(lease), options, work);
   }
 
   /** Takes the manager and the isolation level from a template, and its timeout as the limit. */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       TransactionTemplate template, FencedLease lease, Work<T, E> work) throws E {
     if (template.isReadOnly() && !lease.isShared()) {
       throw new IllegalArgumentException("The lease decides whether fenced may write. Omit readOnly, or share the lease.");
@@ -56,7 +58,8 @@ public final class SpringFence {
     if (template.getTimeout() > 0) options = options.withLimit(Duration.ofSeconds(template.getTimeout()));
     int level = template.getIsolationLevel();
     if (level != TransactionDefinition.ISOLATION_DEFAULT) options = options.withIsolation(level);
-    return fenced(template.getTransactionManager(), lease, options, work);
+    var manager = Objects.requireNonNull(template.getTransactionManager(), "The template has no transaction manager.");
+    return fenced(manager, lease, options, work);
   }
 
   /**
@@ -71,7 +74,7 @@ public final class SpringFence {
    * @throws IllegalArgumentException unless the manager is for JDBC, or for JPA on Hibernate
    * @throws ConcurrencyFailureException after a deadlock or a serialization failure
    */
-  public static <T, E extends Exception> T fenced(
+  public static <T extends @Nullable Object, E extends Exception> T fenced(
       PlatformTransactionManager manager, List<? extends FencedLease> leases, FenceOptions options, Work<T, E> work)
       throws E {
     return SpringCall.of(manager).run(leases, options, work);
@@ -105,14 +108,14 @@ public final class SpringFence {
    * Calls {@link Fence#enqueue} in the current transaction, also under JPA. Pass the data source of the transaction
    * manager. An error of the database becomes a {@code DataAccessException}.
    */
-  @NullMarked
   public static String enqueue(DataSource dataSource, OutboxEntry entry) {
     String id = new JdbcTemplate(dataSource).execute((Connection connection) -> Fence.enqueue(connection, entry));
     return Objects.requireNonNull(id);
   }
 
   static DataSource targetOf(DataSource source) {
-    return source instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : source;
+    if (!(source instanceof TransactionAwareDataSourceProxy proxy)) return source;
+    return Objects.requireNonNull(proxy.getTargetDataSource(), "The proxy has no target data source.");
   }
 
   static RuntimeException translate(String task, SQLException error) {

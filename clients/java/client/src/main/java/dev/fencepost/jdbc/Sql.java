@@ -14,7 +14,9 @@ import java.util.stream.Stream;
 final class Sql {
   private Sql() {}
 
+  /** Also rejects a database or a driver that the guard cannot use. */
   static boolean isPostgres(Connection connection) throws SQLException {
+    if (Pgjdbc.isDriverOf(connection)) Library.PGJDBC.require(connection.getMetaData().getDriverVersion());
     String product = connection.getMetaData().getDatabaseProductName();
     return switch (product) {
       case "PostgreSQL" -> true;
@@ -71,9 +73,9 @@ final class Sql {
     return causes(error).anyMatch(each -> List.of(codes).contains(each.getErrorCode()));
   }
 
-  /** Throws for an unknown schema, an unknown function, a missing privilege, and MySQL's state for all of them. */
+  /** Throws for an unknown schema, function or setting, a missing privilege, and MySQL's state for all of them. */
   static void requireSetUp(SQLException error) {
-    if (!hasState(error, "3F000", "42883", "42501", "42000")) return;
+    if (!hasState(error, "3F000", "42883", "42704", "42501", "42000")) return;
     throw new IllegalStateException("The database is not set up for this role and version. Call Fence.migrate, or run "
         + "`fencepost fence migrate --grant ROLE --at URL`.", error);
   }
@@ -100,11 +102,6 @@ final class Sql {
 
   /** Closes the physical connection, even while another thread uses it. */
   static void abort(Connection connection) throws SQLException {
-    try {
-      connection.abort(Runnable::run);
-    } catch (SecurityException denied) {
-      // Older versions of pgjdbc, such as 42.7.3, check a permission, which always fails from Java 24 on.
-      Pgjdbc.unwrap(connection).close();
-    }
+    connection.abort(Runnable::run);
   }
 }

@@ -6,9 +6,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 
 /** A statement with its values, for {@link Fence#write(javax.sql.DataSource, List, FenceOptions, List)}. */
@@ -32,8 +30,7 @@ public final class SqlStatement {
    * @throws IllegalArgumentException unless the SQL is one INSERT, UPDATE, DELETE, MERGE, SELECT or WITH, with no
    *     semicolon inside
    */
-  @NullUnmarked
-  public static @NonNull SqlStatement of(String sql, @Nullable Object... values) {
+  public static SqlStatement of(String sql, @Nullable Object... values) {
     Objects.requireNonNull(values, "The array of values is null. For one NULL value, pass (Object) null.");
     String text = sql.strip();
     if (text.endsWith(";")) text = text.substring(0, text.length() - 1);

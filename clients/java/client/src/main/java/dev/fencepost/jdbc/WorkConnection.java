@@ -62,7 +62,7 @@ final class WorkConnection implements AutoCloseable {
     for (var statement : statements.toArray(new Statement[0])) {
       try {
         statement.cancel();
-      } catch (SQLException ignored) {
+      } catch (SQLException _) {
         // The statement is closed. Asking first would wait for the driver's lock.
       }
     }

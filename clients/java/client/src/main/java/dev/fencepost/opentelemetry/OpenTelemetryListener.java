@@ -21,9 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /** Turns the events of a client into the spans and metrics of docs/guides/telemetry.md. Several clients may share it. */
 @NullMarked
@@ -43,7 +41,6 @@ public final class OpenTelemetryListener implements LeaseListener {
   private final Map<Lease, Span> spans = new ConcurrentHashMap<>();
 
   /** The application supplies {@code opentelemetry-api}. */
-  @NullUnmarked
   public OpenTelemetryListener(OpenTelemetry openTelemetry) {
     tracer = openTelemetry.getTracer("fencepost", VERSION);
     var meter = openTelemetry.meterBuilder("fencepost").setInstrumentationVersion(VERSION).build();
@@ -58,7 +55,6 @@ public final class OpenTelemetryListener implements LeaseListener {
   }
 
   @Override
-  @NullUnmarked
   public void onEvent(LeaseEvent event) {
     switch (event.type()) {
       case ACQUIRED, NOT_ACQUIRED -> {
@@ -78,14 +74,12 @@ public final class OpenTelemetryListener implements LeaseListener {
 
   /** Makes the hold span current. Use it in try-with-resources after {@code acquire}. */
   @Override
-  @NullUnmarked
-  public @NonNull Scope aroundWork(Lease lease) {
+  public Scope aroundWork(Lease lease) {
     return enter(Context.current().with(spans.getOrDefault(lease, Span.current())));
   }
 
   @Override
-  @NullUnmarked
-  public @NonNull Supplier<Scope> captureContext() {
+  public Supplier<Scope> captureContext() {
     var caller = Context.current();
     return () -> enter(caller);
   }

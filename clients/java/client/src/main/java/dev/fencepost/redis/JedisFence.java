@@ -7,9 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntFunction;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.Jedis;
@@ -27,8 +25,7 @@ public final class JedisFence {
   private JedisFence() {}
 
   /** Returns a guard for one server. Pass a client's {@code getPool()}, a {@code JedisPool} or a {@code JedisSentinelPool}. */
-  @NullUnmarked
-  public static @NonNull RedisFence of(Pool<?> pool) {
+  public static RedisFence of(Pool<?> pool) {
     return new RedisFence((key, command, args) -> {
       Object resource = pool.getResource();
       if (resource instanceof Jedis jedis) {
@@ -47,8 +44,7 @@ public final class JedisFence {
    *
    * @param bySlot {@code client::getConnectionFromSlot}, for which the cluster clients of Jedis have no common type
    */
-  @NullUnmarked
-  public static @NonNull RedisFence ofCluster(UnifiedJedis client, IntFunction<Connection> bySlot) {
+  public static RedisFence ofCluster(UnifiedJedis client, IntFunction<Connection> bySlot) {
     var outdated = new AtomicBoolean();
     return new RedisFence((key, command, args) -> {
       // A read may be retried, and makes the client find the slot's new node.
@@ -67,8 +63,11 @@ public final class JedisFence {
   }
 
   private static Object decode(Object reply) {
-    if (reply instanceof byte[] bytes) return new String(bytes, UTF_8);
-    if (reply instanceof Map.Entry<?, ?> pair) return decode(Arrays.asList(pair.getKey(), pair.getValue()));
-    return reply instanceof List<?> list ? list.stream().map(JedisFence::decode).toList() : reply;
+    return switch (reply) {
+      case byte[] bytes -> new String(bytes, UTF_8);
+      case Map.Entry<?, ?> pair -> decode(Arrays.asList(pair.getKey(), pair.getValue()));
+      case List<?> list -> list.stream().map(JedisFence::decode).toList();
+      case null, default -> reply;
+    };
   }
 }

@@ -16,9 +16,7 @@ import io.lettuce.core.protocol.CommandType;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.List;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /** Creates guards for Lettuce. They need no change to its reconnection. */
 @NullMarked
@@ -26,8 +24,7 @@ public final class LettuceFence {
   private LettuceFence() {}
 
   /** Returns a guard for one server or a cluster. The connection's timeout applies, and the caller closes it. */
-  @NullUnmarked
-  public static @NonNull RedisFence of(StatefulConnection<String, String> connection) {
+  public static RedisFence of(StatefulConnection<String, String> connection) {
     return new RedisFence(
         (key, command, args) -> send(connection, key, command, args), connection instanceof StatefulRedisClusterConnection);
   }

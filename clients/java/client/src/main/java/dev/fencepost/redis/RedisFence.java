@@ -16,17 +16,19 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullUnmarked;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A guard for Redis 7 or later and Valkey, from {@link JedisFence} or {@link LettuceFence}. Share one between all
  * threads, because it remembers the committed tokens. On a cluster, every key needs the domain as its hash tag.
  */
-@NullUnmarked // A reply may be null, but Kotlin callers may rely on the command that they sent.
+@NullMarked
 public final class RedisFence {
   private static final String COMMANDS = Guards.file("redis.lua");
   private static final String MARK = "--[[work]]";
@@ -58,7 +60,7 @@ public final class RedisFence {
    * @throws IllegalStateException for a write under a shared lease, or a damaged fence
    * @throws IllegalArgumentException if a command is empty, has over 7 000 parts, or would delete the fences
    */
-  public List<Object> fenced(FencedLease lease, List<List<String>> commands) {
+  public List<@Nullable Object> fenced(FencedLease lease, List<List<String>> commands) {
     return fenced(List.of(lease), commands);
   }
 
@@ -66,46 +68,46 @@ public final class RedisFence {
    * Works like {@link #fenced(FencedLease, List)}, with one lease for each domain. All fences pass, or none. A cluster
    * takes only one lease, because each fence has its own hash slot.
    */
-  public List<Object> fenced(List<? extends FencedLease> leases, List<List<String>> commands) {
+  public List<@Nullable Object> fenced(List<? extends FencedLease> leases, List<List<String>> commands) {
     var args = new ArrayList<String>();
     for (var command : commands) {
       if (command.isEmpty() || command.size() > MAX_PARTS) {
         throw new IllegalArgumentException("A command must have 1 to " + MAX_PARTS + " parts, not " + command.size() + ".");
       }
-      if (FORBIDDEN.contains(command.get(0).toUpperCase(Locale.ROOT))) {
-        throw new IllegalArgumentException(command.get(0) + " would delete or move the fences. Delete single keys.");
+      if (FORBIDDEN.contains(command.getFirst().toUpperCase(Locale.ROOT))) {
+        throw new IllegalArgumentException(command.getFirst() + " would delete or move the fences. Delete single keys.");
       }
       args.add(Integer.toString(command.size()));
       args.addAll(command);
     }
-    var result = (List<?>) run(leases, COMMANDS, List.of(), args);
+    var result = (List<?>) Objects.requireNonNull(run(leases, COMMANDS, List.of(), args));
     var replies = (List<?>) result.get(0);
     if (result.size() == 1) return Collections.unmodifiableList(replies);
     int failed = replies.size();
-    throw explained(new RedisCommandException(failed, commands.get(failed).get(0), result.get(1)));
+    throw explained(new RedisCommandException(failed, commands.get(failed).getFirst(), result.get(1)));
   }
 
   /**
    * Works like {@link #fenced(FencedLease, List)}, for Lua that uses {@code KEYS} and {@code ARGV}, and returns its value.
    * A script that fails throws the driver's error and keeps its earlier writes, so do all checks first.
    */
-  public Object fenced(FencedLease lease, String lua, List<String> keys, List<String> args) {
+  public @Nullable Object fenced(FencedLease lease, String lua, List<String> keys, List<String> args) {
     return fenced(List.of(lease), lua, keys, args);
   }
 
   /** Works like {@link #fenced(FencedLease, String, List, List)}, with the leases of {@link #fenced(List, List)}. */
-  public Object fenced(List<? extends FencedLease> leases, String lua, List<String> keys, List<String> args) {
+  public @Nullable Object fenced(List<? extends FencedLease> leases, String lua, List<String> keys, List<String> args) {
     String head = COMMANDS.substring(0, COMMANDS.indexOf(MARK) + MARK.length());
     return run(leases, head + " " + lua + "\n" + COMMANDS.substring(COMMANDS.lastIndexOf(MARK)), keys, args);
   }
 
-  private Object run(List<? extends FencedLease> leases, String script, List<String> keys, List<String> args) {
+  private @Nullable Object run(List<? extends FencedLease> leases, String script, List<String> keys, List<String> args) {
     var grants = Guards.sorted(leases).stream().map(FencedLease::grant).toList();
     if (cluster && grants.size() > 1) {
       throw new IllegalArgumentException("A cluster takes one lease, because each fence has its own hash slot. Keep the "
           + "keys of an operation under one domain.");
     }
-    String first = keyOf(grants.get(0));
+    String first = keyOf(grants.getFirst());
     if (!used.getAndSet(true)) warnOfSettings(first);
     var declared = new ArrayList<>(keys);
     // A node rejects a request with a missing key while its slot moves, so the script cannot fail halfway.
@@ -120,8 +122,8 @@ public final class RedisFence {
     return grants.stream().map(grant -> committed.reached(grant).applyAsLong(STORE)).toList();
   }
 
-  private Object send(List<Grant> grants, String script, List<String> keys, List<String> args) {
-    String key = keyOf(grants.get(0));
+  private @Nullable Object send(List<Grant> grants, String script, List<String> keys, List<String> args) {
+    String key = keyOf(grants.getFirst());
     var reached = reached(grants);
     var words = new ArrayList<>(List.of(Integer.toString(grants.size() + keys.size())));
     for (var grant : grants) words.add(keyOf(grant));
@@ -189,7 +191,7 @@ public final class RedisFence {
       if (!setting(key, "appendonly").equals("yes")) changes.add("appendonly to yes");
       if (!setting(key, "appendfsync").equals("always")) changes.add("appendfsync to always");
       if (!setting(key, "no-appendfsync-on-rewrite").equals("no")) changes.add("no-appendfsync-on-rewrite to no");
-    } catch (RuntimeException ignored) {
+    } catch (RuntimeException _) {
       // Managed services hide their settings.
     }
     if (changes.isEmpty()) return;

@@ -53,7 +53,7 @@ final class Control {
   synchronized JsonObject send(Map<String, ?> command) {
     try {
       process.outputWriter(UTF_8).append(new Gson().toJson(command)).append('\n').flush();
-    } catch (IOException error) {
+    } catch (IOException _) {
       throw failure();
     }
     var response = read();
@@ -71,7 +71,7 @@ final class Control {
   void stop() {
     try {
       process.getOutputStream().close();
-    } catch (IOException ignored) {
+    } catch (IOException _) {
       // The process has already exited.
     }
     if (process.onExit().completeOnTimeout(null, STOP_SECONDS, SECONDS).join() == null) process.destroyForcibly();
@@ -85,10 +85,6 @@ final class Control {
   }
 
   private static <T> CompletableFuture<T> inBackground(Supplier<T> read) {
-    return CompletableFuture.supplyAsync(read, job -> {
-      var thread = new Thread(job, "fencepost-control");
-      thread.setDaemon(true);
-      thread.start();
-    });
+    return CompletableFuture.supplyAsync(read, Thread.ofPlatform().name("fencepost-control").daemon()::start);
   }
 }

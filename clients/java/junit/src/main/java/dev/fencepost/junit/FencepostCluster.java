@@ -9,9 +9,7 @@ import java.io.UncheckedIOException;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -20,7 +18,7 @@ import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * Runs a temporary cluster for JUnit 5 or later. With {@code @RegisterExtension}, a static field gives the class one
+ * Runs a temporary cluster for JUnit. With {@code @RegisterExtension}, a static field gives the class one
  * cluster, and an instance field gives each test its own. The nodes are n1, n2 and so on. A method throws an
  * {@link IllegalStateException} if its command fails.
  */
@@ -83,31 +81,26 @@ public final class FencepostCluster
   }
 
   /** Kills a node. */
-  @NullUnmarked
   public void kill(String node) {
     send(Map.of("op", "kill", "node", node));
   }
 
   /** Starts a node again on its data and ports. Kills it first if it still runs. */
-  @NullUnmarked
   public void restart(String node) {
     send(Map.of("op", "restart", "node", node));
   }
 
   /** Pauses a node's process. */
-  @NullUnmarked
   public void pause(String node) {
     send(Map.of("op", "pause", "node", node));
   }
 
   /** Resumes a paused node. */
-  @NullUnmarked
   public void resume(String node) {
     send(Map.of("op", "resume", "node", node));
   }
 
   /** Separates these nodes from the others. Clients still reach every node. */
-  @NullUnmarked
   public void partition(String... separated) {
     send(Map.of("op", "partition", "nodes", separated));
   }
@@ -118,25 +111,21 @@ public final class FencepostCluster
   }
 
   /** Ends the lease of a domain, slot or shard by force, and the next waiter gets it. Throws if it is not held. */
-  @NullUnmarked
   public void expire(String domain) {
     send(Map.of("op", "expire", "domain", domain));
   }
 
   /** Makes the holder stale, and returns its successor's grant. A guard rejects the holder once it has seen that. */
-  @NullUnmarked
-  public @NonNull Grant supersede(String domain) {
+  public Grant supersede(String domain) {
     return new Gson().fromJson(send(Map.of("op", "supersede", "domain", domain)).get("lease"), Grant.class);
   }
 
   /** Releases the successor of {@link #supersede}. */
-  @NullUnmarked
   public void release(String domain) {
     send(Map.of("op", "release", "domain", domain));
   }
 
   @Override
-  @NullUnmarked
   public void beforeAll(ExtensionContext context) throws IOException {
     if (running == null) start(context.getUniqueId());
   }
@@ -153,7 +142,6 @@ public final class FencepostCluster
   }
 
   @Override
-  @NullUnmarked
   public void afterAll(ExtensionContext context) {
     if (running == null || !running.owner().equals(context.getUniqueId())) return;
     running.client().close();
@@ -162,13 +150,11 @@ public final class FencepostCluster
   }
 
   @Override
-  @NullUnmarked
   public void beforeEach(ExtensionContext context) throws IOException {
     beforeAll(context);
   }
 
   @Override
-  @NullUnmarked
   public void afterEach(ExtensionContext context) {
     afterAll(context);
   }

@@ -18,17 +18,15 @@ final class CircuitBreaker {
   /** Opens the breaker until a read of the domain succeeds, or fails for a lasting reason such as a closed client. */
   void open(FencepostException error, FencepostClient client, String domain) {
     if (!failure.compareAndSet(null, error)) return;
-    var probe = new Thread(() -> {
+    Thread.ofPlatform().name("fencepost-shedlock").daemon().start(() -> {
       try {
         while (isUnavailable(client, domain)) Thread.sleep(PAUSE_MS);
-      } catch (InterruptedException stopped) {
+      } catch (InterruptedException _) {
         Thread.currentThread().interrupt();
       } finally {
         failure.set(null);
       }
-    }, "fencepost-shedlock");
-    probe.setDaemon(true);
-    probe.start();
+    });
   }
 
   private static boolean isUnavailable(FencepostClient client, String domain) throws InterruptedException {

@@ -15,9 +15,7 @@ import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
-import org.jspecify.annotations.NonNull;
 import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.NullUnmarked;
 
 /**
  * Backs each ShedLock lock with a lease on {@code Names.encodeDomain("shedlock/" + name)}. {@code lockAtLeastFor} is
@@ -40,7 +38,6 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
   private boolean closed;
 
   /** Uses a TTL of 15 s. The caller closes the client. */
-  @NullUnmarked
   public FencepostLockProvider(FencepostClient client) {
     this(client, new LeaseOptions());
   }
@@ -49,13 +46,11 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    * Uses the TTL, the cool-down, the crash grace, the progress timeout, the metadata and the call timeout of the options.
    * The call timeout is 5 s unless it is set. A lock is always exclusive, and never waits.
    */
-  @NullUnmarked
   public FencepostLockProvider(FencepostClient client, LeaseOptions options) {
     this(client, options, "shedlock/");
   }
 
   /** Replaces {@code shedlock/} with a prefix that the client's role covers. All instances need the same prefix. */
-  @NullUnmarked
   public FencepostLockProvider(FencepostClient client, LeaseOptions options, String prefix) {
     this.prefix = Objects.requireNonNull(prefix);
     this.client = Objects.requireNonNull(client);
@@ -81,8 +76,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    *
    * @throws IllegalStateException unless this thread has the lock
    */
-  @NullUnmarked
-  public static @NonNull Lease currentLease(String name) {
+  public static Lease currentLease(String name) {
     for (var job : Job.ofThisThread()) {
       if (job.name.equals(name)) return job.lease;
     }
@@ -94,8 +88,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
    * the call timeout throws its error. Later calls throw that error at once, until the cluster responds again.
    */
   @Override
-  @NullUnmarked
-  public @NonNull Optional<SimpleLock> lock(LockConfiguration lock) {
+  public Optional<SimpleLock> lock(LockConfiguration lock) {
     String domain = Names.encodeDomain(prefix + lock.getName());
     var starting = closing.readLock();
     starting.lock();
@@ -104,7 +97,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
       if (closed && Job.ofThisThread().isEmpty()) return Optional.empty();
       breaker.throwIfOpen();
       return acquire(domain, lock).map(lease -> new Job(lock.getName(), lease, lock.getLockAtLeastFor(), jobs).start(lock));
-    } catch (InterruptedException shutdown) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return Optional.empty();
     } finally {
@@ -128,7 +121,7 @@ public final class FencepostLockProvider implements LockProvider, ExtensibleLock
         .log(System.Logger.Level.INFO, "The shutdown waits for the job under the " + job.lease + "."));
     try {
       while (jobs.stream().anyMatch(Job::delaysClose)) Thread.sleep(POLL_MS);
-    } catch (InterruptedException impatient) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }

@@ -1,6 +1,7 @@
 package dev.fencepost.spring;
 
 import org.jspecify.annotations.NullMarked;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigureOrder;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
@@ -11,11 +12,17 @@ import org.springframework.core.Ordered;
 @AutoConfiguration
 @AutoConfigureOrder(Ordered.LOWEST_PRECEDENCE)
 @EnableConfigurationProperties(FencepostProperties.class)
-@Import({
-  Beans.Client.class, Beans.Telemetry.class, Beans.Guard.class, Beans.Locks.class,
-  HealthIndicators.Boot3.class, HealthIndicators.Boot4.class
-})
+@Import({Beans.Client.class, Beans.Telemetry.class, Beans.Guard.class, Beans.Locks.class, HealthConfiguration.class})
 @NullMarked
 public final class FencepostAutoConfiguration {
-  FencepostAutoConfiguration() {}
+  FencepostAutoConfiguration() {
+    requireBoot4(SpringBootVersion.getVersion());
+  }
+
+  /** Spring Boot 3 has its health API elsewhere, so the application would silently lose the indicator. */
+  static void requireBoot4(String version) {
+    if (version.startsWith("3.")) {
+      throw new IllegalStateException("Fencepost's starter needs Spring Boot 4, not " + version + ". Upgrade Spring Boot.");
+    }
+  }
 }

@@ -97,7 +97,7 @@ final class GuardAdapter {
   private Library library;
   private RedisFence redis;
 
-  @SuppressWarnings("deprecation") // The oldest supported Jedis lacks the successors of JedisPool and JedisCluster.
+  @SuppressWarnings("deprecation") // Applications still have a JedisPool, and the guard takes it.
   private GuardAdapter(String name, String url) throws SQLException {
     var address = new HostAndPort(URI.create(url).getHost(), URI.create(url).getPort());
     switch (name) {

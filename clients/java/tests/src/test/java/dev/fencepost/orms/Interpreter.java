@@ -35,10 +35,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.transaction.support.TransactionTemplate;
 
 /**
- * Runs the programs of test/suites/compat/orms/program.ts in Hibernate, and prints the result of each line. The arguments
+ * Runs the programs of test/guard/orms/program.ts in Hibernate, and prints the result of each line. The arguments
  * are the port of PostgreSQL, the file of programs, and {@code guarded} or {@code unguarded}.
- *
- * <p>It also runs with the clients of earlier releases, so it may use only what 0.5.0 has.
  */
 public final class Interpreter {
   private static final Duration LIMIT = Duration.ofMinutes(1);

@@ -1,6 +1,7 @@
 package dev.fencepost.spring;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -35,18 +36,18 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.boot.LazyInitializationBeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.core.io.UrlResource;
-import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 import org.springframework.transaction.PlatformTransactionManager;
 
-/** Tests the starter on Spring Boot 4. The full run repeats these tests on Spring Boot 3.5. */
+/** Tests the starter's beans. */
 final class StarterTest {
   private static final FencepostCluster CLUSTER = FencepostCluster.shared(1);
 
@@ -70,10 +71,8 @@ final class StarterTest {
         .toList();
   }
 
-  /** Names no type of the health API, whose package depends on the version of Spring Boot. */
   private static String healthOf(ConfigurableApplicationContext context) {
-    var indicator = context.getBean("fencepostHealthIndicator");
-    return new SpelExpressionParser().parseExpression("health().status.code").getValue(indicator, String.class);
+    return context.getBean("fencepostHealthIndicator", HealthIndicator.class).health().getStatus().getCode();
   }
 
   @Test
@@ -81,7 +80,7 @@ final class StarterTest {
     var full = app.withBean(PlatformTransactionManager.class, () -> manager);
     full.run(context -> assertEquals(4, beans(context).size()));
     full.withClassLoader(new FilteredClassLoader(
-            "net.javacrumbs", "org.springframework.jdbc", "org.springframework.boot.actuate", "org.springframework.boot.health"))
+            "net.javacrumbs", "org.springframework.jdbc", "org.springframework.boot.health"))
         .run(context -> assertEquals(List.of("fencepostClient"), beans(context)));
     full.withBean("ownClient", FencepostClient.class, FencepostClient::connect)
         .withBean("ownGuard", FenceTemplate.class, () -> new FenceTemplate(manager))
@@ -242,5 +241,11 @@ final class StarterTest {
         CLUSTER.leader();
       }
     });
+  }
+
+  @Test
+  void springBoot3IsRejected() {
+    var error = assertThrows(IllegalStateException.class, () -> FencepostAutoConfiguration.requireBoot4("3.5.16"));
+    assertEquals("Fencepost's starter needs Spring Boot 4, not 3.5.16. Upgrade Spring Boot.", error.getMessage());
   }
 }
