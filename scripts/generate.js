@@ -8,13 +8,13 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { format } from 'oxfmt';
-import { publicDescriptors, reflectionIndex, releasedSymbols } from './generate/descriptors.js';
+import { publicDescriptors, reflectionIndex } from './generate/descriptors.js';
 import { goMessages } from './generate/go.js';
 import { guardFiles, mysqlProtectFile } from './generate/guards.js';
 import { internalCodecs, internalTypes } from './generate/internal.js';
 import { openApi } from './generate/openapi.js';
 import { postgresFiles } from './generate/postgres-digest.js';
-import { jsonTypes, publicCodecs } from './generate/public.js';
+import { jsonTypes, publicCodecs, reflectionSchema } from './generate/public.js';
 import { quickStartFiles } from './generate/quick-starts.js';
 import { load } from './generate/schema.js';
 import { timeFiles } from './generate/times.js';
@@ -25,6 +25,7 @@ const { check } = parseArgs({ options: { check: { type: 'boolean', default: fals
 const style = JSON.parse(readFileSync(join(root, '.oxfmtrc.json'), 'utf8'));
 const api = load('fencepost/v1', 'fencepost');
 const internal = load('fencepost/internal', 'fencepost');
+const grpc = load('standard/grpc', 'grpc');
 const descriptors = publicDescriptors();
 // The clients' copies are made from these files.
 await update('src/guard/mysql/protect.sql', mysqlProtectFile());
@@ -39,11 +40,11 @@ const files = {
   'src/dashboard/generated/v1.ts': jsonTypes(api),
   'src/wire/generated/descriptors.ts': reflectionIndex(descriptors),
   'src/wire/generated/google.ts': publicCodecs(load('standard/google', 'google')),
-  'src/wire/generated/grpc.ts': publicCodecs(load('standard/grpc', 'grpc')),
+  'src/wire/generated/grpc.ts': publicCodecs(grpc),
   'src/wire/generated/internal.ts': internalCodecs(internal),
   'src/wire/generated/openapi.ts': openApi(api),
-  // This release never changes: its clients expect its fields in JSON, and may reject any other.
-  'src/wire/generated/v1.ts': publicCodecs(api, releasedSymbols('0.3.0')),
+  'src/wire/generated/schema.ts': reflectionSchema([api, grpc]),
+  'src/wire/generated/v1.ts': publicCodecs(api),
 };
 
 for (const [name, content] of Object.entries(files)) await update(name, content);

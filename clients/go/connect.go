@@ -71,8 +71,6 @@ func (x *exchange) post(method, contentType string, payload []byte, timeout time
 	}
 	request.Header.Set("Content-Type", contentType)
 	request.Header.Set("Connect-Protocol-Version", "1")
-	request.Header.Set("Fencepost-Pace", "true")
-	request.Header.Set("Fencepost-Lifeline", "true")
 	if timeout > 0 {
 		request.Header.Set("Connect-Timeout-Ms", fmt.Sprint(toMillis(timeout)))
 	}

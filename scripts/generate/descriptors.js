@@ -3,7 +3,6 @@
  * type names, which strict clients reject (grpc-node #3018).
  */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import descriptor from 'protobufjs/ext/descriptor.js';
@@ -50,16 +49,6 @@ export function reflectionIndex(api) {
   return `export interface ServedFile { name: string; imports: string[]; services: string[]; symbols: string[]; base64: string }
 
     export const FILES: readonly ServedFile[] = ${JSON.stringify(files)};`;
-}
-
-/**
- * Returns the full names that the public API of a release declares, such as `fencepost.v1.Lease.ttl_ms`.
- * @param {string} release
- * @returns {Set<string>}
- */
-export function releasedSymbols(release) {
-  const set = readFileSync(join(root, `proto/baseline/${release}.binpb`));
-  return new Set(filesOf(set).flatMap(({ file }) => symbolsIn(file.package, file)));
 }
 
 /** @type {(set: Buffer) => { bytes: Buffer, file: FileDescriptor }[]} */

@@ -50,8 +50,8 @@ function goName(field) {
 }
 
 /**
- * Whether a singular message field is a pointer. Go's JSON never omits a struct, and an older node rejects a key that it
- * does not know, so a request needs pointers. A response has them only in a oneof, so that no other omitted field can
+ * Whether a singular message field is a pointer. Go's JSON never omits a struct, and an empty message differs from an
+ * unset one, so a request needs pointers. A response has them only in a oneof, so that no other omitted field can
  * cause a nil dereference.
  * @type {(field: protobuf.Field) => boolean}
  */

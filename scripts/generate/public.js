@@ -20,12 +20,27 @@ import {
 /**
  * Returns a module with a type and a `MessageType` for each message, and a table of methods for each service.
  * @param {import('./schema.js').Schema} schema
- * @param {ReadonlySet<string>} [alwaysInJson] the full names of the fields whose defaults JSON includes; all if absent
  * @returns {string}
  */
-export function publicCodecs({ enums, messages, services }, alwaysInJson) {
-  const types = messages.flatMap((message) => messageCode(message, alwaysInJson));
+export function publicCodecs({ enums, messages, services }) {
+  const types = messages.flatMap(messageCode);
   return [IMPORTS, ...enums.map(enumCode), ...types, ...services.map(serviceCode)].join('\n\n');
+}
+
+/**
+ * Returns a module with the declarations that protobufjs needs to read the messages in JSON.
+ * @param {readonly import('./schema.js').Schema[]} schemas
+ * @returns {string}
+ */
+export function reflectionSchema(schemas) {
+  const root = new protobuf.Root();
+  for (const type of schemas.flatMap(({ enums, messages }) => [...enums, ...messages])) {
+    // A nested declaration is part of its message.
+    if (type.parent === null || type.parent instanceof protobuf.Type) continue;
+    root.define(type.parent.fullName.slice(1)).addJSON({ [type.name]: type.toJSON() });
+  }
+  const declarations = JSON.stringify(root.toJSON());
+  return `export const SCHEMA: string = ${JSON.stringify(declarations)};`;
 }
 
 /**
@@ -70,15 +85,15 @@ function serviceCode({ name, fullName, methodsArray }) {
   return `export const ${name} = { ${methods.join()} } as const;`;
 }
 
-/** @type {(message: protobuf.Type, alwaysInJson?: ReadonlySet<string>) => string[]} */
-function messageCode(message, alwaysInJson) {
+/** @type {(message: protobuf.Type) => string[]} */
+function messageCode(message) {
   const { name, fullName } = message;
   const fields = fieldsOf(message);
   return [
     `export interface ${name} { ${fields.map((field) => `readonly ${nameOf(field)}: ${typeOf(field)};`).join('')} }`,
     `export const ${name}: runtime.MessageType<${name}> = {
       name: '${fullName.slice(1)}',
-      fields: [${fields.map((field) => describe(field, alwaysInJson)).join()}],
+      fields: [${fields.map(describe).join()}],
       read: read${name},
       write: write${name},
     };`,
@@ -118,8 +133,8 @@ function zeroOf(field) {
   return field.resolvedType instanceof protobuf.Enum ? `'${labelsOf(field.resolvedType)[0]}'` : scalarOf(field).zero;
 }
 
-/** @type {(field: protobuf.Field, alwaysInJson?: ReadonlySet<string>) => string} */
-function describe(field, alwaysInJson) {
+/** @type {(field: protobuf.Field) => string} */
+function describe(field) {
   const { id, map, repeated, resolvedType } = field;
   const protoName = field.name.replace(/[A-Z]/g, '_$&').toLowerCase();
   const parts = [`id: ${id}`, `name: '${nameOf(field)}'`, `protoName: '${protoName}'`];
@@ -128,8 +143,6 @@ function describe(field, alwaysInJson) {
   if (map || repeated) parts.push(`many: '${map ? 'map' : 'list'}'`);
   const oneof = oneofOf(field);
   if (oneof !== undefined) parts.push(`oneof: '${oneof.name}'`);
-  const fullName = `${field.parent?.fullName.slice(1) ?? ''}.${protoName}`;
-  if (alwaysInJson?.has(fullName) === false) parts.push('omitDefault: true');
   return `{ ${parts.join()} }`;
 }
 

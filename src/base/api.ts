@@ -186,20 +186,6 @@ export interface GetStatusCall {
   readonly type: 'getStatus';
   /** Also asks the other members for their status. */
   readonly allMembers?: boolean;
-  /** Also returns the warnings. */
-  readonly includeWarnings?: boolean;
-  /** Also returns `initRun`. */
-  readonly includeInitRun?: boolean;
-  /** Also returns the limit checks. */
-  readonly includeLimitChecks?: boolean;
-  /** Also returns `stopping`. */
-  readonly includeStopping?: boolean;
-  /** Also returns `grantFreezeLeftMs`. */
-  readonly includeGrantFreeze?: boolean;
-  /** Also returns the `verdict` of each member. */
-  readonly includeVerdicts?: boolean;
-  /** Also returns `withoutBackupMs`. */
-  readonly includeBackups?: boolean;
 }
 /** Reads a digest of this node's state. The call is never forwarded and needs no leader. */
 export interface GetStateHashCall {
@@ -317,7 +303,7 @@ export interface ListAnswer {
   readonly domains: readonly DomainView[];
   /** The `after` value for the next page; '' on the last page. */
   readonly next: string;
-  /** Absent without a query, and if an older node or leader has ignored it. */
+  /** Absent without a query. */
   readonly scan?: ListScan;
 }
 /** The maximum number of waiters that a Get returns. */
@@ -367,7 +353,7 @@ export interface MemberView {
   readonly reachable: boolean;
   /** The number of log entries that the member lacks. Only the leader reports this. */
   readonly lag: number;
-  /** Present if `includeVerdicts` was set and the node has one. A follower reports only a member that it cannot reach. */
+  /** Present if the node has one. A follower reports only a member that it cannot reach. */
   readonly verdict?: Verdict | undefined;
 }
 /** One node's view of the cluster. */
@@ -385,33 +371,27 @@ export interface GetStatusAnswer {
   readonly members: readonly MemberView[];
   /** One line for each current problem, with the next step. */
   readonly alarms: readonly string[];
-  /** The node's warnings, if `includeWarnings` was set. Absent or empty if there are none or the server is older. */
+  /** The node's warnings. Absent or empty if there are none. */
   readonly warnings?: readonly NodeWarning[];
-  /** The limits of the monitored domains that the caller may read, if `includeLimitChecks` was set. */
+  /** The limits of the monitored domains that the caller may read. */
   readonly limitChecks?: readonly LimitCheckView[];
-  /**
-   * The limits at `appliedRevision`. Undefined before the node has bootstrapped or joined a cluster, and if the server
-   * is older than this field.
-   */
+  /** The limits at `appliedRevision`. Undefined before the node has bootstrapped or joined a cluster. */
   readonly limits: SharedLimits | undefined;
   /** The cluster version, and the highest one that this node allows. Absent whenever `limits` may be. */
   readonly clusterVersion?: { readonly current: number; readonly max: number };
-  /** The other members' status, if `allMembers` was set. Absent if there are none or the server is older than this field. */
+  /** The other members' status, if `allMembers` was set. Absent if there are none. */
   readonly peers?: readonly PeerStatus[];
-  /** A digest of the access rules in use, or `none` without an access file. Absent if the server is older. */
+  /** A digest of the access rules in use, or `none` without an access file. */
   readonly accessDigest?: string;
-  /** The run of `fencepost deploy` that wrote the node's folder, or `none`. Absent unless `includeInitRun` was set. */
+  /** The run of `fencepost deploy` that wrote the node's folder, or `none`. Absent without a settings file. */
   readonly initRun?: string | undefined;
-  /** True while the node is shutting down, if `includeStopping` was set. Absent if the server is older. */
+  /** True while the node is shutting down. */
   readonly stopping?: boolean;
-  /**
-   * The rest of the grant freeze by this node's count, at least 1, if `includeGrantFreeze` was set. Absent without a
-   * freeze, and if the server is older.
-   */
+  /** The rest of the grant freeze by this node's count, at least 1. Absent without a freeze. */
   readonly grantFreezeLeftMs?: number;
-  /** The time for which this node has sent no backup, if it has missed two scheduled ones and `includeBackups` was set. */
+  /** The time for which this node has sent no backup, if it has missed two scheduled ones. */
   readonly withoutBackupMs?: number;
-  /** The sender of the call. Absent within `peers`, without an access file, and if the server is older. */
+  /** The sender of the call. Absent within `peers`, and without an access file. */
   readonly caller?: {
     readonly principal: string;
     /** The prefixes that it may list and watch, sorted. None starts with another. */
@@ -430,8 +410,6 @@ export interface NodeWarning {
 /** The status of another member, as the responding node obtained it. */
 export type PeerStatus =
   | { readonly type: 'answered'; readonly node: NodeId; readonly status: GetStatusAnswer; readonly version: string }
-  /** The member is running, but in a version that reports its status only to clients. */
-  | { readonly type: 'unsupported'; readonly node: NodeId }
   | { readonly type: 'failed'; readonly node: NodeId; readonly error: string };
 /** The digest of a node's state at `revision`. */
 export interface GetStateHashAnswer {

@@ -233,7 +233,7 @@ export interface Failure {
   readonly revision?: number;
   /**
    * Set if this failure lasts until an operator acts, although its reason is retryable. The failure keeps its retry
-   * delay, because the TypeScript client up to 0.5.0 retries by the reason alone, and would otherwise not pause.
+   * delay, so that a client which retries by the reason alone still pauses.
    */
   readonly permanent?: true;
 }

@@ -2,7 +2,6 @@
  * The optional terms of a lease. They travel unchanged from an Acquire through its command and its waiter to the lease
  * and its views, so the code on that path copies them all with {@link withOptions} and names none.
  */
-import { LIFELINE_VERSION, MIN_HOLD_VERSION, SHARED_VERSION } from './cluster-version.js';
 import { MAX_SEMAPHORE_NAME_BYTES } from './domain.js';
 import type { RequestId } from './ids.js';
 
@@ -12,30 +11,23 @@ export type Audience = 'everyone' | 'holder' | 'nobody';
 interface Option<T> {
   /** The option's field in an AcquireRequest. */
   readonly field: string;
-  /** The cluster version from which a leader accepts the option. */
-  readonly version: number;
   readonly shownTo: Audience;
   /** A valid value. It gives the option its type, and a test follows it through a real node. */
   readonly example: T;
 }
 
-const option = <T>(field: string, version: number, shownTo: Audience, example: T): Option<T> => ({
-  field,
-  version,
-  shownTo,
-  example,
-});
+const option = <T>(field: string, shownTo: Audience, example: T): Option<T> => ({ field, shownTo, example });
 
-/** A new option goes last, because the versions must not fall and the order is part of the state hash. */
+/** A new option goes last, because the order is part of the state hash. */
 const OPTIONS = {
   /** How long after the grant the domain stays closed, even if the lease ends earlier. */
-  minHoldMs: option('min_hold_ms', MIN_HOLD_VERSION, 'everyone', 1_000),
+  minHoldMs: option('min_hold_ms', 'everyone', 1_000),
   /** Whether other readers may hold the domain at the same time. */
-  shared: option('shared', SHARED_VERSION, 'everyone', true),
-  /** How long after the close of its lifeline the lease expires. Other programs' strict JSON clients would reject it. */
-  crashGraceMs: option('crash_grace_ms', LIFELINE_VERSION, 'holder', 5_000),
+  shared: option('shared', 'everyone', true),
+  /** How long after the close of its lifeline the lease expires. */
+  crashGraceMs: option('crash_grace_ms', 'holder', 5_000),
   /** The id of that lifeline. It is a secret like a request id. */
-  lifelineId: option('lifeline_id', LIFELINE_VERSION, 'nobody', '00000000-0000-4000-8000-000000000001' as RequestId),
+  lifelineId: option('lifeline_id', 'nobody', '00000000-0000-4000-8000-000000000001' as RequestId),
 };
 
 /** An unset option has no property, so that most records keep their size. */

@@ -83,10 +83,6 @@ export const NODE_CALLS_PER_QUORUM_TIMEOUT = 4 * NODE_LARGE_FLEET;
 
 /** The timeout of a liveness check. */
 export const LIVENESS_CHECK_MS = 4_000;
-/** A node that gets too many liveness checks delays each by at most this long. */
-export const NODE_CHECK_DELAY_MS = 3_000;
-
-assert(NODE_CHECK_DELAY_MS < LIVENESS_CHECK_MS, 'a node that delays a check does not look silent');
 
 // Acquires and waiters
 
@@ -146,11 +142,11 @@ for (const cleanupMs of Object.values(CLOSE_CLEANUP_MS)) {
 export const LIFELINE_BEAT_MS = 10_000;
 /** A node that has sent nothing for this long may have caused a close itself, and does not report it. */
 export const NODE_LIFELINE_SILENCE_MS = 15_000;
-/** A client opens another attempt beside a stream that has been silent for this long. 0.5.0 closes the stream. */
+/** A client opens another attempt beside a stream that has been silent for this long. */
 export const LIFELINE_SILENCE_MS = 25_000;
 /** A node that took this long may have sent its first message too late, and does not report a close either. */
 export const NODE_LIFELINE_OPEN_MS = 2_000;
-/** A client opens another attempt beside one whose first message takes this long. 0.5.0 closes the slow one. */
+/** A client opens another attempt beside one whose first message takes this long. */
 export const LIFELINE_OPEN_MS = 3_000;
 /** An attempt without a connection has sent nothing, so it may end. Python and Go limit every connection attempt. */
 export const LIFELINE_CONNECT_MS = { typescript: 10_000, java: 10_000 } as const;

@@ -27,8 +27,8 @@ export const CLIENT_ERRORS = {
   LEASE_LOST: {
     name: 'LeaseLostError',
     retryable: false,
-    // The work may have committed. The declared type is that of 0.7.0, so that its programs still compile.
-    outcome: 'unknown' as string as 'not-done',
+    // The work may have committed.
+    outcome: 'unknown',
     meaning:
       'The lease was not renewed before its safe deadline, or the cluster reported that the lease has ended. Stop the work. What it has committed stays committed, so check that before you repeat it under a new lease.',
   },

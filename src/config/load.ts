@@ -3,6 +3,7 @@
  * that the operator can fix them in one pass.
  */
 import { resolve } from 'node:path';
+import { BASELINE_CLUSTER_VERSION } from '../base/cluster-version.js';
 import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName, unitlessName } from './fields.js';
 import { checkRelations, type Valid } from './relations.js';
 import { type ConfigSources, expandPath, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
@@ -39,6 +40,14 @@ export function explainConfig(sources: ConfigSources): ExplainedConfig {
     if (value !== undefined) Object.assign(valid, { [name]: value });
     else if (raw === undefined && complete)
       problems.push(`${name} is missing: set it in the file, by ${environmentName(name)} or by ${flagName(name)}`);
+  }
+  // Stored settings may still hold a cluster back for a downgrade that is no longer possible.
+  if (valid.maxClusterVersion !== undefined && valid.maxClusterVersion < BASELINE_CLUSTER_VERSION) {
+    const reason = `every leader of this release raises the cluster to version ${BASELINE_CLUSTER_VERSION}`;
+    warnings.push(
+      `${given.maxClusterVersion?.locate([]) ?? ''}: maxClusterVersion has no effect, because ${reason}; remove it`,
+    );
+    valid.maxClusterVersion = BASELINE_CLUSTER_VERSION;
   }
   checkRelations(valid, (settings, problem) => {
     const origins = settings.flatMap((name) => given[name]?.locate([]) ?? []);

@@ -77,11 +77,6 @@ function add(raw: RawValue, given: Merged['given'], { problems, warnings }: Find
     if (earlier.key === raw.key) warnings.push(`${twice}; the later value is used`);
     else if (unitlessName(earlier.key) === unitlessName(raw.key)) problems.push(`${twice}; remove one of them`);
     else if (parseSetting(kind, earlier.value) !== parseSetting(kind, raw.value)) {
-      // Releases before 0.4.0 ignore the variable of an alias, so an environment in use may have it for another purpose.
-      if (raw.source === 'environment' && protective !== true) {
-        warnings.push(`${raw.locate([])} is ignored, because ${earlier.locate([])} sets ${name}; remove one of them`);
-        return;
-      }
       problems.push(`${twice}, with another value; ${raw.key} and ${earlier.key} are one setting, so give one value`);
     }
   }

@@ -12,7 +12,6 @@ import {
 import type { Domain } from '../base/ids.js';
 import { leaseOf, listNames } from '../lease/lookup.js';
 import type { Context } from '../replica/state.js';
-import { UnsupportedByPeer } from '../transport/monitor.js';
 import { stepsBack } from './block.js';
 import { gapBetween, impossibleTimes, joinedSteps, reachesPeriod } from './gaps.js';
 import { bootstrapRevision } from './recorder.js';
@@ -107,8 +106,8 @@ async function improved(
         const stretch = await peer(call, from, stopRevision);
         if (stretch.gap === undefined) resolve(stretch);
         else stretches.push(stretch);
-      } catch (error) {
-        if (!(error instanceof UnsupportedByPeer)) reason = 'unreachable';
+      } catch {
+        reason = 'unreachable';
       }
     });
     const done = (): void => {

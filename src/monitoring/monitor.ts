@@ -1,5 +1,5 @@
 import { Registry } from '@prometheus-io/client';
-import type { GetStatusAnswer, GetStatusCall } from '../base/api.js';
+import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import { committedMembers } from '../raft/replacement.js';
@@ -60,7 +60,6 @@ interface Attached {
   readonly domains: MonitoredDomains;
 }
 
-const WHOLE_STATUS: GetStatusCall = { type: 'getStatus', includeWarnings: true, includeLimitChecks: true };
 const OK: Page = { status: 200, body: 'ok\n' };
 
 /**
@@ -207,16 +206,16 @@ export class Monitor {
     comparison.start();
   }
 
-  /** Adds what `call` asks for, and the state of the node, its files and the comparison, to the replica's status. */
-  completeStatus(status: GetStatusAnswer, call = WHOLE_STATUS): GetStatusAnswer {
+  /** Adds the state of the node, its files and the comparison, to the replica's status. */
+  completeStatus(status: GetStatusAnswer): GetStatusAnswer {
     const { alarms = [], accessDigest = 'none', initRun, stopping, withoutBackupMs } = this.#view();
     const context = this.#attached?.context;
     const unchecked = this.#attached?.comparison.unchecked.alarms ?? [];
     return {
       ...status,
       alarms: [...status.alarms, ...alarms, ...unchecked],
-      ...(call.includeWarnings === true && { warnings: this.warnings.current }),
-      ...(call.includeLimitChecks === true && { limitChecks: this.#attached?.domains.checks() ?? [] }),
+      warnings: this.warnings.current,
+      limitChecks: this.#attached?.domains.checks() ?? [],
       accessDigest,
       ...(initRun !== undefined && { initRun }),
       ...(withoutBackupMs !== undefined && { withoutBackupMs }),

@@ -8,7 +8,7 @@ import type { ClientPort } from '../replica/ports.js';
 import { statusResponse } from '../replica/reads/responses.js';
 import { type Context, headerOf } from '../replica/state.js';
 import type { CallResult, Event } from '../replica/types.js';
-import { MEMBER_STATUS_MS, type PeerMonitor, UnsupportedByPeer } from '../transport/monitor.js';
+import { MEMBER_STATUS_MS, type PeerMonitor } from '../transport/monitor.js';
 
 /** Asks the other members for their status. */
 export class PeerStatuses {
@@ -46,7 +46,6 @@ export class PeerStatuses {
       const { status, version } = await this.#peers.status(peer);
       return { type: 'answered', node, status, version };
     } catch (error) {
-      if (error instanceof UnsupportedByPeer) return { type: 'unsupported', node };
       return { type: 'failed', node, error: errorMessage(error) };
     }
   }

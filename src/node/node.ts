@@ -167,7 +167,7 @@ export class Node {
           return state !== undefined && findRequest(state, request)?.type === 'waiting';
         },
         waitingFor: () => this.#waitingFor,
-        completeStatus: (status, call) => this.#monitor.completeStatus(status, call),
+        completeStatus: (status) => this.#monitor.completeStatus(status),
       },
       (error) => {
         if (error instanceof AssertionFailed) this.#end({ type: 'defect', error });

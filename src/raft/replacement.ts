@@ -11,7 +11,7 @@ export interface CommittedMembers {
   readonly members: readonly Member[];
 }
 
-/** A process that connects to this node. An older release does not report the end of its log. */
+/** A process that connects to this node. */
 export interface Claimant extends Member {
   readonly last?: Position | undefined;
 }

@@ -177,7 +177,7 @@ export type Event =
   /** The result of the `identify` effect with the same node and address. */
   | { readonly type: 'identified'; readonly node: NodeId; readonly peerAddress: string; readonly outcome: Identity }
   /** The handshake of a new stream from `node`. */
-  | ({ readonly type: 'hello' } & Omit<Hello, 'cluster' | 'incarnation' | 'last' | 'echoes'>)
+  | ({ readonly type: 'hello' } & Omit<Hello, 'cluster' | 'incarnation' | 'last' | 'echoes' | 'editsQuotas'>)
   /** The path to `node` has a new state. */
   | { readonly type: 'path'; readonly node: NodeId; readonly state: PathState }
   /** The log write with this number is durable. */
@@ -328,7 +328,7 @@ export interface ReplicaOptions {
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
   readonly tickMs: number;
-  /** The highest cluster version that this member allows. */
+  /** The highest cluster version that this member allows. It is at least the baseline. */
   readonly maxClusterVersion: number;
   /** The `floor` setting, which acknowledges the alarm of `revisions/headroom.ts`. */
   readonly floor?: Revision;

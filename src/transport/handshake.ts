@@ -17,6 +17,10 @@ export function helloProblem(self: Hello, other: Hello, expected?: NodeId): stri
   if (other.incarnation !== self.incarnation) {
     return `incarnation: node ${other.node} has ${other.incarnation}, node ${self.node} has ${self.incarnation}; they were bootstrapped separately and cannot join: check that each node uses its own data directory and that all peer addresses belong to one cluster`;
   }
+  // A leader writes entries of the baseline version without asking, and such a node might not be able to apply them.
+  if (other.echoes !== true) {
+    return `release: node ${other.node} runs one before 0.8.0, which node ${self.node} cannot work with; upgrade all nodes to 0.8.0 first, or stop all nodes and start this release on each`;
+  }
   if (other.node === self.node) {
     return `node id: both ends are called ${self.node}; correct the peer addresses, or give each node an id of its own`;
   }

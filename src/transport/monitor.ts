@@ -33,7 +33,6 @@ export interface MemberReport {
   readonly version: string;
   /** Names the member's hash function. Only hashes of equal schemes can be compared. */
   readonly hashScheme: string;
-  /** Undefined if the member runs an older release. */
   readonly committed?: CommittedMembers | undefined;
 }
 
@@ -60,17 +59,12 @@ export interface MemberReporter {
   diverged(compared: ComparedHashes): void;
 }
 
-/** Asks other members. Each method rejects with the reason for the operator, or with {@link UnsupportedByPeer}. */
+/** Asks other members. Each method rejects with the reason for the operator. */
 export interface PeerMonitor {
   status(peer: MemberAddress): Promise<Identified<MemberReport>>;
   hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>>;
   history(peer: MemberAddress, call: GetHistoryCall, floor: number): Promise<GetHistoryAnswer>;
   reportDivergence(peer: MemberAddress, compared: ComparedHashes): Promise<void>;
-}
-
-/** The peer is running, but in a version without `MonitorService`. */
-export class UnsupportedByPeer extends Error {
-  override readonly name = 'UnsupportedByPeer';
 }
 
 /** Checks a caller's hello and returns this node's. Throws the reason if the caller is rejected. */
@@ -210,7 +204,6 @@ export class MonitorClient implements PeerMonitor {
 }
 
 function errorOf({ code, details }: Status, timeoutMs: number): Error {
-  if (code === grpc.status.UNIMPLEMENTED) return new UnsupportedByPeer('it runs an older version');
   if (code === grpc.status.DEADLINE_EXCEEDED) return new Error(`no response within ${timeoutMs} ms`);
   const systemError = code === grpc.status.UNAVAILABLE ? systemErrorIn(details) : undefined;
   return new Error(handshakeProblemIn(details)?.why ?? systemError ?? details);

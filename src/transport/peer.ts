@@ -138,16 +138,10 @@ export class Peer {
     });
   }
 
-  /** Only the hello on the control stream says whether the peer's release returns echoes. */
   #greeted(other: Hello): void {
     this.#other = other;
-    if (other.echoes === true) {
-      this.#links.echo.start();
-      this.path.start(other.boot);
-    } else {
-      this.#links.echo.suspend();
-      this.path.stop();
-    }
+    this.#links.echo.start();
+    this.path.start(other.boot);
   }
 
   #link(kind: StreamKind): PeerLink {

@@ -229,8 +229,8 @@ export class PeerTransport implements Transport {
   }
 
   #admitted(incoming: Incoming, hello: Hello): StreamHandler {
-    const { node, directory, boot, format, memoryQuotaBytes, editsQuotas, repairs } = hello;
-    this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes, editsQuotas, repairs });
+    const { node, directory, boot, format, memoryQuotaBytes, repairs } = hello;
+    this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes, repairs });
     this.#peers.get(hello.node)?.wake();
     switch (incoming.kind) {
       case 'control':

@@ -259,7 +259,7 @@ describe('status', () => {
       `cluster          local
 incarnation      ${'f'.repeat(32)}
 leader           n2
-cluster version  1, held back by n2 (older release)
+cluster version  1, held back by n2 (older release or maxClusterVersion)
 
 ENDPOINT  NODE  ROLE         TERM  COMMITTED  APPLIED  VERSION
 a:1       n1    follower        6          5        4  1.2.3

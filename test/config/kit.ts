@@ -22,7 +22,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     requireHold: false,
     autoRepair: false,
     formDelayMs: 0,
-    maxClusterVersion: 6,
+    maxClusterVersion: 8,
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',

@@ -128,6 +128,13 @@ describe('a file', () => {
   });
 });
 
+it('a maxClusterVersion below the baseline counts as the baseline, with a warning', () => {
+  expect(explain('a.yaml', `${YAML_TEXT}\nmaxClusterVersion: 7`)).toMatchObject({
+    config: { maxClusterVersion: 8 },
+    warnings: [expect.stringMatching(/a\.yaml:\d+:1: maxClusterVersion has no effect.*version 8; remove it/)],
+  });
+});
+
 describe('an alias', () => {
   const text = YAML_TEXT.replace('httpAddress: None', '');
   const address = '127.0.0.1:9';
@@ -148,15 +155,7 @@ describe('an alias', () => {
     });
   });
 
-  it('yields to the variable with the first name, with a warning', () => {
-    const environment = { FENCEPOST_HTTP_ADDRESS: address, FENCEPOST_METRICS_ADDRESS: 'http://collector' };
-    expect(explain('a.yaml', text, { environment })).toMatchObject({
-      config: { httpAddress: address },
-      warnings: [expect.stringContaining('FENCEPOST_METRICS_ADDRESS is ignored')],
-    });
-  });
-
-  it('does not yield if that could shorten a grant freeze', () => {
+  it('is rejected beside the first name with another value', () => {
     const environment = { FENCEPOST_HOLD: '1s', FENCEPOST_GRANT_FREEZE: '1m' };
     expect(() => explain('a.yaml', text, { environment })).toThrow('are one setting');
   });

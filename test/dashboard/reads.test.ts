@@ -52,13 +52,12 @@ it('the table has one row for a semaphore, wherever a page ends', async () => {
   expect(found).toEqual(names.map((name, at) => [name, at % 7 === 0]));
 });
 
-it('a sorted table reads its own node if the leader ignores the order, and pages by position', async () => {
+it('a sorted table pages by position', async () => {
   const domains = NAMES.slice(0, 20)
     .map((name, queueLength) => ({ name, queueLength }))
     .reverse();
   const api = {
-    list: ({ freshness }: ListRequest) =>
-      Promise.resolve(freshness === 'FRESHNESS_LOCAL' ? { domains, scan: {} } : { domains: [{ name: 'unsorted' }] }),
+    list: () => Promise.resolve({ domains, scan: {} }),
     semaphores: () => expect.fail(),
     get: () => expect.fail(),
   };

@@ -9,7 +9,6 @@ import { decodeBlock, decodeSummary } from '../../src/history/block.js';
 import { LocalHistory } from '../../src/history/local.js';
 import { readPage, type Source } from '../../src/history/page.js';
 import type { Context } from '../../src/replica/state.js';
-import { UnsupportedByPeer } from '../../src/transport/monitor.js';
 import { acquire, type AcquireCommand, BASE, emptyState, expire, forceRelease, next, release } from '../lease/kit.js';
 import { temporaryFolder } from '../support/cleanup.js';
 import { until } from '../support/until.js';
@@ -171,8 +170,7 @@ it('fills a gap from several peers, and reports what all of them lack', async ()
   const member = new Member().cycle('a').miss('b', 'c', 'd').cycle('e');
   const early = new Member().cycle('a', 'b').local.read;
   const late = new Member().miss('a', 'b', 'c').cycle('d', 'e').local.read;
-  const old: Source = () => Promise.reject(new UnsupportedByPeer());
-  expect(await member.ask({ pageSize: 1 }, [early, late, old])).toMatchObject({
+  expect(await member.ask({ pageSize: 1 }, [early, late])).toMatchObject({
     names: 'e d b a',
     gaps: [{ fromUnixMs: START + 4, toUnixMs: START + 7, reason: 'not_recorded' }],
   });

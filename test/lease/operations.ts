@@ -1,6 +1,6 @@
 /** Random operations for the comparison with the model. Small pools make ids, domains and tokens collide often. */
 import * as fc from 'fast-check';
-import { LATEST_CLUSTER_VERSION, SHARED_VERSION } from '../../src/base/cluster-version.js';
+import { LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { Revision } from '../../src/base/revision.js';
 import type { SemaphoreAction } from '../../src/base/semaphores.js';
@@ -197,7 +197,7 @@ export function commandOf(operation: Operation, model: LeaseModel): Command | un
       // Quotas count differently at the first of these versions, and old logs are still replayed.
       return {
         type: 'raiseVersion',
-        version: model.clusterVersion < SHARED_VERSION ? SHARED_VERSION : LATEST_CLUSTER_VERSION,
+        version: model.clusterVersion < 5 ? 5 : LATEST_CLUSTER_VERSION,
       };
     case 'acquire':
       return acquireOf(operation, model);

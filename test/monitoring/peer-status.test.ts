@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { PeerStatuses } from '../../src/monitoring/peer-status.js';
 import type { CallResult } from '../../src/replica/types.js';
-import { UnsupportedByPeer } from '../../src/transport/monitor.js';
 import { scene } from '../replica/waiters/kit.js';
 
 it("concurrent calls share one request to each member, and a silent member does not exceed the calls' deadline", async () => {
@@ -10,7 +9,7 @@ it("concurrent calls share one request to each member, and a silent member does 
   const statuses = new PeerStatuses(cluster.replica('n1').context, {
     status: ({ node }) => {
       asked.push(node);
-      return node === 'n2' ? Promise.reject(new UnsupportedByPeer()) : new Promise(() => undefined);
+      return node === 'n2' ? Promise.reject(new Error('refused')) : new Promise(() => undefined);
     },
     history: () => expect.unreachable(),
     reportDivergence: () => expect.unreachable(),
@@ -22,7 +21,7 @@ it("concurrent calls share one request to each member, and a silent member does 
     [1, 2].map((id) => statuses.respond({ ...call, id }, { answer: (_id, _header, result) => results.push(result) })),
   );
   const peers = [
-    { type: 'unsupported', node: 'n2' },
+    { type: 'failed', node: 'n2', error: 'refused' },
     { type: 'failed', node: 'n3', error: 'no response within 20 ms' },
   ];
   expect(results).toMatchObject([{ answer: { node: 'n1', peers } }, { answer: { peers } }]);

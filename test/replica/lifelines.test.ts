@@ -2,18 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { CRASH_END, LIFELINE_REPORT_MS, type LifelineCall } from '../../src/base/lifeline.js';
 import { MemoryCluster } from '../support/memory-cluster.js';
-import {
-  acquire,
-  acquireOf,
-  expectEqualStates,
-  failureOf,
-  get,
-  granted,
-  newRequestId,
-  others,
-  renew,
-  verify,
-} from './helpers.js';
+import { acquire, acquireOf, expectEqualStates, get, granted, newRequestId, others, renew, verify } from './helpers.js';
 
 const id = newRequestId();
 const CLOSED: LifelineCall = { type: 'lifeline', step: 'closed', id, number: 1, route: 'r', resumed: false };
@@ -65,12 +54,6 @@ it('counts a witness at a follower whose heartbeats are slow', async () => {
   cluster.call(leader, CLOSED);
   await cluster.run(2_000);
   expect(await verify(cluster, leader, lease)).toMatchObject({ type: 'ended' });
-});
-
-it('grants without the grace below cluster version 7, and forwards no lifeline', async () => {
-  const { cluster, follower } = await started({ maxClusterVersion: 6 });
-  expect(await granted(cluster, follower, acquireOf('a', OPTIONS))).not.toHaveProperty('crashGraceMs');
-  expect(failureOf(await cluster.answered(cluster.call(follower, CLOSED))).message).toContain('cluster version 7');
 });
 
 it('says what a lease is waiting for, in reads and denials', async () => {

@@ -1,6 +1,5 @@
 /** A limit change is accepted by any node and applies to all. It is audited, and nodes with other settings warn. */
 import { describe, expect, it } from 'vitest';
-import type { BootId } from '../../src/base/ids.js';
 import { MAX_PREFIX_QUOTAS, STATE_LIMITS } from '../../src/base/limits.js';
 import type { LimitsChange } from '../../src/base/shared-limits.js';
 import { limitsAlarm, sharedLimits, stateChange } from '../../src/replica/limits.js';
@@ -111,12 +110,5 @@ describe('a change of one prefix quota', () => {
     expect(await change(cluster, follower, { setQuota: quota('p0', 1) })).toMatchObject({
       after: { prefixQuotas: prefixQuotas.with(0, quota('p0', 1)) },
     });
-  });
-
-  it('is not forwarded to a leader of an older release, which would drop the stream', async () => {
-    const { cluster, leader, follower } = await started();
-    const boot = 'f'.repeat(32) as BootId;
-    cluster.dispatchTo(cluster.node(follower), { type: 'hello', ...cluster.node(leader).member, boot, format: 6 });
-    expect(failureOf(await cluster.answered(cluster.call(follower, adding))).message).toContain('is too old');
   });
 });

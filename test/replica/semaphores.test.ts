@@ -46,15 +46,6 @@ it('lists semaphores in pages, in byte order', async () => {
   expect(await page({ prefix: 's100' })).toEqual({ names: ['s100', 's1000'], next: '' });
 });
 
-it.each([GROW, LIST])('rejects $type below cluster version 3, without forwarding it', async (call) => {
-  const { cluster, leader, follower } = await started({ maxClusterVersion: 2 });
-  const rejected = { reason: 'INVALID_REQUEST', message: expect.stringContaining('cluster version 3') as string };
-  expect(failureOf(await cluster.answered(cluster.call(leader, call)))).toMatchObject(rejected);
-  // A forwarded call would get no response before the next election.
-  cluster.pause(leader);
-  expect(failureOf(await cluster.answered(cluster.call(follower, call), 50))).toMatchObject(rejected);
-});
-
 it('lets clients retry a full quota of semaphores only if waiting can free it', async () => {
   const cluster = new MemoryCluster({ limits: { semaphores: 2 } });
   const leader = await cluster.untilLeader();

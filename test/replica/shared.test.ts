@@ -2,7 +2,7 @@
 import { assert, expect, it } from 'vitest';
 import type { Call } from '../../src/base/api.js';
 import type { Domain } from '../../src/base/ids.js';
-import { acquire, acquireOf, expectEqualStates, failureOf, granted, responseOf } from './helpers.js';
+import { acquire, acquireOf, expectEqualStates, granted, responseOf } from './helpers.js';
 import { grantOf, heldScene, scene, type Scene, TTL_MS, wait, waiters } from './waiters/kit.js';
 
 const READ = { shared: true, ttlMs: TTL_MS };
@@ -79,14 +79,4 @@ it("the readers' token shows as the domain's lease, and only an operator can end
   expect(await ask(made, { type: 'verify', lease, freshness })).toMatchObject({
     outcome: { ended: { reason: 'unspecified' } },
   });
-});
-
-it('is rejected below cluster version 5, and not forwarded to a leader that would ignore the mode', async () => {
-  const { cluster, leader, followers } = await scene({ options: { maxClusterVersion: 4 } });
-  const direct = await cluster.answered(cluster.call(leader, acquireOf('d', READ)));
-  expect(failureOf(direct).message).toContain('shared needs cluster version 5');
-  cluster.pause(leader);
-  const unforwarded = cluster.call(followers[0], acquireOf('d', READ));
-  await cluster.run(1);
-  expect(unforwarded.result).toMatchObject({ failure: { reason: 'INVALID_REQUEST' } });
 });

@@ -7,8 +7,9 @@ import { firstEnd } from '../support/processes/history.js';
 
 type Json = Record<string, unknown>;
 
-/** Options that came with the same version may need each other, so one request has them all. */
-const VERSIONS = [...new Set(LEASE_OPTIONS.map(({ version }) => version))];
+/** These two are valid only together. Every other option gets a request of its own. */
+const isOfLifeline = ({ name }: (typeof LEASE_OPTIONS)[number]) => name === 'crashGraceMs' || name === 'lifelineId';
+const GROUPS = Map.groupBy(LEASE_OPTIONS, (option) => (isOfLifeline(option) ? 'lifeline' : option.name));
 
 /** Returns the messages of a call's response as they arrive. */
 async function* responsesOf(address: string, method: string, request: Json): AsyncGenerator<Json> {
@@ -39,12 +40,11 @@ it('each option reaches the grant, get and a watch of past changes, and its leas
   await cluster.callUntilSuccess(cluster.node(), acquireOf('ready'));
   const call = (method: string, request: Json) => responsesOf(cluster.node().apiAddress, method, request);
 
-  for (const version of VERSIONS) {
-    const options = LEASE_OPTIONS.filter((option) => option.version === version);
-    const domain = `version-${version}`;
+  for (const [domain, options] of GROUPS) {
     const expectShown = (place: string, lease: Json, audiences: Audience[]): void => {
+      // JSON has the default value for a hidden option.
       for (const { name, shownTo, example } of options)
-        expect(lease[name], `${name} in ${place}`).toBe(audiences.includes(shownTo) ? example : undefined);
+        expect(lease[name] === example, `${name} in ${place}`).toBe(audiences.includes(shownTo));
     };
 
     const fields = Object.fromEntries(options.map(({ field, example }) => [field, example]));

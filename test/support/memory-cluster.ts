@@ -291,7 +291,7 @@ export class MemoryCluster {
   #sendHello(from: ClusterNode, to: ClusterNode): void {
     const boot = this.#boots.get(from);
     const format = from.up().context.options.maxClusterVersion;
-    if (boot !== undefined) this.#deliver(from, to, { type: 'hello', ...from.member, boot, format, editsQuotas: true });
+    if (boot !== undefined) this.#deliver(from, to, { type: 'hello', ...from.member, boot, format });
   }
 
   #deliver(from: ClusterNode, to: ClusterNode, event: Event): void {

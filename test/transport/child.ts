@@ -26,7 +26,7 @@ const transport = createTransport({
 });
 await transport.listen();
 const boot = randomBytes(16).toString('hex') as BootId;
-transport.activate({ cluster: 'test', incarnation: INCARNATION, ...self, boot, format: 1 });
+transport.activate({ cluster: 'test', incarnation: INCARNATION, ...self, boot, format: 1, echoes: true });
 transport.perform({ type: 'peers', peers: peers.filter(({ node }) => node !== self.node) });
 let round = 0;
 setInterval(() => {

@@ -19,8 +19,8 @@ it('idle connections to the peer port neither keep a member out nor evict it', a
   };
   await leak(8);
   const n2 = await track(new TestNode('n2', addressOf(list, 'n2'), list)).start();
-  await until('the three streams of n2', () => n1.all('hello').length === 3);
-  await leak(5);
+  await until('the four streams of n2', () => n1.all('hello').length === 4);
+  await leak(4);
   await n2.reach(n1);
-  expect(n1.all('hello')).toHaveLength(3);
+  expect(n1.all('hello')).toHaveLength(4);
 });

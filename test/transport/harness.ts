@@ -85,6 +85,7 @@ export class TestNode {
       directory: this.self.directory,
       boot: hex(options.boot ?? boots) as BootId,
       format: 1,
+      echoes: true,
     };
     this.transport = createTransport({
       node: this.self.node,

@@ -38,6 +38,7 @@ describe('the handshake', () => {
       ['incarnation', otherIncarnation, 'a'.repeat(32), 'data directory'],
     ],
     ['no incarnation', { incarnation: '' }, ['incarnation', 'n2 has none', 'must bootstrap or be added']],
+    ['a release before 0.8.0', { echoes: undefined }, ['n2 runs one before 0.8.0', 'to 0.8.0 first', 'stop all nodes']],
     ['the id of this node', { node: 'n1' as NodeId }, ['node id', 'n1', 'id of its own']],
   ];
   test.each(cases)('rejects a hello with %s, and names the field and the next step', async (_name, wrong, parts) => {
@@ -133,7 +134,7 @@ describe('a second process of a node', () => {
   test('is rejected while the first is alive, and the first stays connected', async () => {
     const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
     await n2.reach(n1);
-    await until('all lanes are open', () => n1.all('hello').length === 3);
+    await until('all lanes are open', () => n1.all('hello').length === 4);
     for (const lane of ['control', 'append', 'forward', 'snapshot'] as const) {
       const raw = closeLater(openRaw(n1.bind, lane, second(n2)));
       const status = await until('the second is refused', raw.status);
@@ -142,7 +143,7 @@ describe('a second process of a node', () => {
       expect(status.details).toContain(`boot ${n2.hello.boot} is alive, boot ${hex(7)} is rejected`);
     }
     expect(n1.all('streamEnded')).toEqual([]);
-    expect(n1.all('hello')).toHaveLength(3);
+    expect(n1.all('hello')).toHaveLength(4);
     expect(n1.lines.filter(({ level }) => level === 'error')).toHaveLength(1);
     const before = n1.messages.length;
     n2.send(n2.heartbeat(n1.self, 5));
@@ -165,7 +166,7 @@ describe('a second process of a node', () => {
     await n1.reach(old);
     const list = redirect(await addresses('n1', 'n2'), 'n1', n1.bind);
     const fresh = track(await new TestNode('n2', addressOf(list, 'n2'), list, { directory: 9, last }).start());
-    await until('its streams', () => n1.all('hello').filter(({ boot }) => boot === fresh.hello.boot).length === 3);
+    await until('its streams', () => n1.all('hello').filter(({ boot }) => boot === fresh.hello.boot).length === 4);
     n1.send({ type: 'preVoteReply', from: n1.self, to: fresh.self, term: 3, granted: true, attempt: 1 });
     await until('the reply', () => fresh.messages.length > 0);
     await until('the first to be rejected', () => JSON.stringify(n1.lines).includes(`${old.hello.boot} is rejected`));
@@ -194,7 +195,7 @@ describe('a second process of a node', () => {
     const first = track(new TestNode('n2', addressOf(list, 'n2'), redirect(list, 'n1', proxy.address)));
     await first.start();
     await first.reach(n1);
-    await until('all lanes are open', () => n1.all('hello').length === 3);
+    await until('all lanes are open', () => n1.all('hello').length === 4);
     proxy.partition();
     const raw = closeLater(openRaw(n1.bind, 'control', second(first)));
     await until('the second is admitted', () => raw.responses.length > 0);

@@ -60,7 +60,7 @@ test('killing a process ends its streams and makes a probe report refused, but p
   child.kill('SIGCONT');
   const before = n1.messages.length;
   await until('n2 speaks again', () => n1.messages.length > before);
-  expect(n1.all('hello').length).toBe(3);
+  expect(n1.all('hello').length).toBe(4);
 
   child.kill('SIGKILL');
   await until('both streams have ended', () => n1.all('streamEnded').length === 2);

@@ -75,8 +75,8 @@ test('a connection that is accepted but never responds is abandoned and redialle
   proxy.heal();
   await n1.reach(n2);
   expect(n1.lines.some(({ fields }) => String(fields['reason']).includes('no response within 2000 ms'))).toBe(true);
-  await until('the silent connections are closed', () => n2.all('hello').length === 3);
-  expect(proxy.accepted).toBe(6);
+  await until('the silent connections are closed', () => n2.all('hello').length === 4);
+  expect(proxy.accepted).toBe(7);
 });
 
 test('a stream whose hello gets no response is abandoned and redialled', async () => {
@@ -126,7 +126,7 @@ test('a stopped peer is reported as lost', async () => {
   await first.start();
   await n1.reach(first);
   await first.reach(n1);
-  await until('all lanes are open', () => first.all('hello').length === 3 && n1.all('hello').length === 3);
+  await until('all lanes are open', () => first.all('hello').length === 4 && n1.all('hello').length === 4);
   await first.transport.close();
   await until('n1 knows', () => n1.all('unreachable').length >= 2 && n1.all('streamEnded').length === 2);
   expect(n1.all('forwardLost')).toHaveLength(1);
@@ -151,7 +151,7 @@ test('a connection that is reset is redialled', async () => {
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), redirect(list, 'n2', proxy.address)));
   await n1.start();
   await n1.reach(n2);
-  await until('all lanes are open', () => n2.all('hello').length === 3);
+  await until('all lanes are open', () => n2.all('hello').length === 4);
   proxy.reset();
   await until('both sides know', () => n1.all('unreachable').length === 2 && n2.all('streamEnded').length === 2);
   const before = n2.messages.length;
@@ -168,7 +168,7 @@ test('both sides detect a partition, and messages flow again when it heals', asy
   const n1 = track(new TestNode('n1', addressOf(list, 'n1'), redirect(list, 'n2', proxy.address)));
   await n1.start();
   await n1.reach(n2);
-  await until('all lanes are open', () => n2.all('hello').length === 3);
+  await until('all lanes are open', () => n2.all('hello').length === 4);
   proxy.partition();
   await until('both sides know', () => n1.all('unreachable').length >= 2 && n2.all('streamEnded').length === 2);
   proxy.heal();

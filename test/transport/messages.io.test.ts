@@ -48,9 +48,9 @@ test('messages arrive in order, including those sent before the connection was o
 test('the hello of each new stream is reported, with the boot id', async () => {
   const [n1, n2] = (await cluster(['n1', 'n2'])) as [TestNode, TestNode];
   const { node, directory, boot } = n1.hello;
-  await until('the three lanes of n1 have said hello', () => n2.all('hello').length === 3);
+  await until('the four lanes of n1 have said hello', () => n2.all('hello').length === 4);
   expect(n2.all('hello')).toEqual(
-    Array.from({ length: 3 }, () => ({ type: 'hello', node, directory, boot, format: 1 })),
+    Array.from({ length: 4 }, () => ({ type: 'hello', node, directory, boot, format: 1 })),
   );
 });
 

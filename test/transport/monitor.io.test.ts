@@ -1,10 +1,8 @@
-import { Server, ServerCredentials } from '@grpc/grpc-js';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import type { GetStatusAnswer } from '../../src/base/api.js';
 import type { Incarnation, NodeId } from '../../src/base/ids.js';
 import { issue } from '../../src/cli/cert/authority.js';
-import { type MemberReporter, UnsupportedByPeer } from '../../src/transport/monitor.js';
-import { freePort } from '../../src/testing/processes/ports.js';
+import { type MemberReporter } from '../../src/transport/monitor.js';
 import { answerTo, TOKEN } from '../server/kit.js';
 import { asMember, TEST_CA, tlsOf, writeCertificateFiles } from '../support/certificates.js';
 import { closeAll, cluster, type TestNode, type TestNodeOptions } from './harness.js';
@@ -55,19 +53,6 @@ it("with TLS, the caller's certificate must name the node in its hello", async (
   const { monitor, peer } = await pair(await tls('n3'), await tls('n2'));
   await expect(monitor.status(peer)).rejects.toThrow('its certificate identifies node n3, not node n1');
   await expect(monitor.hash(peer, REQUEST)).rejects.toThrow('its certificate identifies node n3, not node n1');
-});
-
-it('a peer without the service is reported as an older version', async () => {
-  const { monitor, peer } = await pair();
-  const older = new Server();
-  const peerAddress = `127.0.0.1:${await freePort()}`;
-  await new Promise((resolve) => {
-    older.bindAsync(peerAddress, ServerCredentials.createInsecure(), resolve);
-  });
-  onTestFinished(() => {
-    older.forceShutdown();
-  });
-  await expect(monitor.status({ ...peer, peerAddress })).rejects.toBeInstanceOf(UnsupportedByPeer);
 });
 
 it('closing the transport ends a hash request in flight', async () => {

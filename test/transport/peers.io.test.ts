@@ -36,7 +36,7 @@ test('an added peer is dialled, and a removed peer is disconnected and its calls
   expect(n2.all('hello')).toEqual([]);
   n1.dial(list);
   await n1.reach(n2);
-  await until('all lanes are open', () => n2.all('hello').length === 3);
+  await until('all lanes are open', () => n2.all('hello').length === 4);
   n1.transport.perform({
     type: 'forward',
     to: n2.self.node,
@@ -75,7 +75,7 @@ test('a peer that moves is dialled at its new address, whether its link is open 
   await n1.reach(n2);
   const proxy = closeLater(await TcpProxy.start(Number(n2.bind.split(':')[1])));
   n1.dial(redirect(list.slice(0, 2), 'n2', proxy.address));
-  await until('the lanes go over the proxy', () => proxy.accepted === 3);
+  await until('the lanes go over the proxy', () => proxy.accepted === 4);
   const before = n2.messages.length;
   await until('messages come again', () => {
     n1.send(n1.heartbeat(n2.self, 1));

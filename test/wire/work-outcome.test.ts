@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fromJson } from '../../src/wire/codec/json.js';
+import { bytesFromJson } from '../../src/wire/codec/from-json.js';
 import { METHOD_OF } from '../../src/wire/public/methods.js';
 import { type Parsed, parseRequest } from '../../src/wire/public/request-parse.js';
 
@@ -7,9 +7,9 @@ const lease = { domain: 'job', token: 7 };
 const outcome = 'WORK_OUTCOME_FAILED';
 
 function parse(fields: object): Parsed {
-  const { fromMessage, request } = METHOD_OF.release;
-  const message = fromJson(request, { lease, ...fields });
-  return parseRequest(fromMessage(message), { minTtlMs: 1, maxTtlMs: 1, defaultTtlMs: 1 });
+  const { requestDeserialize, request } = METHOD_OF.release;
+  const bytes = bytesFromJson(request, { lease, ...fields });
+  return parseRequest(requestDeserialize(bytes), { minTtlMs: 1, maxTtlMs: 1, defaultTtlMs: 1 });
 }
 
 it.each([

@@ -48,7 +48,7 @@ export interface GetMemberStatusResponse {
   readonly status: Uint8Array;
   /** Names the responder's hash function. Only hashes of equal schemes can be compared. */
   readonly hashScheme: string;
-  /** Shows a caller that it has been replaced. Unset if the responder is older than this field. */
+  /** Shows a caller that it has been replaced. */
   readonly committed: CommittedMembers | undefined;
 }
 
@@ -143,11 +143,11 @@ export interface Hello {
   readonly format: number;
   /** The bytes of leases and waiters that the sender's heap can hold, or 0 if not reported. */
   readonly memoryQuotaBytes?: number | undefined;
-  /** Whether the sender understands a forwarded change of one prefix quota. */
+  /** Always true. A node of 0.8.0 forwards a change of one prefix quota only to a leader that says so. */
   readonly editsQuotas?: boolean | undefined;
   /** The end of the sender's log when it dialled. It helps to choose between two directories of one node. */
   readonly last?: Position | undefined;
-  /** Whether the sender has the method Echo. */
+  /** Always true outside a Form message. Only the releases before 0.8.0 leave it unset, and their nodes are rejected. */
   readonly echoes?: boolean | undefined;
   /** Whether the sender has the setting autoRepair. */
   readonly repairs?: boolean | undefined;

@@ -6,7 +6,7 @@ import { canStandIn, EVIDENCE_WAIT_MS, isPending } from '../../base/verdict.js';
 import type { Cluster } from '../connection/cluster.js';
 
 const POLL_MS = 500;
-const STATUS: GetStatusCall = { type: 'getStatus', allMembers: true, includeStopping: true, includeVerdicts: true };
+const STATUS: GetStatusCall = { type: 'getStatus', allMembers: true };
 
 export interface StopVerdict {
   readonly canStop: boolean;

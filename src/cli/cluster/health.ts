@@ -13,15 +13,7 @@ import { missedWorkField, printMissedWork } from './missed-work.js';
 import { ownCertificateWarnings } from './own-certificates.js';
 import { pendingVerdicts, problemsOf } from './problems.js';
 import { toned } from '../output/table.js';
-import {
-  answersOf,
-  type ClusterStatus,
-  leaderOf,
-  membersOf,
-  nodeWarningsOf,
-  olderVersion,
-  queryCluster,
-} from './survey.js';
+import { type ClusterStatus, leaderOf, nodeWarningsOf, queryCluster } from './survey.js';
 
 const POLL_MS = 500;
 /** Two days, which outlasts the longest grant freeze. */
@@ -117,16 +109,10 @@ async function untilHealthy(
 
 /** An endpoint that does not respond is no problem in itself, because its member is checked through another one. */
 function warningsOf(status: ClusterStatus): string[] {
-  const { nodes, relayed } = status;
-  const { fromLeader, members } = membersOf(nodes, relayed);
-  const seen = new Set([...answersOf(status), ...relayed].map(({ node }) => node));
+  const { nodes } = status;
   return [
     ...pendingVerdicts(status).map(({ reason }) => reason),
     ...nodeWarningsOf(status),
     ...nodes.flatMap((node) => ('error' in node ? [`${node.endpoint} did not respond: ${node.error}`] : [])),
-    ...relayed.flatMap((peer) => (peer.type === 'unsupported' ? [olderVersion(peer.node)] : [])),
-    ...members
-      .filter(({ node, reachable }) => fromLeader && reachable && !seen.has(node))
-      .map(({ node }) => `the alarms of ${node} are unknown, because the endpoint runs an older version`),
   ];
 }

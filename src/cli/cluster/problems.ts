@@ -57,7 +57,7 @@ function memberProblem(
   if (own !== undefined && own.leader === undefined && leader !== undefined)
     return `${node} is down: it knows no leader; check its log and its peer address`;
   if (own === undefined && relayed === undefined && !fromLeader)
-    return `${node} could not be checked, because the endpoint runs an older version; add its client address to --endpoints`;
+    return `${node} could not be checked, because no endpoint has reported it; add its client address to --endpoints`;
   return undefined;
 }
 

@@ -16,7 +16,6 @@ import {
   membersOf,
   nodeWarningsOf,
   noLeader,
-  olderVersion,
   queryCluster,
   responsesOf,
   withNextStep,
@@ -82,8 +81,6 @@ function show(status: ClusterStatus, leader: NodeId | undefined, warnings: reado
   for (const line of problems) io.out(toned(line, 'bad', io.colour));
   printMissedWork(status, io);
   for (const warning of warnings) io.out(toned(`warning: ${warning}`, 'plain', io.colour));
-  for (const peer of relayed)
-    if (peer.type === 'unsupported') io.out(toned(olderVersion(peer.node), 'plain', io.colour));
 }
 
 /** Shows the cluster version, and the members that hold it back. There is no line before a node has joined a cluster. */
@@ -92,15 +89,10 @@ function clusterVersionLine(status: ClusterStatus): [string, string][] {
   if (joined.length === 0) return [];
   const current = Math.max(...joined.map(({ clusterVersion }) => clusterVersion?.current ?? FIRST_CLUSTER_VERSION));
   const holding = [
-    ...joined.flatMap(({ node, clusterVersion }) => {
-      if (clusterVersion === undefined) return [`${node} (older release)`];
-      return clusterVersion.max <= current
-        ? [`${node} (${clusterVersion.max === FIRST_CLUSTER_VERSION ? '' : 'older release or '}maxClusterVersion)`]
-        : [];
-    }),
-    ...status.relayed
-      .filter(({ type }) => type !== 'answered')
-      .map(({ type, node }) => `${node} (${type === 'unsupported' ? 'older release' : 'no response'})`),
+    ...joined
+      .filter(({ clusterVersion }) => (clusterVersion?.max ?? FIRST_CLUSTER_VERSION) <= current)
+      .map(({ node }) => `${node} (older release or maxClusterVersion)`),
+    ...status.relayed.filter(({ type }) => type === 'failed').map(({ node }) => `${node} (no response)`),
   ];
   const heldBack = current < LATEST_CLUSTER_VERSION && holding.length > 0;
   return [['cluster version', heldBack ? `${current}, held back by ${holding.sort().join(', ')}` : String(current)]];
@@ -120,9 +112,7 @@ function nodeTable({ nodes, relayed }: ClusterStatus, colour: boolean): string {
   ]);
   const indirect = relayed.map((peer) => [
     `via ${peer.via}`,
-    ...(peer.type === 'answered'
-      ? cells(peer.status, peer.version)
-      : [peer.node, peer.type === 'failed' ? noResponse : '?']),
+    ...(peer.type === 'answered' ? cells(peer.status, peer.version) : [peer.node, noResponse]),
   ]);
   return table(
     [
@@ -151,9 +141,7 @@ function asJson({ nodes, relayed }: ClusterStatus, leader: NodeId | undefined): 
     })),
     otherNodes: relayed.map((peer) => ({
       via: peer.via,
-      ...(peer.type === 'answered'
-        ? nodeAsJson(peer.status, peer.version)
-        : { node: peer.node, ...(peer.type === 'failed' ? { error: peer.error } : { unsupported: true }) }),
+      ...(peer.type === 'answered' ? nodeAsJson(peer.status, peer.version) : { node: peer.node, error: peer.error }),
     })),
     members: membersAsJson(membersOf(nodes, relayed)),
     ...missedWorkField({ nodes, relayed }),

@@ -22,16 +22,6 @@ export interface ClusterStatus {
   readonly relayed: readonly RelayedStatus[];
 }
 
-const WHOLE_STATUS: GetStatusCall = {
-  type: 'getStatus',
-  includeWarnings: true,
-  includeInitRun: true,
-  includeLimitChecks: true,
-  includeStopping: true,
-  includeVerdicts: true,
-  includeBackups: true,
-};
-
 /** Returns the leader that the nodes report. If they disagree, the node with the highest term wins. */
 export function leaderOf(nodes: readonly NodeStatus[]): NodeId | undefined {
   let best: GetStatusAnswer | undefined;
@@ -48,7 +38,7 @@ export async function queryCluster(cluster: Cluster): Promise<ClusterStatus> {
   const relay = nodes.find((node) => 'answered' in node && node.answered.answer === best);
   if (relay === undefined || best === undefined || best.members.every(({ node }) => responding.has(node)))
     return { nodes, relayed: [] };
-  const all = await queryStatus(cluster, relay.endpoint, { ...WHOLE_STATUS, allMembers: true });
+  const all = await queryStatus(cluster, relay.endpoint, { type: 'getStatus', allMembers: true });
   if ('error' in all) return { nodes: nodes.map((node) => (node === relay ? all : node)), relayed: [] };
   const peers = (all.answered.answer.peers ?? []).filter(({ node }) => !responding.has(node));
   // A frozen leader delays the first round for seconds, in which the others elect its successor.
@@ -71,7 +61,7 @@ export function queryEndpoints(cluster: Cluster): Promise<NodeStatus[]> {
 export async function queryStatus(
   cluster: Cluster,
   endpoint: string,
-  call: GetStatusCall = WHOLE_STATUS,
+  call: GetStatusCall = { type: 'getStatus' },
 ): Promise<NodeStatus> {
   try {
     return { endpoint, answered: await cluster.ask(endpoint, call) };
@@ -103,7 +93,7 @@ export function answersOf({ nodes, relayed }: ClusterStatus): GetStatusAnswer[] 
   ];
 }
 
-/** Returns the alarms of all nodes, and one more if their access files differ. An older node reports no digest. */
+/** Returns the alarms of all nodes, and one more if their access files differ. */
 export function alarmsOf(status: ClusterStatus): string[] {
   const answers = answersOf(status);
   const lines = answers.flatMap(({ node, alarms }) => alarms.map((alarm) => `${node}: ${alarm}`));
@@ -143,16 +133,10 @@ export function membersOf(nodes: readonly NodeStatus[], relayed: readonly Relaye
   return { fromLeader: best?.role === 'leader', members: best?.members ?? [] };
 }
 
-/** Explains why the status of a running member is missing. */
-export function olderVersion(node: NodeId): string {
-  return `${node} runs an older version, which shows its alarms only on its own client address; add that to --endpoints`;
-}
-
 /** Compares the responding voters with the quorum. Counts endpoints instead if no node reports the membership. */
 export function noLeader(status: ClusterStatus): string {
   const { nodes, relayed } = status;
-  const running = relayed.filter(({ type }) => type === 'unsupported');
-  const responding = new Set([...answersOf(status), ...running].map(({ node }) => node));
+  const responding = new Set(answersOf(status).map(({ node }) => node));
   const voters = membersOf(nodes, relayed).members.filter((member) => member.voter);
   if (voters.length === 0)
     return `no leader: ${responding.size} of ${nodes.length} endpoints responded, and none reported the members`;

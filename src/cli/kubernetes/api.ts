@@ -80,8 +80,7 @@ export async function evict(access: ApiAccess, { metadata: { name, uid } }: Pod)
 export async function completeUpdate(access: ApiAccess, name: string, { status }: StatefulSet): Promise<void> {
   if (status.currentRevision === status.updateRevision) return;
   const body = { status: { currentRevision: status.updateRevision } };
-  // The role of release 0.2.0 forbids this call. The update has succeeded regardless.
-  await call(access, '/apis/apps/v1', `statefulsets/${name}/status`, [403], { method: 'PATCH', body });
+  await call(access, '/apis/apps/v1', `statefulsets/${name}/status`, [], { method: 'PATCH', body });
 }
 
 /** Records outside the members' volumes that the cluster exists. A member reads this as `requireHold` at each start. */

@@ -11,7 +11,7 @@ import { ACQUIRE_PAUSE_MS } from '../../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
 import type { ErrorCode } from '../../client/error-codes.js';
 import { FencepostError, UnexpectedAnswerError } from '../../client/errors.js';
-import { acquireCall, ignoredOption, ignoredOptionError, needsNewId, unsentError } from '../../client/lease/request.js';
+import { acquireCall, ignoredOption, ignoredOptionError, unsentError } from '../../client/lease/request.js';
 import { dieBy, onStopSignals } from '../../node/process/signals.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -62,24 +62,14 @@ export const spec: CommandSpec = {
   async run(input, io) {
     const args = read(input);
     const format = input.has('json') ? 'json' : input.has('token-only') ? 'token' : 'text';
-    return await runOnCluster(input, io, async (cluster) => {
-      for (;;) {
-        const code = await request(cluster, args, format, io);
-        if (code !== undefined) return code;
-      }
-    });
+    return await runOnCluster(input, io, (cluster) => request(cluster, args, format, io));
   },
 };
 
 type Format = 'text' | 'json' | 'token';
 
-/** Waits under one request id and prints the result. Returns the exit code, or undefined if a new id must go on waiting. */
-async function request(
-  cluster: Cluster,
-  args: ReturnType<typeof read>,
-  format: Format,
-  io: Io,
-): Promise<number | undefined> {
+/** Waits for the lease and prints the result. Returns the exit code. */
+async function request(cluster: Cluster, args: ReturnType<typeof read>, format: Format, io: Io): Promise<number> {
   const requestId = args.requestId ?? (randomUUID() as string as RequestId);
   const wait = new StartupWait(args.waitMs);
   const seenRevision =
@@ -120,7 +110,6 @@ async function request(
         throw ignoredOptionError(ignored, outcome.lease);
       }
     }
-    if (outcome.type === 'notGranted' && needsNewId(args, outcome)) return undefined;
     if (format !== 'token') return show(requestId, outcome, seenRevision, format === 'json', io);
     if (outcome.type !== 'granted') {
       // A script that captures the token must not capture an explanation.

@@ -23,8 +23,7 @@ its slots, such as gpu#2.`,
     const note = input.note();
     return await runOnCluster(input, io, async (cluster) => {
       const { answer, header } = await cluster.call({ type: 'get', domain, freshness: 'linearizable' });
-      // The revision keeps a late retry from ending the next cool-down. A node of an older release takes it for a
-      // lease's token, so the call is made only if the domain had no lease at that revision.
+      // The revision keeps a late retry from ending the next cool-down.
       const ended =
         answer.lease === undefined &&
         header !== undefined &&
@@ -34,7 +33,7 @@ its slots, such as gpu#2.`,
         answer.lease !== undefined
           ? `no, the domain is held: fencepost force-release ends lease ${answer.lease.token} and its minimum hold`
           : answer.coolDownLeftMs > 0
-            ? 'no: for a semaphore, name one of the slots that fencepost list shows; otherwise, upgrade all members to this release'
+            ? 'no: for a semaphore, name one of the slots that fencepost list shows'
             : 'no, the domain is not in a cool-down';
       print(io, input.has('json'), { ended, domain }, [
         ['ended', ended ? { text: 'yes', tone: 'good' } : { text: why, tone: 'bad' }],

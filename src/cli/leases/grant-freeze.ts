@@ -5,7 +5,7 @@ import type { Cluster } from '../connection/cluster.js';
 import type { Io } from '../io.js';
 import { printable } from '../output/printable.js';
 
-const STATUS: GetStatusCall = { type: 'getStatus', includeGrantFreeze: true };
+const STATUS: GetStatusCall = { type: 'getStatus' };
 
 /** Why the cluster cannot tell whether a domain is free. */
 export const EARLIER_HOLDERS = 'a holder from before the restore or bootstrap may still be working';

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { prefixProblem } from '../../base/domain.js';
 import type { GetHistoryCall, HistoryGap, TenureView } from '../../base/history.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
-import { FencepostError, UnexpectedAnswerError } from '../../client/errors.js';
+import { FencepostError } from '../../client/errors.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { readTime } from '../arguments/time-flag.js';
@@ -89,7 +89,7 @@ unreachable or returned an error.`,
     const query = readQuery(input, io);
     const limit = input.integer('limit', 1, MAX_LIMIT) ?? DEFAULT_LIMIT;
     return await runOnCluster(input, io, async (cluster) => {
-      const found = await search(cluster, query, limit).catch(explainOldNodes);
+      const found = await search(cluster, query, limit);
       if (input.has('json')) io.out(printableJson(asJson(found)));
       else {
         await printLines(io, asLines(query, found, io.colour));
@@ -151,11 +151,6 @@ async function search(cluster: Cluster, query: Query, limit: number): Promise<Fo
     gaps: gaps.filter(({ reason }) => !settled || lasting.includes(reason)),
     more: all.length > limit,
   };
-}
-
-function explainOldNodes(error: unknown): never {
-  if (!(error instanceof UnexpectedAnswerError) || !error.message.includes('UNIMPLEMENTED')) throw error;
-  throw new UnexpectedAnswerError('no endpoint serves the history; it needs a node of 0.5.0 or later.');
 }
 
 /** An exclusive tenure that has the token, or that spans the whole time, leaves nothing for a gap to hide. */

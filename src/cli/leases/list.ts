@@ -1,7 +1,6 @@
 import type { DomainView, ListAnswer, ListCall } from '../../base/api.js';
 import { MAX_PAGE_SIZE } from '../../base/limits.js';
 import { LIST_SORTS, type ListQuery, type ListSort, Ranking, rankOf } from '../../base/list-query.js';
-import { ClusterError } from '../../client/errors.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import type { Cluster } from '../connection/cluster.js';
@@ -37,9 +36,6 @@ const DETAILED_COLUMNS: readonly Column[] = [
 ];
 
 const SORTED_ROWS = 100;
-const QUERY_IGNORED =
-  'the node or its leader is older than 0.5.0, and ignores --details, --sort, --waiting and --principal; ' +
-  'finish the upgrade, or add --local and name an upgraded node in --endpoints';
 
 /** `fencepost list [prefix]`. */
 export const spec: CommandSpec = {
@@ -127,7 +123,6 @@ async function* pagesOf(cluster: Cluster, call: ListCall): AsyncGenerator<ListAn
   do {
     const { answer } = await cluster.call({ ...call, after });
     // The leader can change between two pages.
-    if (call.query !== undefined && answer.scan === undefined) throw new ClusterError('INVALID_REQUEST', QUERY_IGNORED);
     yield answer;
     after = answer.next;
   } while (after !== '');

@@ -153,8 +153,7 @@ function retryReporter({ say }: Session): (error: FencepostError) => void {
   let last = '';
   return (error) => {
     const cause = error instanceof NotGrantedError ? error.reason : error.code;
-    // A node of an older release ends each wait after a day, which is routine.
-    if (cause !== last && cause !== 'wait_over') say(`Still campaigning after ${error.code}: ${error.message}`);
+    if (cause !== last) say(`Still campaigning after ${error.code}: ${error.message}`);
     last = cause;
   };
 }

@@ -10,11 +10,6 @@ import type { Worker } from './worker.js';
 
 /** The limit of open acquires. Without it, the first of many starting workers would ask for every shard at once. */
 export const MAX_WAITING = 16;
-/**
- * The limit of open releases. A node before 0.3.0 runs a client's releases and renewals of one semaphore in order, so
- * hundreds of releases could delay the renewal of the other shards past their TTL.
- */
-const RELEASE_LANES = 16;
 
 /** The shards under one member lease. A claim stands for one shard, from its acquire to its release. */
 export class Shards {
@@ -27,8 +22,6 @@ export class Shards {
   readonly #unfinished = new Set<Promise<void>>();
   /** The latest work on each shard. */
   readonly #runs = new Map<number, Promise<void>>();
-  /** The latest release in each lane. */
-  readonly #releases = new Map<number, Promise<void>>();
   #target = 0;
 
   /** `stop` ends all claims. */
@@ -128,7 +121,7 @@ export class Shards {
     if (backoff !== undefined) await backoff;
     claim.abort();
     if (lease.state === 'lost' && !hasHung(lease)) report(lease.signal.reason, shard);
-    await inTurn(this.#releases, shard % RELEASE_LANES, () => lease.release());
+    await lease.release();
   }
 }
 

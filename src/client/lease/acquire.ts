@@ -17,14 +17,7 @@ import type { Transport } from '../rpc/retry.js';
 import type { Runtime } from '../runtime.js';
 import { leftMs } from './deadline.js';
 import type { FirstHeader } from './first-header.js';
-import {
-  acquireCall,
-  ignoredOption,
-  ignoredOptionError,
-  needsNewId,
-  type RequestIdentity,
-  unsentError,
-} from './request.js';
+import { acquireCall, ignoredOption, ignoredOptionError, type RequestIdentity, unsentError } from './request.js';
 import type { WarnOfWait } from './wait-warnings.js';
 
 /** A granted lease. The call that last confirmed it was sent at `sentAt`. */
@@ -82,8 +75,6 @@ export async function acquire(ports: AcquirePorts, acquisition: Acquisition): Pr
       seenRevision: seen > seenRevision ? seen : seenRevision,
       waitMs: Math.ceil(Math.max(0, settings.waitMs - waitedMs())),
     });
-    // A campaign with `onRetry` reports the end of a wait, and retries by itself.
-    if (attempt.type === 'notGranted' && needsNewId(settings, attempt) && acquisition.retrying === undefined) continue;
     if (attempt.type === 'notGranted') return withWaitOverReason(attempt, settings.waitMs, waitedMs());
     if (attempt.type !== 'again') return attempt;
     if (ports.timeline.monotonicMs() >= endsAtMs) throw attempt.error;

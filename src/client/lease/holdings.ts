@@ -211,7 +211,7 @@ export class Holdings {
     const outcome = await this.#lifeline.during(acquisition.abort.signal, (lifelineId) =>
       acquire(this.#acquirePorts, { ...acquisition, settings: { ...acquisition.settings, lifelineId } }),
     );
-    if (outcome.type === 'granted' && !outcome.lease.crashGraceMs) this.#lifeline.warnOfOldNode();
+    if (outcome.type === 'granted' && !outcome.lease.crashGraceMs) this.#lifeline.warnOfIgnoredGrace();
     return outcome;
   }
 

@@ -1,5 +1,5 @@
 /** The rules of an acquire's request, for both `Client.acquire` and `fencepost acquire`. */
-import type { AcquireCall, LeaseView, NotGranted } from '../../base/api.js';
+import type { AcquireCall, LeaseView } from '../../base/api.js';
 import { nameOf } from '../../base/domain.js';
 import type { RequestId } from '../../base/ids.js';
 import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
@@ -30,11 +30,6 @@ export function acquireCall(holder: string, terms: Terms, request: RequestIdenti
   return terms.waitMs === Infinity ? { ...call, waitForever: true } : call;
 }
 
-/** Whether an endless wait needs a new request id, because a node of an older release limits the wait of each. */
-export function needsNewId({ waitMs }: Terms, { reason }: NotGranted): boolean {
-  return waitMs === Infinity && reason === 'wait_over';
-}
-
 /** Returns the error for a failed read of the seen revision. No acquire was sent, however that read failed. */
 export function unsentError(cause: FencepostError): FencepostError {
   return rewrapError(cause, cause.message, { outcome: 'not-done', cause });
@@ -46,7 +41,7 @@ export function ignoredOptionError(option: string, lease: LeaseView): FencepostE
   return new UnexpectedAnswerError(text, { outcome: 'not-done' });
 }
 
-/** Names the requested option that a grant lacks, if a node of an older release has dropped one. */
+/** Names the requested option that a grant lacks, if any. A node ignores a field that it does not know. */
 export function ignoredOption(asked: LeaseOptions, lease: LeaseView): string | undefined {
   if (asked.shared === true && lease.share === undefined) return 'shared mode';
   return (asked.minHoldMs ?? 0) > 0 && (lease.minHoldMs ?? 0) === 0 ? 'minimum hold' : undefined;

@@ -48,14 +48,11 @@ interface Attempt {
 
 /** Enough to get past three silent nodes. At this limit, the next attempt waits for the end of another. */
 const MAX_OPEN_ATTEMPTS = 4;
-/** These get the pause of an old node. A cluster below version 7 responds with the second. */
+/** A prompt retry would be rejected again. */
 const LASTING_REJECTIONS = new Set(['QUOTA_EXCEEDED', 'INVALID_REQUEST']);
 const UNCONFIRMED =
   'No node has confirmed the lifeline, so a lease with crashGraceMs may rely on its TTL. ' +
   'Check that the nodes are reachable, and that no proxy buffers responses.';
-
-/** The warning for a node that has no lifelines. */
-export const OLD_NODE = 'A node does not support crashGraceMs, so the lease relies on its TTL. Upgrade all nodes.';
 
 /** Makes attempts from its creation until `stop`. One timer leads to the next attempt, and only the newest attempt sets it. */
 export class Attempts {
@@ -175,12 +172,10 @@ export class Attempts {
 
     const error = end.type === 'failure' ? errorFromFailure(end.failure, endpoint) : undefined;
     const wasSlow = !isConfirmed && this.#nowMs() - startedAtMs >= LIFELINE_SLOW_MS;
-    const isOldNode = !this.#wasEverConfirmed && end.type === 'unexpected' && end.cause === 'unknownMethod';
-    if (isOldNode) this.#ports.warn(OLD_NODE);
     if (error !== undefined && (!error.retryable || error.code === 'QUOTA_EXCEEDED'))
       this.#ports.warn(`The lifeline was rejected, so a lease with crashGraceMs relies on its TTL: ${error.message}`);
 
-    if (isOldNode || LASTING_REJECTIONS.has(error?.code ?? ''))
+    if (LASTING_REJECTIONS.has(error?.code ?? ''))
       this.#schedule(LIFELINE_REJECTED_MS.typescript * (this.#jitter() + 0.25), this.#openNext);
     else if (wasRejected || wasSlow) this.#backOff();
     else this.#resume(isConfirmed ? 0 : LIFELINE_BACKOFF_MS * this.#jitter());

@@ -4,7 +4,7 @@ import { LIFELINE_LINGER_MS, LIFELINE_START_MS } from '../../base/protocol-times
 import type { TrackedLease } from '../lease/renewer.js';
 import { pause } from '../pause.js';
 import type { Timers } from '../runtime.js';
-import { Attempts, type LifelinePorts, OLD_NODE } from './attempts.js';
+import { Attempts, type LifelinePorts } from './attempts.js';
 
 /** The lifeline of one client. It draws no random number and sets no timer until its first use. */
 export class Lifeline {
@@ -42,8 +42,9 @@ export class Lifeline {
     this.#lingerIfUnused();
   }
 
-  warnOfOldNode(): void {
-    this.#warnOnce(OLD_NODE);
+  /** Reports a grant that lacks the crash grace that was asked for. Such a lease is still safe, so it is kept. */
+  warnOfIgnoredGrace(): void {
+    this.#warnOnce('A node ignored crashGraceMs, so the lease relies on its TTL. Upgrade all nodes.');
   }
 
   /** Closes the streams. The next use gets a new id. */

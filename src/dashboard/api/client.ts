@@ -58,11 +58,7 @@ export class Api {
   }
 
   status(allMembers: boolean, signal: AbortSignal): Promise<Status> {
-    return this.#json(
-      'fencepost.v1.ClusterService/GetStatus',
-      { allMembers, includeWarnings: true, includeLimitChecks: true, includeStopping: true, includeVerdicts: true },
-      signal,
-    );
+    return this.#json('fencepost.v1.ClusterService/GetStatus', { allMembers }, signal);
   }
 
   activity(signal: AbortSignal): Promise<Activity> {
@@ -122,7 +118,6 @@ export class Api {
     const headers = {
       'content-type': 'application/json',
       'connect-timeout-ms': String(TIMEOUT_MS),
-      'fencepost-lifeline': 'true',
     };
     const response = await fetch(path, {
       ...(request === undefined

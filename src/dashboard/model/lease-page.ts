@@ -244,13 +244,6 @@ export class LeasePage implements Loop {
       nextPageToken = '',
       scan,
     } = await this.#source.api.list({ prefix, pageSize, pageToken, freshness, query }, signal);
-    if (scan !== undefined || !hasFilters(this.query))
-      return { domains, next: nextPageToken, truncated: scan?.truncated === true };
-    // An older leader has ignored the query, but the node that served this page knows it.
-    if (freshness !== 'FRESHNESS_LOCAL') return this.#read(pageSize, pageToken, 'FRESHNESS_LOCAL', signal);
-    throw new ApiError({
-      code: 'invalid_argument',
-      message: 'sorting and filtering need version 0.5.0; upgrade this node',
-    });
+    return { domains, next: nextPageToken, truncated: scan?.truncated === true };
   }
 }

@@ -20,8 +20,8 @@ export interface HealthState {
   readonly alarms: Map<string, string>;
   /** The members that reported a shorter log than they had acknowledged, with the alarm. See `alarms.ts`. */
   readonly rolledBack: Map<NodeId, { readonly member: Member; readonly text: string }>;
-  /** The alarm about the last client that had seen a higher revision than this node. */
-  revisionAhead: { readonly alarm: string | undefined; readonly untilMs: number } | undefined;
+  /** When a client that has seen a higher revision than this node may be logged again. */
+  nextRevisionWarningAt: number;
   serving: { readonly serving: boolean; readonly leader: NodeId | undefined } | undefined;
   stopping:
     | { readonly since: number; /** True until the leadership transfer ends. */ transferring: boolean; done: boolean }
@@ -34,7 +34,7 @@ export function createState(): HealthState {
     diskFree: undefined,
     alarms: new Map(),
     rolledBack: new Map(),
-    revisionAhead: undefined,
+    nextRevisionWarningAt: -Infinity,
     serving: undefined,
     stopping: undefined,
   };

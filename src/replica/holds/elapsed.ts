@@ -5,7 +5,6 @@
  * elapsed time on the schedule of a lease's checkpoints, and members count on from there.
  */
 import { assert } from '../../base/assert.js';
-import { HOLD_CHECKPOINT_VERSION } from '../../base/cluster-version.js';
 import { StringMap } from '../../base/collections/string-map.js';
 import type { Domain } from '../../base/ids.js';
 import type { Command, HeldFor } from '../../lease/commands.js';
@@ -15,7 +14,6 @@ import type { Applied, Lease } from '../../lease/types.js';
 import { batches, itemBytes } from '../batches.js';
 import { checkpointIntervalMs } from '../expiry/clock.js';
 import { proposeInternal } from '../leader/propose.js';
-import { nextEntryVersion } from '../revisions/cluster-version.js';
 import type { Context, Leadership } from '../state.js';
 
 /** Less time than this is not worth an entry. It is also the least pause between two scans. */
@@ -81,7 +79,7 @@ export function checkpointHolds(
   beforeTransfer: boolean,
 ): boolean {
   const due: HoldCheckpoint[] = [];
-  let done = nextEntryVersion(context) < HOLD_CHECKPOINT_VERSION;
+  let done = false;
   for (let visits = 0; !done && visits <= context.options.timersPerTick; visits++) {
     const next = domains.next();
     done = next.done === true;

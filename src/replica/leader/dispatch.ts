@@ -5,7 +5,6 @@
  */
 import type { ListCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
-import { WORK_OUTCOME_VERSION } from '../../base/cluster-version.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain } from '../../base/ids.js';
 import { MAX_PREFIX_QUOTAS } from '../../base/limits.js';
@@ -48,7 +47,6 @@ import { startLongPoll } from '../waiters/queue.js';
 import { freedByChange, waitersToSkip } from '../waiters/skip.js';
 import { endWaitOf } from '../waiters/tracker.js';
 import { resolveChange } from './edit-quota.js';
-import { tooNewToServe } from './needed-version.js';
 import { acquireBytes, acquireCommand, afterRound, ownerOf, tryPropose } from './propose.js';
 import { reject, rejectReuse, respond, respondGranted, respondToAcquire, respondWithResult } from './respond.js';
 import type { LeaderRequest, PendingEntry } from './state.js';
@@ -135,13 +133,6 @@ function list(context: Context, leadership: Leadership, request: LeaderRequest, 
 
 function startNow(context: Context, leadership: Leadership, request: LeaderRequest): void {
   const { call } = request;
-  const tooNew = tooNewToServe(context, call);
-  if (tooNew !== undefined) {
-    // A new leader raises the version before its first Advance, if all members allow that.
-    if (grantsBlocked(leadership.revisions)) leadership.waiting.push(request);
-    else reject(context, request, 'INVALID_REQUEST', tooNew);
-    return;
-  }
   const owner = ownerOf(request);
   noteSignOfLife(context, leadership, request);
   switch (call.type) {
@@ -164,8 +155,7 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       const { skippedWaiters, atUnixMs } = handoffFields(context, leadership, domain);
       const command = { type: 'release', domain, token, owner, skippedWaiters, atUnixMs } as const;
       const held = heldFor(context, liveLease(context.lease, command));
-      // An older member could not apply the note, and the lease must end in any case.
-      const note = context.lease.clusterVersion < WORK_OUTCOME_VERSION ? undefined : outcomeNote(call);
+      const note = outcomeNote(call);
       const noted = note === undefined ? command : { ...command, note };
       propose(context, leadership, held === undefined ? noted : { ...noted, ...held }, request);
       return;

@@ -1,7 +1,6 @@
 /** The leader's inputs to the Raft core: client commands, internal commands and ReadIndex rounds. */
 import type { AcquireCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
-import { LIFELINE_VERSION } from '../../base/cluster-version.js';
 import type { Domain } from '../../base/ids.js';
 import { ACQUIRE_FRACTION } from '../../base/limits.js';
 import { withOptions } from '../../base/lease-options.js';
@@ -65,7 +64,6 @@ export function proposeAcquire(context: Context, leadership: Leadership, request
 export function acquireCommand(context: Context, request: LeaderRequest, call: AcquireCall): AcquireCommand {
   const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision } = call;
   const { principal } = request;
-  const tooNew = call.lifelineId !== undefined && context.lease.clusterVersion < LIFELINE_VERSION;
   return withOptions(
     {
       type: 'acquire',
@@ -82,7 +80,7 @@ export function acquireCommand(context: Context, request: LeaderRequest, call: A
       owner: ownerOf(request),
       principal: principal.name,
     },
-    tooNew ? { ...call, crashGraceMs: undefined, lifelineId: undefined } : call,
+    call,
   );
 }
 

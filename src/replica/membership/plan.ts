@@ -28,7 +28,7 @@ export interface MemberFacts {
   readonly followers: readonly Pick<FollowerView, 'member' | 'match' | 'active' | 'diskLow' | 'voter'>[];
   /** The members that fail halfway, with the cause. */
   readonly impaired: readonly { readonly member: Member; readonly reason: string }[];
-  /** The members that have lost acknowledged entries. One of an older release keeps running. */
+  /** The members that have lost acknowledged entries. */
   readonly rolledBack: readonly Member[];
 }
 

@@ -53,7 +53,6 @@ export function handleHello(context: Context, hello: Extract<Event, { type: 'hel
   if (before !== boot) peer.bootSeenAt = context.time.nowMs;
   peer.memoryQuotaBytes = hello.memoryQuotaBytes;
   peer.maxClusterVersion = hello.format;
-  peer.editsQuotas = hello.editsQuotas;
   peer.repairs = hello.repairs === true;
   if (peer.directory !== directory) {
     peer.directory = directory;
@@ -110,7 +109,6 @@ export function viewOf(context: Context, node: NodeId): PeerView {
       directory: undefined,
       memoryQuotaBytes: undefined,
       maxClusterVersion: undefined,
-      editsQuotas: undefined,
       silentSince: undefined,
       probesLeft: 0,
       nextProbeAt: 0,

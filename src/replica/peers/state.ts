@@ -11,7 +11,6 @@ export interface PeerView {
   directory: DirectoryId | undefined;
   memoryQuotaBytes: number | undefined;
   maxClusterVersion: number | undefined;
-  editsQuotas: boolean | undefined;
   /** Whether it has the setting `autoRepair`. */
   repairs?: boolean;
   /** Set when its incoming stream ends, and cleared by its next message. */

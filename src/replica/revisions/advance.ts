@@ -5,12 +5,12 @@
  *
  * Reads and renewals do not wait for the Advance. See docs/internals/tokens.md.
  */
-import { ADVANCE_VERSION } from '../../base/cluster-version.js';
+import { BASELINE_CLUSTER_VERSION } from '../../base/cluster-version.js';
 import type { Revision } from '../../base/revision.js';
 import { afterRound, proposeInternal } from '../leader/propose.js';
 import type { Context, Leadership } from '../state.js';
 import { isHugeJump, majorityClock } from './clocks.js';
-import { awaitsHandshakes, nextEntryVersion, raiseClusterVersion } from './cluster-version.js';
+import { nextEntryVersion, raiseClusterVersion } from './cluster-version.js';
 
 /** The least time between two Advances of one leader. */
 const INTERVAL_MS = 1_000;
@@ -20,7 +20,7 @@ export function startAdvance(context: Context, leadership: Leadership): void {
   leadership.revisions.wantedSince = context.time.nowMs;
   raiseClusterVersion(context, leadership);
   // The replies to a ReadIndex round bring the clocks sooner than the next heartbeat would.
-  if (nextEntryVersion(context) >= ADVANCE_VERSION) afterRound(context, leadership, () => undefined);
+  afterRound(context, leadership, () => undefined);
   continueAdvance(context, leadership);
 }
 
@@ -40,10 +40,10 @@ export function continueAdvance(context: Context, leadership: Leadership): boole
   // The directories may have been put back to copies from before the upgrade, so an Advance follows a rise.
   if (raiseClusterVersion(context, leadership)) revisions.wantedSince ??= nowMs;
   if (revisions.wantedSince === undefined) return false;
-  const mayWait = nowMs - revisions.wantedSince < context.options.electionMinMs;
-  if (nextEntryVersion(context) < ADVANCE_VERSION) {
-    if (mayWait && awaitsHandshakes(context)) return false;
-  } else if (!isHugeJump(context, leadership)) {
+  // A leadership transfer has rejected the proposal of the baseline, which every later entry may rely on.
+  if (nextEntryVersion(context) < BASELINE_CLUSTER_VERSION) return false;
+  if (!isHugeJump(context, leadership)) {
+    const mayWait = nowMs - revisions.wantedSince < context.options.electionMinMs;
     const { unixMs, reported, settled } = majorityClock(context, leadership);
     if (!reported || (mayWait && !settled)) return false;
     const to = (unixMs * 1_000) as Revision;

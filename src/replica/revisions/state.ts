@@ -6,7 +6,7 @@ import type { MemberKey } from '../../raft/types.js';
 export interface RevisionsLeaderState {
   /** The latest wall clock that each member reported in this term, and when the report arrived. */
   readonly clocks: Map<MemberKey, { readonly unixMs: number; readonly at: number }>;
-  /** True until this leader has appended its first Advance, or found that the cluster version allows none. */
+  /** True until this leader has appended its first Advance. */
   grantsBlocked: boolean;
   /** The time since which an Advance is wanted; undefined if none is. */
   wantedSince: number | undefined;

@@ -11,7 +11,6 @@ import { ACQUIRE_FRACTION, MAX_PARKED_MS } from '../../base/limits.js';
 import { commitIndex, isMember, lastIndex, leaderOf } from '../../raft/view.js';
 import { isStopping } from '../health/state.js';
 import { serve } from '../leader/dispatch.js';
-import { tooNewToForward } from '../leader/needed-version.js';
 import { abandon, complete } from '../leader/respond.js';
 import type { LeaderRequest } from '../leader/state.js';
 import { callFootprint, countCall, overCallLimit } from '../memory/quota.js';
@@ -166,12 +165,6 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   }
   const leader = leaderOf(context.raft);
   if (leader !== undefined && leader.node !== context.options.self.node && at.notBefore <= nowMs) {
-    const tooNew = tooNewToForward(context, clientRequest.call, leader.node);
-    if (tooNew !== undefined) {
-      finish(context, clientRequest);
-      failCall(context, clientRequest.id, 'INVALID_REQUEST', tooNew, 'not-done');
-      return;
-    }
     context.routing.parked--;
     clientRequest.at = { type: 'forwarded', to: leader.node };
     const { id, principal, call } = clientRequest;

@@ -2,7 +2,6 @@
  * Keeps the polls of all waiters within a budget. The slack follows from the replicated state, so a new leader allows
  * for the slack that its predecessor gave.
  */
-import { LONG_SLACK_VERSION } from '../../base/cluster-version.js';
 import { MAX_LONG_POLL_MS, POLL_SHARE } from '../../base/limits.js';
 import { POLL_TIMEOUT_MS } from '../../base/protocol-times.js';
 import type { Waiter } from '../../lease/types.js';
@@ -20,8 +19,7 @@ const POLL_BATCH_MS = 200;
 export function slackMs({ lease, options }: Context, { ttlMs }: Waiter): number {
   const pollMs = (1_000 * lease.counts.waiters) / options.pollsPerSecond;
   const neededMs = pollMs / POLL_SHARE - POLL_TIMEOUT_MS;
-  const acceptedMs = lease.clusterVersion < LONG_SLACK_VERSION ? ttlMs / 2 : ttlMs;
-  return Math.floor(Math.max(0, Math.min(neededMs, acceptedMs, MAX_LONG_POLL_MS)));
+  return Math.floor(Math.max(0, Math.min(neededMs, ttlMs, MAX_LONG_POLL_MS)));
 }
 
 /** Returns when the waiter's poll gets `queued`. */

@@ -1,5 +1,5 @@
 /** Decides what a principal sees of a node's status. */
-import type { GetStatusAnswer, GetStatusCall, NodeWarning } from '../../base/api.js';
+import type { GetStatusAnswer, NodeWarning } from '../../base/api.js';
 import { type Policy, rolesOf } from './policy.js';
 
 /** The alert rules warn equally early, about tokens and about certificates. */
@@ -29,25 +29,6 @@ export function statusFor(policy: Policy, principal: string, status: GetStatusAn
     ...(granted.includes('') ? shown : changeEachNode(shown, (own) => restricted(own, readablePrefixes))),
     caller: { principal, readablePrefixes, warnings: expiryWarnings(policy, operator ? undefined : principal) },
   };
-}
-
-/** Removes the parts that `call` did not ask for, because a strict JSON client of an earlier release rejects them. */
-export function requestedParts(status: GetStatusAnswer, call: GetStatusCall): GetStatusAnswer {
-  return changeEachNode(
-    status,
-    ({ warnings, initRun, limitChecks, stopping, grantFreezeLeftMs, withoutBackupMs, ...rest }) => ({
-      ...rest,
-      ...(call.includeVerdicts !== true && {
-        members: rest.members.map((member) => ({ ...member, verdict: undefined })),
-      }),
-      ...(call.includeWarnings === true && warnings && { warnings }),
-      ...(call.includeInitRun === true && initRun !== undefined && { initRun }),
-      ...(call.includeLimitChecks === true && limitChecks && { limitChecks }),
-      ...(call.includeStopping === true && stopping !== undefined && { stopping }),
-      ...(call.includeGrantFreeze === true && grantFreezeLeftMs !== undefined && { grantFreezeLeftMs }),
-      ...(call.includeBackups === true && withoutBackupMs !== undefined && { withoutBackupMs }),
-    }),
-  );
 }
 
 /** Applies `change` to `status`, and to the status of each peer in it. */

@@ -87,15 +87,14 @@ export class Admission {
     const { caller, account } = call;
     // The certificate is unavailable once the connection has closed. Such a call must not be served as unauthenticated.
     if (this.#options.authenticates && caller.certificate === undefined) return;
-    const pace = call.omitsPace === true ? undefined : this.fleetPace;
     const identity = this.#context.access.identify(caller);
     if (!(identity instanceof Promise)) {
-      serve(new Session(this.#context, identity, account, pace));
+      serve(new Session(this.#context, identity, account, this.fleetPace));
       return;
     }
     identity
       .then((verified) => {
-        if (!call.closed) serve(new Session(this.#context, verified, account, pace));
+        if (!call.closed) serve(new Session(this.#context, verified, account, this.fleetPace));
       })
       .catch((error: unknown) => {
         this.report(error);

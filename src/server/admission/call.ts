@@ -29,8 +29,6 @@ export interface IncomingCall {
   readonly account: CallAccount | undefined;
   /** Whether the call's end has been sent, or its client has gone. */
   readonly closed: boolean;
-  /** Set if the responses are JSON and the client has not asked for the pace. It may reject unknown fields. */
-  readonly omitsPace?: boolean;
   /** Calls `listener` once, when the call closes for any reason. */
   onClose(listener: () => void): void;
   /** Ends the call with an error, after the messages already sent. */
@@ -77,8 +75,7 @@ export interface Codec<Request = unknown, Response = unknown> {
   readonly response: MessageType;
   requestDeserialize(bytes: Buffer): Request;
   responseSerialize(response: Response): Buffer;
-  /** If these two are present, JSON need not pass through the binary form. */
-  fromMessage?(message: object): Request;
+  /** If this is present, a response in JSON need not pass through the binary form. */
   toMessage?(response: Response): object;
 }
 

@@ -1,16 +1,10 @@
 /** Keeps the cost of many idle clients within a budget. `docs/internals/fleets.md` has the design. */
 import type { Answer, Call, Header } from '../../base/api.js';
-import { CHECK_TOKEN, MAX_LONG_POLL_MS } from '../../base/limits.js';
-import { CROWDED_PACE_MS, MIN_PACE_MS, NODE_CHECK_DELAY_MS } from '../../base/protocol-times.js';
+import { MAX_LONG_POLL_MS } from '../../base/limits.js';
+import { CROWDED_PACE_MS, MIN_PACE_MS } from '../../base/protocol-times.js';
 import type { Backlog } from './backlog.js';
 import type { Clock } from './clock.js';
 
-/** Checks are delayed only above this multiple of the budget, so that clients which keep the pace never wait. */
-const HEADROOM = 4;
-/** The unused budget of this many milliseconds is kept for a burst. */
-const BURST_MS = 500;
-/** Delayed checks are served together at this interval, in milliseconds. */
-const BATCH_MS = 20;
 /**
  * The renewals of a large fleet wait for each other, because a ReadIndex round costs more than a renewal. Each waits for at
  * most this share of its timeout, and well below the alert for slow calls.
@@ -36,8 +30,6 @@ export class FleetPace {
   readonly #gathered: (() => void)[] = [];
   readonly #renewedAtMs = new WeakMap<object, number>();
   #gathering: { readonly untilMs: number; readonly cancel: () => void } | undefined;
-  /** The time up to which the checks so far have used the budget. */
-  #usedUntilMs = -Infinity;
   /** Watchers share an encoded message only if they share its header. */
   #last: { readonly plain: Header; readonly paced: Header } | undefined;
 
@@ -64,20 +56,6 @@ export class FleetPace {
     if (paceMs === 0) return plain;
     if (this.#last?.plain !== plain) this.#last = { plain, paced: withPace(plain, paceMs) };
     return this.#last.paced;
-  }
-
-  /**
-   * Returns how many milliseconds a call must wait. A client of 0.4.0 ignores the pace, but has only one check open at
-   * each node, so a delay slows it down. An error would make it check again at once.
-   */
-  delayMs(call: Call): number {
-    if (call.type !== 'verify' || call.freshness !== 'local' || call.lease.token !== CHECK_TOKEN) return 0;
-    const nowMs = this.#clock.nowMs();
-    const turnAtMs = Math.max(this.#usedUntilMs, nowMs - BURST_MS);
-    this.#usedUntilMs = Math.min(turnAtMs + this.#msPerCheck / HEADROOM, nowMs + NODE_CHECK_DELAY_MS);
-    if (turnAtMs <= nowMs || this.ms === 0) return 0;
-    const batchAtMs = Math.ceil(turnAtMs / BATCH_MS) * BATCH_MS;
-    return batchAtMs - nowMs;
   }
 
   /** Records a call of `connection`, and returns whether it should start through {@link gather}. */

@@ -1,6 +1,6 @@
 /** The steps between a decoded request and its response. Unary calls, streams and pipelined operations share them. */
 import { randomUUID } from 'node:crypto';
-import type { Answer, Call, GetStatusAnswer, GetStatusCall, Header } from '../../base/api.js';
+import type { Answer, Call, GetStatusAnswer, Header } from '../../base/api.js';
 import { violation } from '../../base/assert.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { NodeId, RequestId } from '../../base/ids.js';
@@ -12,7 +12,6 @@ import type { WireRequest } from '../../wire/public/messages.js';
 import { type AccessControl, isLongPoll } from '../access/access-control.js';
 import type { Identity } from '../access/identity.js';
 import type { Action } from '../access/policy.js';
-import { requestedParts } from '../access/status.js';
 import type { CallAccount } from './account.js';
 import type { CallTable } from './call-table.js';
 import type { IncomingCall, ResultReceiver } from './call.js';
@@ -38,7 +37,7 @@ export interface HandlerContext {
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster, one line each. */
   readonly waitingFor: () => readonly string[];
   /** Adds what the node knows outside its replica. */
-  readonly completeStatus: (status: GetStatusAnswer, call: GetStatusCall) => GetStatusAnswer;
+  readonly completeStatus: (status: GetStatusAnswer) => GetStatusAnswer;
 }
 
 /** A result that a client may see. */
@@ -49,14 +48,9 @@ export class Session {
   readonly #context: HandlerContext;
   readonly #identity: Identity;
   readonly #account: CallAccount | undefined;
-  readonly #pace: FleetPace | undefined;
+  readonly #pace: FleetPace;
 
-  constructor(
-    context: HandlerContext,
-    identity: Identity,
-    account: CallAccount | undefined,
-    pace: FleetPace | undefined,
-  ) {
+  constructor(context: HandlerContext, identity: Identity, account: CallAccount | undefined, pace: FleetPace) {
     this.#pace = pace;
     this.#context = context;
     this.#identity = identity;
@@ -69,7 +63,7 @@ export class Session {
 
   /** Whether this caller is told a pace and a slack. */
   get #hasPace(): boolean {
-    return this.#pace !== undefined && this.#pace.ms > 0;
+    return this.#pace.ms > 0;
   }
 
   /** Validates a request and checks its role. An Acquire without a request id gets one, which its response returns. */
@@ -114,7 +108,7 @@ export class Session {
   open(call: Call, timeoutMs: number, receiver: ResultReceiver): CallId | Failure {
     const { calls } = this.#context;
     if (!calls.attached) return notFormed(this.#context);
-    const defer = this.#pace?.gathers(call, this.#account?.connection) === true ? this.#pace.gather : undefined;
+    const defer = this.#pace.gathers(call, this.#account?.connection) ? this.#pace.gather : undefined;
     // A proxy limits the duration of a unary call, so only the polls on a stream may be extended.
     const fromFleet = isLongPoll(call) && this.#account?.isBidirectional === true && this.#hasPace;
     return calls.open(this.principal, timeoutMs, call, receiver, defer, fromFleet);
@@ -153,7 +147,7 @@ export class Session {
 
   /** Returns what the client gets for the replica's header. */
   headerFor(header: Header): Header {
-    return this.#pace?.stamp(header) ?? header;
+    return this.#pace.stamp(header);
   }
 
   /** Builds a unary response. A status shows only what this caller may see. */
@@ -161,7 +155,7 @@ export class Session {
     const { access, completeStatus, version } = this.#context;
     if (call.type !== 'getStatus' || answer.type !== 'getStatus')
       return { header: this.headerFor(header), answer, version };
-    const status = requestedParts(completeStatus(answer, call), call);
+    const status = completeStatus(answer);
     const shown = access.statusFor(this.#identity, status);
     return { header: this.headerFor(header), answer: shown, version };
   }

@@ -1,7 +1,7 @@
 /** Serves the unary methods. It has no lease logic. */
 import type { Answer, Call, Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
-import { DEFAULT_CALL_MS, MAX_CALL_MS, POLL_SHARE } from '../../base/limits.js';
+import { DEFAULT_CALL_MS, MAX_CALL_MS } from '../../base/limits.js';
 import type { CallId, CallResult } from '../../replica/types.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
@@ -90,9 +90,7 @@ class OpenCall {
       this.#unsubscribe = session.whenDenied(this.#incoming, call, end);
       whenDismissed(this.#incoming, end);
     }
-    const delayMs = this.#admission.fleetPace.delayMs(call);
-    if (delayMs === 0) this.#dispatch(session, call);
-    else this.#dispatchAfter(session, call, Math.min(delayMs, this.#timeLeftMs() * POLL_SHARE));
+    this.#dispatch(session, call);
   }
 
   fail(error: Failure): void {

@@ -56,10 +56,6 @@ export class ApiCall {
     return this.exchange.closed;
   }
 
-  get omitsPace(): boolean {
-    return this.options.contentType.endsWith('json') && this.exchange.request.headers['fencepost-pace'] !== 'true';
-  }
-
   onClose(listener: () => void): void {
     this.exchange.onClose(listener);
   }

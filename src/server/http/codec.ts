@@ -2,9 +2,9 @@
 import { gunzipSync } from 'node:zlib';
 import { errorMessage } from '../../base/error-message.js';
 import { MAX_METADATA_BYTES, MAX_RENEW_LEASES } from '../../base/limits.js';
-import { fromJson, toJson } from '../../wire/codec/json.js';
-import { LifelineStatus } from '../../wire/generated/v1.js';
-import { decode, encode, type MessageType } from '../../wire/codec/message.js';
+import { bytesFromJson } from '../../wire/codec/from-json.js';
+import { toJson } from '../../wire/codec/json.js';
+import { decode, type MessageType } from '../../wire/codec/message.js';
 import { MAX_REQUEST_BYTES } from '../admission/account.js';
 import type { Codec } from '../admission/call.js';
 
@@ -12,6 +12,9 @@ import type { Codec } from '../admission/call.js';
 const MAX_VALUES = 8_192;
 /** No valid string is this long, even if fully escaped. Parsing a token of a million digits would stall the node. */
 const MAX_STRING_BYTES = 32 * 1024;
+
+/** An error has at most this many characters of the parser's reason. */
+const MAX_REASON_LENGTH = 200;
 
 const [QUOTE, BACKSLASH, BRACKET, BRACE, COMMA] = Buffer.from('"\\[{,');
 
@@ -36,12 +39,14 @@ export function requestFromJson(codec: Codec, body: Buffer): Decoded {
     return { problem: `the body is not JSON in UTF-8: ${errorMessage(error)}` };
   }
   try {
-    const message = fromJson(type, json);
-    return { request: codec.fromMessage?.(message) ?? codec.requestDeserialize(encode(type, message)) };
+    return { request: codec.requestDeserialize(Buffer.from(bytesFromJson(type, json))) };
   } catch (error) {
     const fields = type.fields.map(({ name }) => name).join(', ');
     const expected = fields === '' ? 'without fields' : `with the fields ${fields}`;
-    return { problem: `${errorMessage(error)}; ${type.name} is an object ${expected}` };
+    // The library begins a full name with a dot, and quotes the whole value.
+    const reason = errorMessage(error).replace(/^\./, '');
+    const shown = reason.length > MAX_REASON_LENGTH ? `${reason.slice(0, MAX_REASON_LENGTH)}...` : reason;
+    return { problem: `${shown}; ${type.name} is an object ${expected}` };
   }
 }
 
@@ -73,10 +78,8 @@ export function gunzip(message: Buffer): Buffer | { readonly problem: string } {
 }
 
 /** Encodes a response as JSON. The result must not be modified. */
-export function responseToJson(codec: Codec, response: unknown, showsLifelines = false): Buffer {
-  // Another program's crash grace must not add a field to the reads of a strict client.
-  const hidden = showsLifelines ? undefined : LifelineStatus;
-  const stringify = (message: object): Buffer => Buffer.from(JSON.stringify(toJson(codec.response, message, hidden)));
+export function responseToJson(codec: Codec, response: unknown): Buffer {
+  const stringify = (message: object): Buffer => Buffer.from(JSON.stringify(toJson(codec.response, message)));
   if (codec.toMessage !== undefined) return stringify(codec.toMessage(response));
   const bytes = codec.responseSerialize(response);
   const json = jsonOfBytes.get(bytes) ?? stringify(decode(codec.response, bytes));

@@ -75,7 +75,7 @@ export class Rpc {
   #callOf(exchange: Exchange, format: Format, deadline: number): [ApiCall, Serve] {
     const method = this.#method;
     const contentType = method.kind === 'unary' || format.enveloped ? format.contentType : JSON_LINES;
-    const encode = (response: unknown): Buffer => this.#encode(exchange, response, format);
+    const encode = (response: unknown): Buffer => this.#encode(response, format);
     const options = { deadline, contentType, encode, report: this.#admission.report };
     if (method.kind === 'unary') {
       const call = new ApiUnaryCall(exchange, options);
@@ -105,10 +105,9 @@ export class Rpc {
     });
   }
 
-  #encode({ request }: Exchange, response: unknown, { json }: Format): Buffer {
+  #encode(response: unknown, { json }: Format): Buffer {
     const { codec } = this.#method;
-    const showsLifelines = request.headers['fencepost-lifeline'] === 'true';
-    return json ? responseToJson(codec, response, showsLifelines) : codec.responseSerialize(response);
+    return json ? responseToJson(codec, response) : codec.responseSerialize(response);
   }
 
   #decode(exchange: Exchange, { json, enveloped, gzip }: Format): Decoded {

@@ -43,8 +43,6 @@ export type Field = {
   readonly protoName: string;
   readonly many?: 'list' | 'map';
   readonly oneof?: string;
-  /** Whether JSON omits the field at its default. The generator sets this for every field that 0.3.0 lacks. */
-  readonly omitDefault?: true;
 } & (
   | { readonly kind: 'bool' | 'bytes' | 'int32' | 'int64' | 'string' | 'uint32' }
   | { readonly kind: 'enum'; readonly type: EnumType }

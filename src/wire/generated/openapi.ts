@@ -109,7 +109,7 @@ export const OPENAPI: object = {
         operationId: 'ChangeSemaphore',
         tags: ['ClusterService'],
         description:
-          'Grows a semaphore, or shrinks or deletes an idle one. No later token reaches the fence of a dropped slot, so a stale\nholder of that slot is never rejected: make sure that none is still running. Needs cluster version 3.',
+          'Grows a semaphore, or shrinks or deletes an idle one. No later token reaches the fence of a dropped slot, so a stale\nholder of that slot is never rejected: make sure that none is still running.',
         parameters: [{ $ref: '#/components/parameters/Timeout' }],
         requestBody: {
           required: true,
@@ -129,8 +129,7 @@ export const OPENAPI: object = {
       post: {
         operationId: 'ListSemaphores',
         tags: ['ClusterService'],
-        description:
-          'Lists the semaphores, including idle ones, in the byte order of their names. Needs cluster version 3.',
+        description: 'Lists the semaphores, including idle ones, in the byte order of their names.',
         parameters: [{ $ref: '#/components/parameters/Timeout' }],
         requestBody: {
           required: true,
@@ -382,7 +381,7 @@ export const OPENAPI: object = {
         operationId: 'Lifeline',
         tags: ['LeaseService'],
         description:
-          "An idle stream whose end shows that the client has died; see AcquireRequest.crash_grace_ms. Keep it open on a\nconnection of its own, without a deadline, while you hold or await such a lease. The node sends a message when\nthe leader knows the lifeline, and then every 10 s.\n\nAny close from the client's side looks like a death. After such a break, open the next lifeline within the grace,\nwith `resumed`. A Renew also saves the leases, from 100 ms after the break on. An error with a fencepost-reason\nendangers no lease. A node of an older release returns UNIMPLEMENTED, and the leases then rely on their TTL.\n\nNever close a silent stream. Open the next one beside it, and do the same at a GOAWAY. Close the old stream after\nthe first message of the new one.",
+          "An idle stream whose end shows that the client has died; see AcquireRequest.crash_grace_ms. Keep it open on a\nconnection of its own, without a deadline, while you hold or await such a lease. The node sends a message when\nthe leader knows the lifeline, and then every 10 s.\n\nAny close from the client's side looks like a death. After such a break, open the next lifeline within the grace,\nwith `resumed`. A Renew also saves the leases, from 100 ms after the break on. An error with a fencepost-reason\nendangers no lease.\n\nNever close a silent stream. Open the next one beside it, and do the same at a GOAWAY. Close the old stream after\nthe first message of the new one.",
         parameters: [{ $ref: '#/components/parameters/Timeout' }],
         requestBody: {
           required: true,
@@ -420,16 +419,35 @@ export const OPENAPI: object = {
               "Also asks the other members for their status, over the peer connections. A member that does not respond delays the\nresponse by two seconds, or by half of the call's remaining time if that is less.",
             type: 'boolean',
           },
-          includeWarnings: { description: 'Also returns the warnings.', type: 'boolean' },
-          includeInitRun: { description: 'Also returns init_run.', type: 'boolean' },
-          includeLimitChecks: { description: 'Also returns the limit_checks.', type: 'boolean' },
-          includeStopping: { description: 'Also returns stopping.', type: 'boolean' },
-          includeGrantFreeze: { description: 'Also returns grant_freeze_left_ms.', type: 'boolean' },
-          includeVerdicts: {
-            description: 'Also returns the condition and the reason of each member.',
+          includeWarnings: {
+            description: 'Has no effect, except that a node of 0.8.0 returns the warnings only with it.',
             type: 'boolean',
           },
-          includeBackups: { description: 'Also returns without_backup_ms.', type: 'boolean' },
+          includeInitRun: {
+            description: 'Has no effect, except that a node of 0.8.0 returns init_run only with it.',
+            type: 'boolean',
+          },
+          includeLimitChecks: {
+            description: 'Has no effect, except that a node of 0.8.0 returns the limit_checks only with it.',
+            type: 'boolean',
+          },
+          includeStopping: {
+            description: 'Has no effect, except that a node of 0.8.0 returns stopping only with it.',
+            type: 'boolean',
+          },
+          includeGrantFreeze: {
+            description: 'Has no effect, except that a node of 0.8.0 returns grant_freeze_left_ms only with it.',
+            type: 'boolean',
+          },
+          includeVerdicts: {
+            description:
+              'Has no effect, except that a node of 0.8.0 returns the condition and the reason of each member only with it.',
+            type: 'boolean',
+          },
+          includeBackups: {
+            description: 'Has no effect, except that a node of 0.8.0 returns without_backup_ms only with it.',
+            type: 'boolean',
+          },
         },
         additionalProperties: false,
       },
@@ -486,14 +504,12 @@ export const OPENAPI: object = {
             allOf: [{ $ref: '#/components/schemas/Limits' }],
           },
           peers: {
-            description:
-              'One entry for each other member if all_members was set. A server that is older than this field returns none.',
+            description: 'One entry for each other member if all_members was set.',
             type: 'array',
             items: { $ref: '#/components/schemas/PeerStatus' },
           },
           clusterVersion: {
-            description:
-              'The cluster version at applied_revision. 0 if the node has not joined a cluster or is older than this field.',
+            description: 'The cluster version at applied_revision. 0 if the node has not joined a cluster.',
             type: 'integer',
             format: 'int64',
             minimum: 0,
@@ -508,45 +524,42 @@ export const OPENAPI: object = {
           },
           accessDigest: {
             description:
-              'A digest of the principals, tokens and roles that this node enforces, or "none" if it has no access file. The\nfile\'s format, order and comments do not count. Empty if the node is older than this field.',
+              'A digest of the principals, tokens and roles that this node enforces, or "none" if it has no access file. The\nfile\'s format, order and comments do not count.',
             type: 'string',
           },
           caller: {
-            description:
-              'The sender of this call. Unset within peers, and if the node has no access file or is older than this field.',
+            description: 'The sender of this call. Unset within peers, and if the node has no access file.',
             allOf: [{ $ref: '#/components/schemas/Caller' }],
           },
           warnings: {
-            description:
-              "The node's warnings, if include_warnings was set. A server that is older than this field returns none.",
+            description: "The node's warnings.",
             type: 'array',
             items: { $ref: '#/components/schemas/Warning' },
           },
           initRun: {
             description:
-              'The id of the run of `fencepost deploy` that wrote the folder of the node\'s configuration file, or "none". Empty unless\ninclude_init_run was set, and if the node has no such file or is older than this field.',
+              'The id of the run of `fencepost deploy` that wrote the folder of the node\'s configuration file, or "none". Empty if\nthe node has no such file.',
             type: 'string',
           },
           limitChecks: {
             description:
-              "One entry for each limit in the node's setting monitoredDomains, if include_limit_checks was set. It has only the\ndomains that the caller may read. A node returns none while it is not ready, or if it is older than this field.",
+              "One entry for each limit in the node's setting monitoredDomains. It has only the\ndomains that the caller may read. A node returns none while it is not ready.",
             type: 'array',
             items: { $ref: '#/components/schemas/LimitCheck' },
           },
           stopping: {
-            description:
-              'True if the node is shutting down, although it may still serve calls and vote. False unless include_stopping was\nset, and if the node, or the node that reports it as a peer, is older than this field.',
+            description: 'True if the node is shutting down, although it may still serve calls and vote.',
             type: 'boolean',
           },
           grantFreezeLeftMs: {
             description:
-              "The remaining time of the grant freeze by this node's count, and at least 1 until the freeze has ended. Only the\nleader's count decides the end. 0 unless include_grant_freeze was set, and if the node is older than this field.",
+              "The remaining time of the grant freeze by this node's count, and at least 1 until the freeze has ended. Only the\nleader's count decides the end.",
             type: 'string',
             pattern: '^-?[0-9]+$',
           },
           withoutBackupMs: {
             description:
-              'The time for which this node has sent no backup, once it has missed two that `fencepost deploy` has scheduled. Another\nnode may have sent them. 0 unless include_backups was set, and if the node is older than this field.',
+              'The time for which this node has sent no backup, once it has missed two that `fencepost deploy` has scheduled. Another\nnode may have sent them. Otherwise 0.',
             type: 'string',
             pattern: '^-?[0-9]+$',
           },
@@ -579,7 +592,7 @@ export const OPENAPI: object = {
           note: { description: 'A note for the audit log and for the holder, 1 to 500 bytes.', type: 'string' },
           coolDown: {
             description:
-              "Ends the domain's cool-down instead of a lease. That includes the rest of an ended lease's minimum hold. `token` is\nthen the header's revision of a Get that showed the cool-down, and a cool-down that began later is kept. It needs\ncluster version 4.",
+              "Ends the domain's cool-down instead of a lease. That includes the rest of an ended lease's minimum hold. `token` is\nthen the header's revision of a Get that showed the cool-down, and a cool-down that began later is kept.",
             type: 'boolean',
           },
         },
@@ -887,7 +900,7 @@ export const OPENAPI: object = {
           },
           minHoldMs: {
             description:
-              'If the lease is released or expires within this time of its grant, the domain is in cool-down for the remainder.\nFrom 0 to 86 400 000. It needs cluster version 3. A node of an older release ignores this field, so withdraw a\ngrant whose min_hold_ms differs.',
+              'If the lease is released or expires within this time of its grant, the domain is in cool-down for the remainder.\nFrom 0 to 86 400 000. Withdraw a grant whose min_hold_ms differs.',
             type: 'integer',
             format: 'int64',
             minimum: 0,
@@ -895,17 +908,17 @@ export const OPENAPI: object = {
           },
           shared: {
             description:
-              'Requests a shared lease: up to 1 000 readers hold the domain together, and exclude every exclusive lease. A reader\nwaits behind an earlier exclusive request. The domain has at most 247 bytes, and slots, cool_down_ms and\nmin_hold_ms must be unset. It needs cluster version 5. A node of an older release ignores this field, so withdraw\na grant that has no `share`.',
+              'Requests a shared lease: up to 1 000 readers hold the domain together, and exclude every exclusive lease. A reader\nwaits behind an earlier exclusive request. The domain has at most 247 bytes, and slots, cool_down_ms and\nmin_hold_ms must be unset. Withdraw a grant that has no `share`.',
             type: 'boolean',
           },
           waitForever: {
             description:
-              'Keeps a queued request in its position beyond wait_ms, for as long as its client keeps calling. Set it in every\ncall, with the highest wait_ms: a node of an older release still ends the wait then, and rejects the field in JSON.',
+              'Keeps a queued request in its position beyond wait_ms, for as long as its client keeps calling. Set it in every\ncall, with the highest wait_ms.',
             type: 'boolean',
           },
           crashGraceMs: {
             description:
-              'Lets the lease expire this long after its lifeline was closed, from 1 000 to 600 000, or 0 for never. Use it only\nwith a guard, and above the restart time of a sidecar: a live holder may lose the lease before its safe deadline.\nBelow cluster version 7 it is ignored, and the grant has no crash_grace_ms. An older release rejects it in JSON.',
+              'Lets the lease expire this long after its lifeline was closed, from 1 000 to 600 000, or 0 for never. Use it only\nwith a guard, and above the restart time of a sidecar: a live holder may lose the lease before its safe deadline.',
             type: 'integer',
             format: 'int64',
             minimum: 0,
@@ -986,8 +999,7 @@ export const OPENAPI: object = {
         properties: {
           lease: { description: 'The lease to end.', allOf: [{ $ref: '#/components/schemas/LeaseRef' }] },
           outcome: {
-            description:
-              'Recorded in the history from cluster version 8 on, and otherwise ignored. An unknown number counts as FAILED.\nIn JSON, a node before 0.6.0 rejects this field and the next two with INVALID_REQUEST: release again without them.',
+            description: 'Recorded in the history. An unknown number counts as FAILED.',
             allOf: [{ $ref: '#/components/schemas/WorkOutcome' }],
           },
           exitCode: {
@@ -1115,8 +1127,7 @@ export const OPENAPI: object = {
             allOf: [{ $ref: '#/components/schemas/Freshness' }],
           },
           query: {
-            description:
-              'Filters and sorts the domains, and adds their details even if it is empty. A node or leader before 0.5.0 ignores\nit, or rejects it in JSON, so check that every page has `scan`.',
+            description: 'Filters and sorts the domains, and adds their details even if it is empty.',
             allOf: [{ $ref: '#/components/schemas/ListQuery' }],
           },
         },
@@ -1252,7 +1263,7 @@ export const OPENAPI: object = {
           directoryId: { description: "The id of the member's data directory.", type: 'string' },
           condition: {
             description:
-              'The verdict on the member, from several seconds of evidence: "working", "unproven", "catching_up", "silent",\n"unsteady", "no_large_messages", "stuck", "slow_disk", "damaged_disk" or "no_descriptors". The leader has one for\nevery member, and a follower only for a member to which its own path fails. Empty unless include_verdicts was set, and\nif the node is older than this field.',
+              'The verdict on the member, from several seconds of evidence: "working", "unproven", "catching_up", "silent",\n"unsteady", "no_large_messages", "stuck", "slow_disk", "damaged_disk" or "no_descriptors". The leader has one for\nevery member, and a follower only for a member to which its own path fails. Otherwise empty.',
             type: 'string',
           },
           reason: {
@@ -1294,8 +1305,7 @@ export const OPENAPI: object = {
         },
       },
       PeerStatus: {
-        description:
-          'The status of another member, as the receiving node obtained it. Exactly one of status, error and unsupported is set.',
+        description: 'The status of another member, as the receiving node obtained it. Either status or error is set.',
         type: 'object',
         properties: {
           nodeId: { description: "The member's node id.", type: 'string' },
@@ -1307,11 +1317,7 @@ export const OPENAPI: object = {
             description: 'The reason why the member gave no status, such as a refused connection.',
             type: 'string',
           },
-          unsupported: {
-            description:
-              'True if the member is running, but in a version that reports its status only on its own client port.',
-            type: 'boolean',
-          },
+          unsupported: { description: 'Always false.', type: 'boolean' },
         },
       },
       Caller: {
@@ -1601,7 +1607,7 @@ export const OPENAPI: object = {
           },
           paceMs: {
             description:
-              'The shortest interval between two liveness checks of one client, up to 20 000. It grows with the node\'s clients,\nand is 0 while they are few. In JSON, it needs the request header "Fencepost-Pace: true".',
+              "The shortest interval between two liveness checks of one client, up to 20 000. It grows with the node's clients,\nand is 0 while they are few.",
             type: 'integer',
             format: 'int64',
             minimum: 0,
@@ -1659,15 +1665,14 @@ export const OPENAPI: object = {
             allOf: [{ $ref: '#/components/schemas/LeaseRef' }],
           },
           crashGraceMs: {
-            description: 'Set only in the grant of an Acquire with crash_grace_ms, if the cluster honours it.',
+            description: 'Set only in the grant of an Acquire with crash_grace_ms.',
             type: 'integer',
             format: 'int64',
             minimum: 0,
             maximum: 4294967295,
           },
           lifeline: {
-            description:
-              'Set in Get, List, Queued and NotGranted for a lease with a crash grace. In JSON, it needs the request header\n"Fencepost-Lifeline: true". A node before 0.6.0 omits it.',
+            description: 'Set in Get, List, Queued and NotGranted for a lease with a crash grace.',
             allOf: [{ $ref: '#/components/schemas/LifelineStatus' }],
           },
         },
@@ -1690,7 +1695,7 @@ export const OPENAPI: object = {
           },
           slackMs: {
             description:
-              'Nonzero only among hundreds of waiters, and at most min(ttl_ms, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for half to all of this time before the retry. The request keeps its\nposition for that much longer. In JSON, it needs the request header "Fencepost-Pace: true".',
+              'Nonzero only among hundreds of waiters, and at most min(ttl_ms, 20 000). Add it to the deadline of the next\ncall. If that call fails early, wait for half to all of this time before the retry. The request keeps its\nposition for that much longer.',
             type: 'integer',
             format: 'int64',
             minimum: 0,
@@ -2073,7 +2078,7 @@ export const OPENAPI: object = {
           },
           endedAtUnixMs: {
             description:
-              "For `ended`, the leader's wall clock time at the end, in Unix milliseconds. It is for display only. 0 for other\nchanges, and from a node that is older than this field.",
+              "For `ended`, the leader's wall clock time at the end, in Unix milliseconds. It is for display only. 0 for other\nchanges.",
             type: 'string',
             pattern: '^-?[0-9]+$',
           },

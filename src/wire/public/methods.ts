@@ -21,8 +21,7 @@ export interface PublicMethod {
   /** Never throws. A malformed request has no `message`, which `parseRequest` reports. */
   readonly requestDeserialize: (bytes: Uint8Array) => WireRequest;
   readonly responseSerialize: (response: PublicResponse) => Buffer;
-  /** Like the two functions above, for a decoded message in place of its bytes. */
-  readonly fromMessage: (message: object) => WireRequest;
+  /** Like `responseSerialize`, but returns the message in place of its bytes. */
   readonly toMessage: (response: PublicResponse) => object;
   /** Throws `UnexpectedResponse`. */
   readonly responseDeserialize: (bytes: Uint8Array) => PublicResponse;
@@ -60,15 +59,26 @@ function methodOf(type: CallType): PublicMethod {
     // `type` and `message` always match, but the type checker cannot follow that through the union.
     requestDeserialize: (bytes) => ({ type, ...decodeRequest(request, bytes) }) as WireRequest,
     responseSerialize: (given) => encode(response, responseOf(given)),
-    fromMessage: (message) => ({ type, message }) as WireRequest,
     toMessage: responseOf,
     responseDeserialize: (bytes) => readResponse({ type, message: decodeResponse(response, bytes) } as WireResponse),
   };
 }
 
+/** A node of 0.8.0 returns these parts of its status only on request. */
+const WHOLE_STATUS = {
+  includeWarnings: true,
+  includeInitRun: true,
+  includeLimitChecks: true,
+  includeStopping: true,
+  includeGrantFreeze: true,
+  includeVerdicts: true,
+  includeBackups: true,
+};
+
 /** Builds the request message of a call. Most calls already have the fields of their message. */
 function requestOf(call: Call): Init<RequestMessages[Exclude<CallType, 'getStateHash'>]> {
   if (call.type === 'getStateHash') return {};
+  if (call.type === 'getStatus') return { ...call, ...WHOLE_STATUS };
   if (call.type === 'list' || call.type === 'listSemaphores') return { ...call, pageToken: call.after };
   if (call.type === 'transferLeadership') return { toNodeId: call.to };
   if (call.type === 'changeMembers') {

@@ -126,13 +126,6 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
       return {
         type: request.type,
         ...(request.message.allMembers && { allMembers: true }),
-        ...(request.message.includeWarnings && { includeWarnings: true }),
-        ...(request.message.includeInitRun && { includeInitRun: true }),
-        ...(request.message.includeLimitChecks && { includeLimitChecks: true }),
-        ...(request.message.includeStopping && { includeStopping: true }),
-        ...(request.message.includeGrantFreeze && { includeGrantFreeze: true }),
-        ...(request.message.includeVerdicts && { includeVerdicts: true }),
-        ...(request.message.includeBackups && { includeBackups: true }),
       };
     case 'getHistory':
       return parseHistory(request.message, problems);
@@ -325,7 +318,6 @@ function limitsChange(message: v1.ChangeLimitsRequest, problems: string[]): Limi
     change.removeQuota = message.removeQuota;
     problems.push(...quotaPrefixProblems('remove_quota', message.removeQuota));
   }
-  // An older node rejects a request in which it knows no field. It would apply half of a combined one, and succeed.
   if (editedPrefix(change) !== undefined && Object.keys(change).length > 1)
     problems.push('set_quota or remove_quota must be the only field: send the other changes in another call');
   if (Object.keys(change).length === 0) {

@@ -308,10 +308,9 @@ function readLimitCheck(check: v1.LimitCheck): LimitCheckView {
   return { ...check, limitMs: integer('limitMs', check.limitMs), ageMs: integer('ageMs', check.ageMs) };
 }
 
-function readPeer({ nodeId, status, error, unsupported }: v1.PeerStatus): PeerStatus {
+function readPeer({ nodeId, status, error }: v1.PeerStatus): PeerStatus {
   const of = node('nodeId', nodeId);
-  if (status === undefined)
-    return unsupported ? { type: 'unsupported', node: of } : { type: 'failed', node: of, error };
+  if (status === undefined) return { type: 'failed', node: of, error };
   return { type: 'answered', node: of, status: readStatus(status).answer, version: status.version };
 }
 

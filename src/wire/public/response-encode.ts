@@ -89,7 +89,6 @@ function wireStatus(header: Header | undefined, status: GetStatusAnswer, version
       nodeId: peer.node,
       status: peer.type === 'answered' ? wireStatus(header, peer.status, peer.version) : undefined,
       error: peer.type === 'failed' ? peer.error : '',
-      unsupported: peer.type === 'unsupported',
     })),
   };
 }

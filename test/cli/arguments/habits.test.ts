@@ -31,12 +31,6 @@ describe('durations', () => {
     expect([result.code, result.calls]).toEqual([2, []]);
     expect(result.err).toContain(problem);
   });
-
-  it('--wait forever joins the queue again with a new request id', async () => {
-    const result = await run('acquire a --wait forever', outcomes({ ...notGranted(), reason: 'wait_over' }));
-    const ids = result.calls.flatMap((call) => (call.type === 'acquire' ? [call.requestId] : []));
-    expect([result.code, new Set(ids).size]).toEqual([0, 2]);
-  });
 });
 
 it('acquire --token-only prints the token or nothing', async () => {

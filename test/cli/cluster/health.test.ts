@@ -43,7 +43,6 @@ const up = (node: string, more: Partial<GetStatusAnswer> = {}): PeerStatus => ({
   version: '2.0.0',
 });
 const DOWN: PeerStatus = { type: 'failed', node: 'n3' as NodeId, error: 'ECONNREFUSED' };
-const OLDER: PeerStatus = { type: 'unsupported', node: 'n3' as NodeId };
 
 /** Only the endpoint `a:1` responds. */
 function through(peers: readonly PeerStatus[], own = status('n1')): Replies {
@@ -106,11 +105,10 @@ describe('the cluster version in status', () => {
       String(LATEST),
     ],
     [
-      through([up('n2', at(1, 1)), OLDER], status('n1', at(1, 2))),
-      '1, held back by n2 (maxClusterVersion), n3 (older release)',
+      through([up('n2', at(1, 1)), up('n3', at(1, 2))], status('n1', at(1, 2))),
+      '1, held back by n2 (older release or maxClusterVersion)',
     ],
     [through([up('n2', at(1, 2)), DOWN], status('n1', at(1, 2))), '1, held back by n3 (no response)'],
-    [through([]), '1, held back by n1 (older release)'],
   ])('names the members that hold it back, and why: %#', async (replies, line) => {
     const { out } = await run('status --endpoints a:1', replies);
     expect(/^cluster version +(.*)$/m.exec(out)?.[1]).toBe(line);
@@ -124,9 +122,7 @@ describe('health', () => {
     ['another member has an alarm', through([up('n2'), up('n3', { alarms: ['full\u001b'] })]), 1, 'n3: full\\'],
     ['the leader misses a member', through([up('n2', { members: members('n3') }), up('n3')]), 1, 'does not hear'],
     ['a member misses the leader', through([up('n2'), up('n3', { leader: undefined })]), 1, 'it knows no leader'],
-    ['a member is older', through([up('n2'), OLDER]), 0, 'warning: n3 runs an older version'],
-    ['the endpoint is an older follower', through([]), 1, 'n3 could not be checked'],
-    ['the endpoint is an older leader', through([], status('n2')), 0, 'warning: the alarms of n3 are unknown'],
+    ['a follower reports no peers', through([]), 1, 'n3 could not be checked'],
     ['there is no leader', through([DOWN], status('n1', { leader: undefined })), 3, '1 of 3 voters responded'],
     ['no endpoint responds', () => errorWith('UNREACHABLE', 'refused'), 3, 'a:1 did not respond: refused'],
   ])('when %s', async (_, replies, code, text) => {
@@ -224,7 +220,6 @@ it('health counts a stopping node as down, and status shows it', async () => {
   const replies = through([up('n2'), up('n3', { stopping: true })]);
   const health = await run('health --endpoints a:1', replies);
   expect([health.code, health.out]).toEqual([1, expect.stringContaining('n3 is down: it is shutting down')]);
-  expect(health.calls).toMatchObject([{ includeStopping: true }, { includeStopping: true }]);
   expect((await run('status --endpoints a:1', replies)).out).toContain('n3 is shutting down');
   expect(JSON.parse((await run('status --endpoints a:1 --json', replies)).out)).toMatchObject({
     otherNodes: [{ node: 'n2' }, { node: 'n3', stopping: true }],

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import type { GetHistoryAnswer, TenureView } from '../../../src/base/history.js';
-import { UnexpectedAnswerError } from '../../../src/client/errors.js';
 import { type Replies, run } from '../kit.js';
 
 const AT = Date.parse('2020-05-04T03:12Z');
@@ -88,13 +87,6 @@ it('rejects what may be a range or an offset, but only warns a program', async (
 it('keeps an outage beside a tenure that spans it, which a rollback may have revived', async () => {
   const gaps = [{ fromUnixMs: AT - 1, toUnixMs: AT + 70_000, reason: 'outage' }];
   expect((await run('history job --at 2020-05-04T03:12Z', pages({ tenures: [ENDED], gaps }))).out).toContain('Gap');
-});
-
-it('names the release that older nodes need', async () => {
-  const { err } = await run('history', () => {
-    throw new UnexpectedAnswerError('the endpoint is not a Fencepost node (UNIMPLEMENTED: GetHistory).');
-  });
-  expect(err).toContain('0.5.0 or later');
 });
 
 it.each([

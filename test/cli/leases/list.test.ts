@@ -86,7 +86,6 @@ describe('list with a query', () => {
   });
 
   it.each([
-    ['--waiting', 'older than 0.5.0'],
     ['--sort size', 'must be age, wait or queue'],
     ['--principal=', '--principal'],
   ])('prints no unfiltered rows for %s', async (flags, message) => {

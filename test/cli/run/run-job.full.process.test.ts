@@ -134,12 +134,6 @@ describe.runIf(process.platform === 'linux')('without a terminal, fencepost run'
     expect(await successor.untilExit()).toBe(0);
   });
 
-  it('warns if the cluster is too old for a crash grace', async () => {
-    await using old = await ProcessCluster.started({ nodes: 1, config: { maxClusterVersion: 6 } });
-    start('', 'sh', '-c', `exec ${run} --endpoints ${old.node().clientAddress} --crash-grace 1s -- true`);
-    await shows('relies on its TTL');
-  });
-
   it('lets a lease with a cool-down expire after the time limit', async () => {
     const shell = start('', 'sh', '-c', `exec ${run} --ttl 1h --cool-down 1s --time-limit 0.1s -- sleep 600`);
     expect(await shell.untilExit()).toBe(124);

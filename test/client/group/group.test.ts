@@ -64,14 +64,13 @@ describe('the division', () => {
     expect(fleet.shardCounts).toEqual([1, shards - 1, 0]);
   });
 
-  it('keeps at most 16 acquires and 16 releases open', async () => {
+  it('keeps at most 16 acquires open', async () => {
     const fleet = await Fleet.of(1, { shards: 100 });
     const { net } = fleet.worker(0);
     const { respond } = net;
     net.respond = (one) => (one.call.type === 'release' ? undefined : respond(one));
     const newcomer = fleet.join();
     await fleet.run(500);
-    expect(net.of('release').filter(({ call }) => call.lease.domain.startsWith('g/shards'))).toHaveLength(16);
     expect(newcomer.net.of('acquire').filter(({ call }) => call.domain === 'g/shards')).toHaveLength(16);
   });
 

@@ -1,9 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { EndReason } from '../../../src/base/api.js';
-import { MAX_WAIT_MS } from '../../../src/base/limits.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
-import { notGranted } from '../../support/answers.js';
-import { clientWorld, held, settle, successReply, within } from '../world.js';
+import { clientWorld, held, successReply, within } from '../world.js';
 
 const endedBy = (reason: EndReason) => ({ lease: undefined, reason, by: '', note: '', currentToken: ZERO_REVISION });
 
@@ -95,21 +93,6 @@ describe('throwIfLost', () => {
     });
     expect(await result.catch((error: unknown) => (error as { code: string }).code)).toBe(expected);
   });
-});
-
-it('an endless wait joins the queue again when the longest wait of the cluster has ended', async () => {
-  const { client, net } = clientWorld();
-  const grant = net.respond;
-  net.respond = (arrived) => (arrived.call.type === 'acquire' ? undefined : grant(arrived));
-  const lease = client.acquire('a', { waitMs: Infinity });
-  await settle();
-  const first = net.last('acquire');
-  net.respond = grant;
-  const outcome = { ...notGranted(), reason: 'wait_over' } as const;
-  first.reply(successReply({ type: 'acquire', requestId: first.call.requestId, outcome }));
-  expect((await lease).domain).toBe('a');
-  expect(net.of('acquire').map(({ call }) => call.waitMs)).toEqual([MAX_WAIT_MS, MAX_WAIT_MS]);
-  expect(net.last('acquire').call.requestId).not.toBe(first.call.requestId);
 });
 
 it.each([

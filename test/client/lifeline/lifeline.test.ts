@@ -239,15 +239,14 @@ it('a client that starts while a node is down does not pardon its dead predecess
 });
 
 it.for([
-  { cause: 'old nodes', reply: UNIMPLEMENTED },
-  { cause: 'an old cluster', reply: errorReply('INVALID_REQUEST') },
+  { cause: 'an invalid request', reply: errorReply('INVALID_REQUEST') },
   { cause: 'the quota', reply: errorReply('QUOTA_EXCEEDED') },
 ])('warns once of $cause, and tries the next node after a minute', async ({ reply }) => {
   const { client, time, warnings, expectRetry } = world();
   time.randomValue = 0.5;
   client.acquire('a', TERMS).catch(() => undefined);
   await expectRetry(reply, 60_000);
-  await expectRetry(UNIMPLEMENTED, 60_000);
+  await expectRetry(reply, 60_000);
   expect(warnings).toEqual([expect.stringContaining('relies on its TTL')]);
 });
 

@@ -1,10 +1,9 @@
 /** An alarm ends when its cause is gone. */
 import { expect, it } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
-import type { Revision } from '../../../src/base/revision.js';
 import { notReadyReasons } from '../../../src/monitoring/readiness.js';
 import { backoff } from '../../../src/raft/backoff.js';
-import { alarmRolledBack, REVISION_ALARM_MS } from '../../../src/replica/health/alarms.js';
+import { alarmRolledBack } from '../../../src/replica/health/alarms.js';
 import { statusResponse } from '../../../src/replica/reads/responses.js';
 import { copyImage } from '../../../src/testing/memory-image.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
@@ -26,16 +25,6 @@ it('the alarm about a rolled-back member lasts until that member is gone', async
   cluster.kill(member.node);
   const change = { type: 'remove', node: member.node } as const;
   await cluster.answered(cluster.call(leader, { type: 'changeMembers', change, force: false }));
-  await cluster.run(1_000);
-  expect(await alarmsOf(cluster, leader)).toBe('');
-});
-
-it('the alarm about a client that has seen a higher revision ends when no such client calls any more', async () => {
-  const { cluster, leader } = await scene({ options: { maxClusterVersion: 1 } });
-  const { token } = await granted(cluster, leader, acquireOf('a'));
-  await cluster.answered(cluster.call(leader, acquireOf('b', { seenRevision: (token + 1_000) as Revision })));
-  await cluster.run(REVISION_ALARM_MS - 1_000);
-  expect(await alarmsOf(cluster, leader)).toContain('a client has seen revision');
   await cluster.run(1_000);
   expect(await alarmsOf(cluster, leader)).toBe('');
 });

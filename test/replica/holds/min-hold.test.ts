@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { LeaseRef } from '../../../src/base/api.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, expectEqualStates, failureOf, granted } from '../helpers.js';
+import { acquireOf, expectEqualStates, granted } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 
 const HOLD_MS = 20_000;
@@ -92,13 +92,6 @@ it('a waiter keeps its hold through the handoff', async () => {
   expect(await cluster.answered(waiting)).toMatchObject({ answer: { outcome: { lease: { minHoldMs: HOLD_MS } } } });
 });
 
-it('is rejected while a member holds the cluster version back', async () => {
-  const { cluster, leader } = await scene({ options: { maxClusterVersion: 2 } });
-  expect(await cluster.answered(cluster.call(leader, acquireOf('d', WITH_HOLD)))).toMatchObject({
-    failure: { reason: 'INVALID_REQUEST', message: expect.stringContaining('cluster version 3') as string },
-  });
-});
-
 it.each([
   ['a clean stop of the only member', 1, 'stop', 2_000],
   ['a rolling restart', 3, 'stop', 2_000],
@@ -134,21 +127,6 @@ it.each(ONE_LEASE)('jobs that run one after another fit the quota %j', async (li
   expect(cluster.replica(leader).context.lease.coolDowns.size).toBe(3);
 });
 
-it.each(ONE_LEASE)(
-  'at cluster version 5, a closed domain counts against the quota %j until it opens, also after a restart',
-  async (limits) => {
-    const { cluster, leader } = await scene({ limits, options: { maxClusterVersion: 5 } });
-    await release(cluster, await granted(cluster, leader, acquireOf('d1', WITH_HOLD)));
-    await cluster.run(2_000);
-    for (const name of cluster.nodes.keys()) cluster.kill(name);
-    for (const name of cluster.nodes.keys()) cluster.start(name);
-    const result = await cluster.answered(cluster.call(leader, acquireOf('d2')));
-    expect(failureOf(result).message).toContain('a domain counts as a lease until');
-    await cluster.run(HOLD_MS + 100);
-    await granted(cluster, leader, acquireOf('d2'));
-  },
-);
-
 it('an operator ends a hold, which hands the domain on and is audited; a retry ends no later hold', async () => {
   const { cluster, leader } = await scene();
   const lease = await granted(cluster, leader, acquireOf('d', WITH_HOLD));
@@ -165,19 +143,4 @@ it('an operator ends a hold, which hands the domain on and is audited; a retry e
     { level: 'audit', fields: { domain: 'd', by: 'addr:test', note: 'rerun' } },
   ]);
   await expectEqualStates(cluster);
-});
-
-it('at cluster version 3, a hold writes nothing that the previous release could not read', async () => {
-  const { cluster, leader, followers } = await scene({ options: { maxClusterVersion: 3 } });
-  const { domain, token } = await granted(cluster, leader, acquireOf('d', WITH_HOLD));
-  await release(cluster, { domain, token });
-  await cluster.run(HOLD_MS - 1_000);
-  const end = { type: 'forceRelease', domain, token, note: 'rerun', coolDown: true } as const;
-  expect(failureOf(await cluster.answered(cluster.call(leader, end))).message).toContain('cluster version 4');
-  cluster.pause(leader);
-  const unforwarded = cluster.call(followers[0], end);
-  await cluster.run(1);
-  expect(unforwarded.result).toMatchObject({ failure: { reason: 'INVALID_REQUEST' } });
-  const { coolDowns } = cluster.replica(leader).context.lease;
-  expect(Object.keys(coolDowns.get(domain) ?? {})).toEqual(['domain', 'since', 'ms']);
 });

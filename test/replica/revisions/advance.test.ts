@@ -92,25 +92,6 @@ describe('after all disks are put back to copies', () => {
     expect(messages.map(({ update }) => update.type)).toEqual(['compacted']);
   });
 
-  it('copies from before the cluster version rose are upgraded before the first grant', async () => {
-    const { cluster } = await scene({ options: { maxClusterVersion: 1 } });
-    const rollBack = copyDisks(cluster);
-    const erased = await someGrants(cluster);
-    rollBack([]);
-    for (const name of cluster.nodes.keys()) cluster.start(name, { maxClusterVersion: 2 });
-    expect((await granted(cluster, 'n1', acquireOf('d'))).token).toBeGreaterThan(erased);
-  });
-
-  it('at cluster version 1, tokens repeat, but not for a client that has seen them', async () => {
-    const { cluster } = await scene({ options: { maxClusterVersion: 1 } });
-    const rollBack = copyDisks(cluster);
-    const erased = await someGrants(cluster);
-    rollBack();
-    const result = await cluster.answered(cluster.call('n1', acquireOf('d', { seenRevision: erased })));
-    expect(failureOf(result)).toMatchObject({ reason: 'NODE_BEHIND', outcome: 'not-done' });
-    expect((await granted(cluster, 'n1', acquireOf('d'))).token).toBeLessThan(erased);
-  });
-
   it('a watcher that has seen erased revisions is told to start over', async () => {
     const { cluster } = await scene();
     const rollBack = copyDisks(cluster);

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
+import { BASELINE_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import { MemoryCluster } from '../../support/memory-cluster.js';
-import { acquireOf, expectEqualStates, failureOf, granted } from '../helpers.js';
+import { acquireOf, failureOf, granted } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 
-const OLD = { options: { maxClusterVersion: 1 } };
+/** No member could apply this version, so the tests end when a leader proposes it. */
+const NEXT = LATEST_CLUSTER_VERSION + 1;
 
 function versions(cluster: MemoryCluster) {
   return [...cluster.nodes.values()].flatMap(({ running }) => running?.replica.context.lease.clusterVersion ?? []);
@@ -16,11 +17,18 @@ function versionLines(cluster: MemoryCluster): string[] {
   return messages.filter((message) => message.includes('cluster version'));
 }
 
-async function upgrade(cluster: MemoryCluster, ...names: string[]) {
+const proposesNext = (cluster: MemoryCluster) => versionLines(cluster).some((line) => line.includes('no longer go'));
+
+function restartUpgraded(cluster: MemoryCluster, name: string) {
+  cluster.kill(name);
+  cluster.start(name, { maxClusterVersion: NEXT });
+}
+
+async function upgradeWithoutRise(cluster: MemoryCluster, ...names: string[]) {
   for (const name of names) {
-    cluster.kill(name);
-    cluster.start(name, { maxClusterVersion: 2 });
+    restartUpgraded(cluster, name);
     await cluster.run(3_000);
+    expect(proposesNext(cluster)).toBe(false);
   }
 }
 
@@ -37,42 +45,45 @@ describe('the cluster version', () => {
     expect(versionLines(cluster)).toEqual(['raising the cluster version of a new cluster']);
   });
 
-  it('rises when the last member is upgraded, and not before', async () => {
-    const { cluster, leader, followers } = await scene(OLD);
-    await upgrade(cluster, leader, followers[0]);
-    await granted(cluster, leader, acquireOf('d'));
-    expect(versions(cluster)).toEqual([1, 1, 1]);
-    await upgrade(cluster, followers[1]);
-    expect(versions(cluster)).toEqual([2, 2, 2]);
-    expect(versionLines(cluster)).toEqual([expect.stringContaining('members can no longer go back')]);
-    await expectEqualStates(cluster);
+  it('reaches the baseline while a member is down', async () => {
+    const cluster = new MemoryCluster({ nodes: 3 });
+    cluster.kill('n3');
+    expect(await granted(cluster, 'n1', acquireOf('d', { shared: true }))).toHaveProperty('share');
+    await cluster.run(100);
+    expect(versions(cluster)).toEqual([BASELINE_CLUSTER_VERSION, BASELINE_CLUSTER_VERSION]);
+  });
+
+  it('rises further when the last member is upgraded, and not before', async () => {
+    const { cluster, leader, followers } = await scene();
+    await upgradeWithoutRise(cluster, leader, followers[0]);
+    restartUpgraded(cluster, followers[1]);
+    await cluster.until('the proposal', () => proposesNext(cluster));
   });
 
   it('stays while an upgraded member is down, because it may return with the old release', async () => {
-    const { cluster } = await scene(OLD);
-    await upgrade(cluster, 'n1', 'n2');
+    const { cluster } = await scene();
+    await upgradeWithoutRise(cluster, 'n1', 'n2');
     cluster.kill('n1');
-    await upgrade(cluster, 'n3');
+    await upgradeWithoutRise(cluster, 'n3');
     await granted(cluster, 'n2', acquireOf('d'));
-    expect(versions(cluster)).toEqual([1, 1]);
   });
 
   it('waits for a learner too', async () => {
-    const { cluster, leader } = await scene(OLD);
+    const { cluster, leader } = await scene();
     cluster.join('n4');
     await addN4(cluster, leader);
-    await upgrade(cluster, 'n1', 'n2', 'n3');
-    expect(versions(cluster)).toEqual([1, 1, 1, 1]);
-    await upgrade(cluster, 'n4');
-    expect(versions(cluster)).toEqual([2, 2, 2, 2]);
+    await upgradeWithoutRise(cluster, 'n1', 'n2', 'n3');
+    restartUpgraded(cluster, 'n4');
+    await cluster.until('the proposal', () => proposesNext(cluster));
   });
 
   it('keeps out a new member that does not support it', async () => {
-    const { cluster } = await scene(OLD);
-    await upgrade(cluster, 'n1', 'n2', 'n3');
+    const { cluster, leader } = await scene();
     cluster.join('n4');
-    const { reason, message } = failureOf(await addN4(cluster, await cluster.untilLeader()));
+    cluster.kill('n4');
+    cluster.start('n4', { maxClusterVersion: 7 });
+    const { reason, message } = failureOf(await addN4(cluster, leader));
     expect(reason).toBe('MEMBER_REFUSED');
-    expect(message).toContain('supports cluster version 1, but the cluster is at 2: upgrade it first');
+    expect(message).toContain('supports cluster version 7, but the cluster is at 8: upgrade it first');
   });
 });

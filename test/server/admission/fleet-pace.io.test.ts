@@ -31,17 +31,6 @@ it('the pace grows with the clients', () => {
   expect(paces).toEqual([undefined, 260, 10_000, 20_000]);
 });
 
-it('only checks far above the budget wait, and never until their client gives up', () => {
-  const time = new FakeTime();
-  const pace = paceOf(3_000, time);
-  const delays = Array.from({ length: 3_000 }, () => pace.delayMs(verify(1)));
-  expect([delays[200], delays[600], delays.at(-1), pace.delayMs(verify(HEADER.revision))]).toEqual([
-    0, 1_000, 3_000, 0,
-  ]);
-  time.stall(3_000);
-  expect(pace.delayMs(verify(1))).toBe(0);
-});
-
 it('the renewals of a large fleet reach the replica together, unless they are cancelled', async () => {
   const [time, calls, renewal] = [new FakeTime(), new CallTable(), renewOf('d')];
   const pace = paceOf(1_000, time);
@@ -72,7 +61,7 @@ it('only the first of a series of renewals on one connection waits', () => {
   expect(waits).toEqual([true, false, false, true]);
 });
 
-it('JSON has the pace and the slack only on request, because a strict client rejects unknown fields', async () => {
+it('JSON has the pace and the slack once there are many clients', async () => {
   const { server } = await serve(({ id, call }, calls) => {
     if (call.type !== 'acquire') return;
     const outcome = { type: 'queued', position: 1, current: undefined, slackMs: 7 } as const;
@@ -80,22 +69,18 @@ it('JSON has the pace and the slack only on request, because a strict client rej
     calls.answer(id, HEADER, { type: 'answer', answer, revision: HEADER.revision });
   });
   const port = await server.serveApi({ address: '127.0.0.1:0', hosts: [], pages: new Map() }).listen();
-  const acquire = async (headers = {}): Promise<string> => {
+  const acquire = async (): Promise<string> => {
     const request = {
       method: 'POST',
-      headers: { 'content-type': 'application/json', ...headers },
+      headers: { 'content-type': 'application/json' },
       body: '{"domain":"d","holder":"h"}',
     };
     return (await fetch(`http://127.0.0.1:${port}/fencepost.v1.LeaseService/Acquire`, request)).text();
   };
-  const alone = await acquire({ 'fencepost-pace': 'true' });
+  expect(await acquire()).toMatch(/"paceMs":0.*"slackMs":0/);
   const others = Array.from({ length: 40 }, () => connect(port, '127.0.0.1').on('error', () => undefined));
   onTestFinished(() => {
     for (const socket of others) socket.destroy();
   });
-  await until('the pace', async () => /"paceMs":\d+.*"slackMs":7/.test(await acquire({ 'fencepost-pace': 'true' })));
-  for (const text of [alone, await acquire()]) {
-    expect(text).toContain('"queued"');
-    expect(text).not.toMatch(/paceMs|slackMs/);
-  }
+  await until('the pace', async () => /"paceMs":[1-9].*"slackMs":7/.test(await acquire()));
 });

@@ -1,5 +1,5 @@
 /**
- * The life of a cluster as docs/operations describes it: an upgrade from the first release, a backup, the loss of all
+ * The life of a cluster as docs/operations describes it: an upgrade from the last release, a backup, the loss of all
  * machines, a restore, and a rollback to copied directories. Workers write to a guarded table throughout.
  */
 import { cp, rm } from 'node:fs/promises';
@@ -19,10 +19,11 @@ import { until } from '../../support/until.js';
 import { type Build, CURRENT } from './build.js';
 import { buildRelease } from './history.js';
 import { connectWith } from './load.js';
-import { RELEASES } from './releases.js';
+import { LAST_RELEASE } from './releases.js';
 
 const TTL_MS = 3_000;
 const [KIND] = POSTGRES;
+const GUARD = CURRENT.load('fencepost/guard/postgres') as typeof guard;
 
 type Lease = guard.FencedLease & { readonly holder: string };
 
@@ -40,17 +41,21 @@ class Ledger implements AsyncDisposable {
   #stopping = false;
 
   constructor(db: FencedDatabase) {
-    this.#fence = (CURRENT.load('fencepost/guard/postgres') as typeof guard).postgresFence(db.pool, {
-      limitMs: 60_000,
-    });
+    this.#fence = GUARD.postgresFence(db.pool, { limitMs: 60_000 });
   }
 
-  /** Opens the guard and appends a row. Returns the outcome. */
+  /** Appends a row. Returns the outcome. */
   async write({ domain, token, cluster, incarnation, holder }: Lease): Promise<string> {
-    const opened = await this.#fence.open({ domain, token, cluster, incarnation });
-    if (opened.status !== 'applied') return opened.status;
     const sql = 'insert into ledger (domain, token, holder) values ($1, $2, $3)';
-    return (await opened.value.run((tx) => tx.query(sql, [domain, String(token), holder]))).status;
+    try {
+      await this.#fence.fenced({ domain, token, cluster, incarnation }, (tx) =>
+        tx.query(sql, [domain, String(token), holder]),
+      );
+      return 'applied';
+    } catch (error) {
+      if (GUARD.isStale(error)) return 'stale';
+      throw error;
+    }
   }
 
   addWorker(holder: string, build: Build, endpoints: readonly string[]): void {
@@ -93,10 +98,11 @@ test(
   { timeout: 900_000 },
   async (context) => {
     if (KIND?.bin === undefined) return context.skip(KIND?.name);
-    const old = await buildRelease(RELEASES[0], context);
+    const old = await buildRelease(LAST_RELEASE, context);
     await using db = await FencedDatabase.start(KIND);
     await db.pool.query('create table ledger (id bigserial, domain text, token bigint, holder text)');
-    await using cluster = await ProcessCluster.started({ package: old.root });
+    // The operator has once held the cluster back, to keep a downgrade possible.
+    await using cluster = await ProcessCluster.started({ package: old.root, config: { maxClusterVersion: 7 } });
     const { nodes } = cluster;
     const endpoints = nodes.map(({ clientAddress }) => clientAddress);
     await using ledger = new Ledger(db);
@@ -109,11 +115,11 @@ test(
     };
     const untilHealthy = () =>
       until('health', () => fencepost('health').then(Boolean, () => false), { more: () => cluster.logs() });
-    const restart = async (node: ProcessNode, root: string, ...flags: string[]) => {
+    const restart = async (node: ProcessNode, root: string) => {
       cluster.signal(node, 'SIGTERM');
       expect(await node.exited, node.log).toBe(0);
       node.package = root;
-      cluster.start(node, ...flags);
+      cluster.start(node);
       await untilHealthy();
       await ledger.untilProgress(`after the restart of ${node.name}`);
     };
@@ -125,16 +131,17 @@ test(
       return lease;
     };
     const [first, ...others] = nodes as [ProcessNode, ...ProcessNode[]];
-    await ledger.untilProgress('on the first release');
+    await ledger.untilProgress('on the last release');
 
-    // Upgrade, at first with the way back open.
-    await restart(first, CURRENT.root, '--max-cluster-version', '1');
-    for (const node of others) await restart(node, CURRENT.root);
-    expect(await fencepost('status')).toMatch(/cluster version +1, held back by n1/);
-    await restart(first, old.root);
+    // Upgrade, with one step back. The first leader of this release raises the cluster version, also beside old nodes.
+    expect(await fencepost('status')).toMatch(/cluster version +7, held back by n1/);
     await restart(first, CURRENT.root);
+    expect(first.log).toContain('maxClusterVersion has no effect');
+    await fencepost('transfer-leadership', first.name);
     const latest = new RegExp(`cluster version +${LATEST_CLUSTER_VERSION}\\n`);
     await until('the latest cluster version', async () => latest.test(await fencepost('status')));
+    await restart(first, old.root);
+    for (const node of [...others, first]) await restart(node, CURRENT.root);
 
     // Back up, work on, and lose all machines.
     const backup = join(dirname(first.dataDir), 'fencepost.backup');
@@ -143,11 +150,6 @@ test(
     const lost = await writeAsNewClient('before the loss');
     await cluster.kill(...nodes);
     ledger.era++;
-    first.package = old.root;
-    cluster.start(first);
-    expect(await first.exited).not.toBe(0);
-    expect(first.log).toContain('start a newer version');
-    first.package = CURRENT.root;
     for (const node of nodes) await cluster.wipe(node);
 
     // Restore.

@@ -409,9 +409,7 @@ tests:
   - name: FencepostCertificateExpiring
     interval: 1m
     input_series:
-      # a runs an older release. b and c have day-long certificates, and only c's was renewed.
-      - series: 'fencepost_certificate_expiry_timestamp_seconds{job="fencepost", instance="a", port="peer"}'
-        values: 1210800x40
+      # b and c have day-long certificates, and only c's was renewed.
       - series: 'fencepost_certificate_expiry_timestamp_seconds{job="fencepost", instance="b", port="peer"}'
         values: 9840x40
       - series: 'fencepost_certificate_warning_timestamp_seconds{job="fencepost", instance="b", port="peer"}'
@@ -428,10 +426,6 @@ tests:
       - alertname: FencepostCertificateExpiring
         eval_time: 40m
         exp_alerts:
-          - exp_labels: { severity: warning, job: fencepost, instance: a, port: peer }
-            exp_annotations:
-              summary: 'A certificate of the peer port of a expires soon.'
-              description: 'Renew the certificates with fencepost deploy renew, or replace the certificate file. The node reloads the file without a restart.'
           - exp_labels: { severity: warning, job: fencepost, instance: b, port: peer }
             exp_annotations:
               summary: 'A certificate of the peer port of b expires soon.'

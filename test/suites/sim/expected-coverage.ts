@@ -18,7 +18,6 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'wall clock jumped',
   'revision advanced',
   'hold checkpointed',
-  'version raised later',
   'all directories rolled back',
   'token checked after a rollback',
   'backup restored',

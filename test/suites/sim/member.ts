@@ -1,4 +1,4 @@
-import { FIRST_CLUSTER_VERSION, LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
+import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
 import { nextUint32 } from '../../../src/base/random.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -90,7 +90,6 @@ export class SimMember implements Server {
   /** The `client:port` of each connection to this machine so far. */
   readonly handshakes: string[] = [];
   readonly #ports: MemberPorts;
-  #upgraded = false;
   #state: ProcessState | undefined;
   #directory: DirectoryId | undefined;
 
@@ -377,11 +376,8 @@ export class SimMember implements Server {
     const { member } = this;
     if (store === undefined || member === undefined) throw new Error(`${this.node} runs before it has a directory`);
     const process: Process = { member, run: state.run, genesis };
-    // An upgrade is never undone, because a member could otherwise meet a version that was raised while it was down.
-    this.#upgraded ||= parameters.upgrades === 1_000 || chance(this.streams('upgrades'), parameters.upgrades);
-    const maxClusterVersion = this.#upgraded ? LATEST_CLUSTER_VERSION : FIRST_CLUSTER_VERSION;
     const options = {
-      maxClusterVersion,
+      maxClusterVersion: LATEST_CLUSTER_VERSION,
       self: member,
       addresses: this.addresses,
       ...parameters.replica,
@@ -414,8 +410,8 @@ export class SimMember implements Server {
       incarnation,
       ...member,
       boot: state.boot,
-      format: maxClusterVersion,
-      echoes: maxClusterVersion > 1,
+      format: LATEST_CLUSTER_VERSION,
+      echoes: true,
       repairs: this.autoRepair,
     };
     network.joined(hello);

@@ -94,8 +94,6 @@ export interface Parameters {
   readonly checksPerSecond: number;
   readonly limits: StateLimits;
   readonly freezeMs: number;
-  /** The probability that a member starts to allow the latest cluster version at a start. */
-  readonly upgrades: number;
   /** The maximum delay between the arrival of an event at a process and the executor turn that handles it. */
   readonly turnMs: number;
   /** The clock rate of each machine. The guarantees assume 0.99 to 1.01. */
@@ -189,7 +187,6 @@ export function drawParameters(seed: number): Parameters {
     checksPerSecond: isCrowded ? skewed(of('checksPerSecond'), 1, 20) : NODE_CHECKS_PER_SECOND,
     limits: drawLimits(of),
     freezeMs: chance(of('holdMs'), 100) ? nextInt(of('holdMs'), 100, 2_000) : 0,
-    upgrades: chance(of('upgrades'), 120) ? 600 : 1_000,
     turnMs: chance(of('turnMs'), 400) ? skewed(of('turnMs'), 0.1, replica.tickMs) : 0,
     rates: Array.from({ length: nodes }, () => drawRate(of('rates'))),
     wallOffsetsMs: drawWallOffsets(of('wallOffsetsMs'), nodes),

@@ -208,12 +208,12 @@ export class World {
     this.#bootstrapChecker.clocksSet();
   }
 
-  /** Tells the checkers that all directories were put back to copies that were made at `clusterVersion`. */
-  rollBack(clusterVersion: number): void {
+  /** Tells the checkers that all directories were put back to copies. */
+  rollBack(): void {
     this.rolledBack = true;
     this.#eventsBeforeLoss = this.scheduler.count;
     this.#watches.referenceEnded();
-    this.#revisions.rolledBack(clusterVersion);
+    this.#revisions.rolledBack();
   }
 
   /** Makes the safety checkers forget what a member had stored, because its disk was wiped or rolled back. */

@@ -6,8 +6,9 @@ import * as es from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { fromJson, toJson } from '../../../src/wire/codec/json.js';
-import { decode, encode, type Field, type MessageType } from '../../../src/wire/codec/message.js';
+import { bytesFromJson } from '../../../src/wire/codec/from-json.js';
+import { toJson } from '../../../src/wire/codec/json.js';
+import { decode, encode, type MessageType } from '../../../src/wire/codec/message.js';
 import { FieldReader } from '../../../src/wire/codec/reader.js';
 import { Duration } from '../../../src/wire/generated/google.js';
 import * as v1 from '../../../src/wire/generated/v1.js';
@@ -18,27 +19,6 @@ import { sized } from '../../support/gate.js';
 const schemaOf = (file: string) =>
   es.createFileRegistry(es.fromBinary(FileDescriptorSetSchema, readFileSync(join(PROTO_DIRECTORY, file))));
 const messages = [...schemaOf('fencepost-v1.binpb').files].flatMap((file) => file.messages);
-const released = schemaOf('baseline/0.3.0.binpb');
-
-/** Adds the defaults of the fields of 0.3.0 to JSON that has no defaults. */
-function withReleasedDefaults(type: es.DescMessage, json: es.JsonValue): es.JsonValue {
-  if (Array.isArray(json)) return json.map((each) => withReleasedDefaults(type, each));
-  const old = released.getMessage(type.typeName);
-  const defaults = old && (es.toJson(old, es.create(old), { alwaysEmitImplicit: true }) as es.JsonObject);
-  const all = { ...defaults, ...(json as es.JsonObject) };
-  for (const { jsonName, message } of type.fields)
-    if (message && all[jsonName] !== undefined) all[jsonName] = withReleasedDefaults(message, all[jsonName]);
-  return all;
-}
-
-/** Returns the type that a message would have if all its fields were newer than 0.3.0. */
-function asNew(type: MessageType): MessageType {
-  const fields = type.fields.map((field): Field => ({
-    ...(field.kind === 'message' ? { ...field, type: () => asNew(field.type()) } : field),
-    omitDefault: true,
-  }));
-  return { ...type, fields };
-}
 
 const SCALARS: Partial<Record<es.ScalarType, fc.Arbitrary<unknown>>> = {
   [es.ScalarType.BOOL]: fc.boolean(),
@@ -75,9 +55,9 @@ const ODD_VALUES = [
   ...[{ x: null }, { x: 'y' }, { '\ud800': '' }],
 ] as es.JsonValue[];
 
-/** Protobuf-ES departs from ProtoJSON for three int64 strings, so those have tests of their own. */
+/** Protobuf-ES departs from ProtoJSON for some integers in strings, so those have tests of their own. */
 function oddValuesOf(scalar: es.ScalarType | undefined): es.JsonValue[] {
-  const skipped: es.JsonValue[] = scalar === es.ScalarType.INT64 ? [' ', '1.0', '1e3'] : [];
+  const skipped: es.JsonValue[] = scalar === es.ScalarType.INT64 ? [' ', ' 1', '0x10', '1.0', '1e3'] : ['0x10'];
   return ODD_VALUES.filter((value) => !skipped.includes(value));
 }
 
@@ -94,60 +74,50 @@ describe.each(messages.map((message) => [message.name, message] as const))('%s',
   const canonical = (bytes: Uint8Array) => es.toJson(theirs, es.fromBinary(theirs, bytes));
   const theirBytes = (json: es.JsonValue) => es.toBinary(theirs, es.fromJson(theirs, json));
 
-  it('has in JSON the defaults of the fields of 0.3.0, and of no later field', () => {
-    expect(toJson(ours, {})).toEqual(withReleasedDefaults(theirs, {}));
-    expect(toJson(asNew(ours), {})).toEqual({});
-  });
-
   it('is converted between JSON and bytes alike, and a request is rejected alike', async () => {
     const property = fc.property(jsonOf(theirs), (json) => {
       const expected = canonical(theirBytes(json));
-      expect(canonical(encode(ours, fromJson(ours, json)))).toEqual(expected);
-      if (name.endsWith('Request')) expect(fromJson(ours, json)).toEqual(decode(ours, theirBytes(json)));
+      expect(canonical(bytesFromJson(ours, json))).toEqual(expected);
       const message = decode(ours, theirBytes(json));
-      expect(toJson(ours, message)).toEqual(withReleasedDefaults(theirs, expected));
-      expect(toJson(asNew(ours), message)).toEqual(expected);
+      expect(canonical(encode(ours, message))).toEqual(expected);
+      expect(toJson(ours, message)).toEqual(es.toJson(theirs, es.fromJson(theirs, json), { alwaysEmitImplicit: true }));
     });
     await fc.assert(property, { numRuns: sized(5, 25) });
     for (const { jsonName, scalar } of name.endsWith('Request') ? theirs.fields : [])
       for (const json of oddValuesOf(scalar).map((value) => ({ [jsonName]: value }))) {
-        const got = outcomeOf(() => canonical(encode(ours, fromJson(ours, json))));
-        if (got !== 'rejected') expect(fromJson(ours, json)).toEqual(decode(ours, theirBytes(json)));
+        const got = outcomeOf(() => canonical(bytesFromJson(ours, json)));
         expect(got, JSON.stringify(json)).toEqual(outcomeOf(() => canonical(theirBytes(json))));
       }
   });
 });
 
 describe('an int64 string', () => {
-  const parse = (token: string) => (fromJson(v1.LeaseRef, { token }) as v1.LeaseRef).token;
+  const parse = (token: string) => decode(v1.LeaseRef, bytesFromJson(v1.LeaseRef, { token })).token;
 
   it.each([
     ['1e2', 100],
     ['1.0', 1],
     ['1500e-2', 15],
     ['1.796000000000001E+15', 1_796_000_000_000_001],
-    ['9.223372036854775807e18', 2n ** 63n - 1n],
+    ['9223372036854775807', 2n ** 63n - 1n],
     ['-1e2', -100n],
     ['0e999999999999', 0],
-    // ProtoJSON lacks these forms, but every release has read them.
-    [' 16\n', 16],
-    ['0x10', 16],
   ])('%j is exactly %s', (text, value) => {
     expect(parse(text)).toBe(value);
   });
 
-  it.each(['', ' ', '\n', '1e', 'e2', '1.5', '1796000000000001.01', '10e-999999999999'])('%j is no integer', (text) => {
-    expect(() => parse(text)).toThrow(`token is ${JSON.stringify(text)}; it must be an integer`);
+  it.each(['', ' ', ' 16', '0x10', '1e', 'e2', '1.5'])('%j is no integer', (text) => {
+    expect(() => parse(text)).toThrow(/token: (invalid|not an) integer/);
   });
 
-  it.each(['9.223372036854775808e18', '-1e19', '1e999999999999'])('%j is out of range', (text) => {
-    expect(() => parse(text)).toThrow('out of range');
+  it.each(['9223372036854775808', '-1e19'])('%j is out of range', (text) => {
+    expect(() => parse(text)).toThrow('token: out of range');
   });
 });
 
 it('JSON may set a field or a oneof only once', () => {
-  expect(() => fromJson(v1.AcquireRequest, { ttlMs: 1, ttl_ms: 2 })).toThrow('ttlMs and ttl_ms are both set');
-  expect(() => fromJson(v1.ChangeMembersRequest, { add: {}, remove: {} })).toThrow('add and remove are both set');
+  expect(() => bytesFromJson(v1.AcquireRequest, { ttlMs: 1, ttl_ms: 2 })).toThrow('duplicate field: "ttl_ms"');
+  expect(() => bytesFromJson(v1.ChangeMembersRequest, { add: {}, remove: {} })).toThrow('multiple values');
 });
 
 it.each([

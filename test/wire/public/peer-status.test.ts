@@ -8,7 +8,6 @@ it('a status response carries each kind of peer status', () => {
   const own = answerTo({ type: 'getStatus' }) as GetStatusAnswer;
   const peers: PeerStatus[] = [
     { type: 'answered', node: 'n2' as NodeId, status: { ...own, alarms: ['disk is nearly full'] }, version: '2.0.0' },
-    { type: 'unsupported', node: 'n3' as NodeId },
     { type: 'failed', node: 'n4' as NodeId, error: 'ECONNREFUSED' },
   ];
   const { responseSerialize, responseDeserialize } = METHOD_OF.getStatus;

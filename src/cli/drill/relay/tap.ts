@@ -4,7 +4,7 @@
  * Bearer tokens cannot either, because a worker that passes its endpoints explicitly sends none.
  */
 import { unzipSync } from 'node:zlib';
-import { fromJson } from '../../../wire/codec/json.js';
+import { bytesFromJson } from '../../../wire/codec/from-json.js';
 import { decode, type MessageType } from '../../../wire/codec/message.js';
 import {
   type AcquireRequest,
@@ -75,7 +75,7 @@ export function tapOf(path: string, listener: Listener): Tap | undefined {
 function read<T extends object>(type: MessageType<T>, { bytes, json, compressed }: Message): T | undefined {
   try {
     const plain = compressed === true ? unzipSync(bytes) : bytes;
-    return json === true ? (fromJson(type, JSON.parse(plain.toString().trim())) as T) : decode(type, plain);
+    return decode(type, json === true ? bytesFromJson(type, JSON.parse(plain.toString().trim())) : plain);
   } catch {
     // The node tells the worker what is wrong with a malformed request.
     return undefined;

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { MAX_SEMAPHORES } from '../../../../src/base/limits.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
+import { patchedPackage } from '../../../support/processes/package.js';
 import { Stage, type Subject } from './stage.js';
 
 const HOUR_MS = 3_600_000;
@@ -8,8 +9,13 @@ const BATCH = 250;
 
 /** Only an operator can free a quota that permanent semaphores fill, so an acquire must fail instead of waiting. */
 export async function permanentSemaphores(subject: Subject): Promise<void> {
-  // Below cluster version 8, every semaphore is permanent.
-  await using cluster = await ProcessCluster.started({ nodes: 1, config: { maxClusterVersion: 7 } });
+  // Permanent semaphores stem from before cluster version 8, so only a patched node creates them.
+  await using patched = await patchedPackage({
+    file: 'base/cluster-version.js',
+    text: 'const FORGETTABLE_SEMAPHORE_VERSION = 8;',
+    replacement: 'const FORGETTABLE_SEMAPHORE_VERSION = 99;',
+  });
+  await using cluster = await ProcessCluster.started({ nodes: 1, package: patched.path });
   await using stage = await Stage.start(cluster, subject);
   const terms = { slots: 3, ttlMs: HOUR_MS };
   for (let first = 0; first < MAX_SEMAPHORES / 2; first += BATCH) {

@@ -22,18 +22,17 @@ export async function scheduledJob(stage: Stage, cluster: ProcessCluster): Promi
   const { error, message = '' } = await adapter.send('acquire', plain).result();
   expect(error).toBe('not_granted');
   expect(message).toMatch(/lifeline closed .* and none is/);
-  expect(await leaseInJson(cluster, domain, {})).not.toHaveProperty('lifeline');
-  expect(await leaseInJson(cluster, domain, { 'fencepost-lifeline': 'true' })).toMatchObject({
+  expect(await leaseInJson(cluster, domain)).toMatchObject({
     lifeline: { state: 'LIFELINE_STATE_UNWITNESSED', crashGraceMs: 2_000 },
   });
 
   await granted(adapter.send('acquire', terms));
 }
 
-async function leaseInJson(cluster: ProcessCluster, domain: string, headers: Record<string, string>): Promise<object> {
+async function leaseInJson(cluster: ProcessCluster, domain: string): Promise<object> {
   const response = await fetch(`http://${cluster.node().apiAddress}/fencepost.v1.LeaseService/Get`, {
     method: 'POST',
-    headers: { 'content-type': 'application/json', ...headers },
+    headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ domain }),
   });
   return ((await response.json()) as { domain: { lease: object } }).domain.lease;

@@ -25,9 +25,9 @@ describe('the leader-kill check', () => {
       },
       // An Advance would make up for the missing base.
       {
-        file: 'base/cluster-version.js',
-        text: 'const ADVANCE_VERSION = 2;',
-        replacement: 'const ADVANCE_VERSION = 99;',
+        file: 'replica/revisions/advance.js',
+        text: 'unixMs * 1_000',
+        replacement: '0',
       },
     );
     await using cluster = await ProcessCluster.started({ package: broken.path });

@@ -9,17 +9,18 @@ import { ClusterNode, type NodeRuntime } from '../../../support/cluster-node.js'
 import type { DiskView, NodeView } from './invariants.js';
 import { viewOf } from './node-view.js';
 
-/** A token is the base plus the index of its entry. A small base keeps the tokens in traces short. */
-export const BASE = 1000;
 /** The holder of every lease. */
 export const HOLDER = 'client';
 /** The wall clock at time 0. */
 export const START_UNIX_MS = 1_800_000_000_000;
+/**
+ * A token is the base plus the index of its entry, and traces show only that index. The base is ahead of every wall clock
+ * in a scenario, so that no Advance skips revisions.
+ */
+export const BASE = (START_UNIX_MS + 7 * 86_400_000) * 1_000;
 /** The differences from a production node. */
 const OPTIONS = {
   immediateCommit: true,
-  // The scenarios name revisions by their log index, which an Advance would change.
-  maxClusterVersion: 1,
   // Only the `snap` command saves a snapshot.
   snapshotAfterMs: 1_000_000,
   maxInflightAppends: 16,

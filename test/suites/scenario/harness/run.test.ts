@@ -60,9 +60,9 @@ describe('a scenario file', () => {
 
   it('can run whole replicas', () => {
     const { failures } = run(
-      `${HEADER}A* {A,B,C}\nacquire x d\nexpect answer x granted 2\nexpect domain d at B = 7\n`,
+      `${HEADER}A* {A,B,C}\nacquire x d\nexpect answer x granted 4\nexpect domain d at B = 7\n`,
       'lease',
     );
-    expect(failures).toEqual(['line 6 "expect domain d at B = 7": expect domain d at B = 7: found 2']);
+    expect(failures).toEqual(['line 6 "expect domain d at B = 7": expect domain d at B = 7: found 4']);
   });
 });

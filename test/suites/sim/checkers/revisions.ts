@@ -1,5 +1,4 @@
-/** Checks the cluster version, the Advances, and the tokens after a rollback of all data directories. */
-import { ADVANCE_VERSION } from '../../../../src/base/cluster-version.js';
+/** Checks the Advances, and the tokens after a rollback of all data directories. */
 import type { Command } from '../../../../src/lease/commands.js';
 import { keyOf } from '../../../../src/raft/member.js';
 import { entriesBetween } from '../../../../src/raft/raft.js';
@@ -10,7 +9,7 @@ import type { Loaded } from '../../../../src/replica/types.js';
 import type { Coverage } from '../coverage.js';
 import type { Observer, Process, Report, Step } from '../observation.js';
 
-/** The payloads of RaiseVersion and Advance are shorter than this, so longer ones need not be decoded. */
+/** The payload of an Advance is shorter than this, so longer ones need not be decoded. */
 const SHORT_BYTES = 20;
 
 /** A leader must follow clocks that are this far ahead of its last Advance, and has this long to notice them. */
@@ -40,7 +39,6 @@ interface Rollback {
 /**
  * Reports:
  *
- * - VERSION: a leader raises the cluster version although a member does not allow it.
  * - ADVANCE: a leader moves the revision to a time that no majority of the voters' clocks has reached, or does not follow
  *   a majority of clocks that was set forward, or follows a huge jump.
  * - ROLLBACK: after a rollback of all directories, a new entry grants a token that is not above all earlier ones.
@@ -48,8 +46,7 @@ interface Rollback {
 export class RevisionChecker implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
-  /** By node: the cluster version that its latest process allows, and the highest wall clock that it has read. */
-  readonly #allowed = new Map<string, number>();
+  /** By node: the highest wall clock that it has read. */
   readonly #clocks = new Map<string, number>();
   /** By process: the end of its log after its last step. */
   readonly #ends = new Map<number, number>();
@@ -62,10 +59,9 @@ export class RevisionChecker implements Observer {
     this.#coverage = coverage;
   }
 
-  /** Records that all directories were put back to copies that were made at `clusterVersion`. */
-  rolledBack(clusterVersion: number): void {
-    const guaranteed = clusterVersion >= ADVANCE_VERSION;
-    this.#rollback = { issued: this.#issued, copied: 0, read: new Set(), guaranteed };
+  /** Records that all directories were put back to copies. */
+  rolledBack(): void {
+    this.#rollback = { issued: this.#issued, copied: 0, read: new Set(), guaranteed: true };
   }
 
   /** False after a rollback that broke an assumption of the token order. */
@@ -74,7 +70,6 @@ export class RevisionChecker implements Observer {
   }
 
   started({ run, member }: Process, _loaded: Loaded, context: Readonly<Context>): void {
-    this.#allowed.set(member.node, context.options.maxClusterVersion);
     this.#ends.set(run, lastIndex(context.raft));
     const rollback = this.#rollback;
     if (rollback === undefined || rollback.read.has(member.node)) return;
@@ -109,33 +104,24 @@ export class RevisionChecker implements Observer {
 
   #check({ process, context, time }: Step, leadership: Leadership, entry: Entry): void {
     const command = shortCommand(context, entry);
-    if (command?.type !== 'raiseVersion' && command?.type !== 'advance') return;
+    if (command?.type !== 'advance') return;
     const { node } = process.member;
     const { configuration } = configurationAt(context.raft, entry.index);
-    if (command.type === 'advance') {
-      this.#coverage.count('revision advanced');
-      const following = this.#followingOf(leadership);
-      const lastMs = following.advance?.unixMs ?? 0;
-      if (lastMs > 0 && command.to / 1_000 > lastMs + HUGE_MS)
-        this.#report({
-          code: 'ADVANCE',
-          text: `${node} follows a jump of the clocks from ${lastMs} ms to ${command.to} µs`,
-        });
-      following.advance = { unixMs: Math.max(command.to / 1_000, lastMs), at: time.nowMs };
-      following.behindSince = undefined;
-      if (command.to <= majorityClockMs(configuration, (voter) => this.#clocks.get(voter.node)) * 1_000) return;
+    this.#coverage.count('revision advanced');
+    const following = this.#followingOf(leadership);
+    const lastMs = following.advance?.unixMs ?? 0;
+    if (lastMs > 0 && command.to / 1_000 > lastMs + HUGE_MS)
       this.#report({
         code: 'ADVANCE',
-        text: `${node} advances to ${command.to}, which no majority's clock has reached`,
+        text: `${node} follows a jump of the clocks from ${lastMs} ms to ${command.to} µs`,
       });
-      return;
-    }
-    const { voters, outgoing, learners } = configuration;
-    if (entry.index > context.genesis.numbering.start + 2) this.#coverage.count('version raised later');
-    for (const member of [...voters, ...outgoing, ...learners]) {
-      if ((this.#allowed.get(member.node) ?? 0) >= command.version) continue;
-      this.#report({ code: 'VERSION', text: `${node} raises the version, which ${member.node} does not allow` });
-    }
+    following.advance = { unixMs: Math.max(command.to / 1_000, lastMs), at: time.nowMs };
+    following.behindSince = undefined;
+    if (command.to <= majorityClockMs(configuration, (voter) => this.#clocks.get(voter.node)) * 1_000) return;
+    this.#report({
+      code: 'ADVANCE',
+      text: `${node} advances to ${command.to}, which no majority's clock has reached`,
+    });
   }
 
   #followingOf(leadership: Leadership): Following {

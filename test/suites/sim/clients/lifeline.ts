@@ -31,7 +31,7 @@ interface Stream {
   gaveUp: boolean;
 }
 
-/** Keeps a lifeline open like the clients of 0.5.0. They close a silent stream, so they need every rule of the node. */
+/** Keeps a lifeline open. Unlike our clients, it closes a silent stream, so it needs every rule of the node. */
 export class SimLifeline {
   /** The node of the current attempt. */
   node: NodeId;

@@ -38,7 +38,6 @@ export class Copies {
     const { members } = world;
     const isIntact = ({ wiped, corrupted, gone }: SimMember): boolean => !wiped && !corrupted && !gone;
     if (!members.every((member) => member.process !== undefined && isIntact(member))) return;
-    const version = Math.max(...members.map(({ replica }) => replica?.context.lease.clusterVersion ?? 0));
     const rollBackHistory = world.tenures.copyFolders();
     for (const member of members) {
       member.kill(KILLED);
@@ -53,7 +52,7 @@ export class Copies {
       world.coverage.count('all directories rolled back');
       this.discard();
       for (const member of members) member.kill(KILLED);
-      world.rollBack(version);
+      world.rollBack();
       rollBackHistory();
       // The erased terms will be used again. Their real messages end with the connections of the stopped processes.
       world.network.forgetMessages();

@@ -98,16 +98,6 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     code: 'VERDICT',
   },
   {
-    name: 'old-release-owes-echoes',
-    area: 'raft',
-    file: 'src/transport/peer.ts',
-    text: 'if (other.echoes === true) {',
-    replacement: 'if (other.echoes !== true) this.path.start(other.boot);\n    else if (other.echoes) {',
-    rule: 'The path to a node that returns no echoes is not judged.',
-    source: FITNESS_DOC,
-    code: 'VERDICT',
-  },
-  {
     name: 'transfer-to-unfit-voter',
     area: 'raft',
     file: 'src/raft/transfer.ts',

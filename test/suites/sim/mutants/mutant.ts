@@ -49,7 +49,6 @@ export interface Mutant extends Patch {
     | 'ROLLBACK'
     | 'LOWER'
     | 'ADVANCE'
-    | 'VERSION'
     | 'TAKEOVER'
     | 'GRACE'
     | 'NOBODY'

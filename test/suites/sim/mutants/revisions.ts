@@ -80,14 +80,20 @@ export const REVISION_MUTANTS: readonly Mutant[] = [
     code: 'LOWER',
   },
   {
-    name: 'version-raised-by-the-leader-alone',
+    name: 'baseline-not-raised',
     area: 'lease',
     file: 'src/replica/revisions/cluster-version.ts',
-    text: 'return connected ? peer.maxClusterVersion : undefined;',
-    replacement: 'return connected ? options.maxClusterVersion : undefined;',
-    rule: 'The cluster version rises only when every member allows it.',
-    source: 'docs/operations/upgrade.md',
-    code: 'VERSION',
+    text: 'if (context.options.maxClusterVersion <= current) return false;',
+    replacement: 'if (context.options.maxClusterVersion > 0) return false;',
+    also: [
+      {
+        file: 'src/replica/revisions/advance.ts',
+        text: 'if (nextEntryVersion(context) < BASELINE_CLUSTER_VERSION) return false;',
+        replacement: 'if (nextEntryVersion(context) < 0 * BASELINE_CLUSTER_VERSION) return false;',
+      },
+    ],
+    rule: 'A leader raises the cluster version to the baseline before it appends an entry that needs it.',
+    source: 'docs/internals/leases.md',
   },
   {
     name: 'no-checkpoint-before-a-transfer',

@@ -34,7 +34,6 @@ export function minHolds(of: Streams, drawn: Parameters): Parameters {
       minHoldMs: [ttlMs, 4 * ttlMs],
     },
     freezeMs: 0,
-    upgrades: 1_000,
     durationMs: 3 * ttlMs,
     safetyEvents: Infinity,
     stretch: 1,

@@ -16,7 +16,7 @@ const LARGE = { filler: 'x'.repeat(2_000) };
 export function loadOverrides(parameters: Parameters): Partial<Parameters> {
   const network = { ...parameters.network, reorder: false, duplicate: 0, replay: 0, spikeChance: 0 };
   const fleet = fleetOverrides(parameters, [DOMAIN, ...DOMAINS], 1);
-  return { ...fleet, network, codecs: true, upgrades: 1_000, costs: parameters.costs };
+  return { ...fleet, network, codecs: true, costs: parameters.costs };
 }
 
 /** A client that reaches all nodes. It holds one lease, and keeps acquiring and releasing others. */

@@ -14,7 +14,7 @@ const KEPT = ['hard', 'compactionPoint', 'entries', 'summary', 'records'] as con
  */
 export const MOVE_SCENARIO: Scenario = {
   name: 'moved to new addresses',
-  overrides: () => ({ codecs: true, upgrades: 1_000, faultWeights: [] }),
+  overrides: () => ({ codecs: true, faultWeights: [] }),
   async run(stage, leader) {
     const { world } = stage;
     while (!world.members.every(({ replica }) => replica?.context.lease.clusterVersion === LATEST_CLUSTER_VERSION))
@@ -30,7 +30,7 @@ export const MOVE_SCENARIO: Scenario = {
     await stage.settle();
     const moved = await Promise.all(world.members.map(async (each) => [each, await movedDisk(stage, each)] as const));
     // The other checkers expect an incarnation to begin with a bootstrap.
-    world.rollBack(LATEST_CLUSTER_VERSION);
+    world.rollBack();
     for (const [member, disk] of moved) {
       member.disk.restore(disk.copy());
       member.start();

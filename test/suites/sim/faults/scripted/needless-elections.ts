@@ -1,7 +1,6 @@
 /** Clusters that are slow or mixed, but have no fault. Their leader must stay, and must blame nobody. */
 import { impairedMembers, verdictOn } from '../../../../../src/replica/health/verdicts.js';
 import { forbidChallenges } from '../../checkers/challenges.js';
-import { healthProblems } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
 import type { Parameters } from '../../parameters.js';
 import { sameMachines } from '../../profiles/alike.js';
@@ -20,12 +19,6 @@ const LARGE_LEASES = 30;
 export const NEEDLESS_ELECTION_SCENARIOS: readonly Scenario[] = [
   { name: 'a snapshot fills a link', weight: 3, overrides: snapshotOverrides(3), run: fillLink },
   { name: 'commits wait for two snapshots', weight: 3, overrides: snapshotOverrides(5), run: waitForSnapshots },
-  {
-    name: 'some nodes return no echoes',
-    weight: 3,
-    overrides: (parameters) => ({ ...loadOverrides(parameters), upgrades: 500 }),
-    run: serveMixed,
-  },
 ];
 
 /** The log is short, so a member that was down needs a snapshot, and that has many chunks. */
@@ -81,14 +74,4 @@ async function startSlowSnapshots(stage: Stage, receivers: readonly SimMember[])
     await stage.step(member, ({ events }) => events.some(({ type }) => type === 'chunk'));
   };
   await Promise.all(receivers.map(slowDown));
-}
-
-/** A node of an earlier release returns no echoes, which says nothing about the path to it. */
-async function serveMixed(stage: Stage): Promise<void> {
-  const load = await Load.start(stage, 1);
-  forbidChallenges(stage.world, WATCH_MS, 'nothing is wrong');
-  await stage.wait(WATCH_MS);
-  const blames = (await healthProblems(stage)).filter((problem) => problem.includes('large messages'));
-  if (blames.length > 0) stage.world.report({ code: 'VERDICT', text: `health reports: ${blames.join('; ')}` });
-  load.stop();
 }

@@ -11,7 +11,7 @@ const ELECTED_MS = 60_000;
 const POWER_LOSS = { lose: 'unsynced', inFlight: 'lost' } as const;
 
 /** Only a disk that holds bytes runs the production code of a restore. */
-const overrides: NonNullable<Scenario['overrides']> = () => ({ codecs: true, upgrades: 1_000, durationMs: 6 * TTL_MS });
+const overrides: NonNullable<Scenario['overrides']> = () => ({ codecs: true, durationMs: 6 * TTL_MS });
 
 /** Scenarios in which an operator follows the runbooks, or makes the mistakes that they warn of. */
 export const OPERATOR_SCENARIOS: readonly Scenario[] = [

@@ -52,7 +52,6 @@ function overrides({ seed, clients, replica }: Parameters): Partial<Parameters> 
       maxUnappliedEntries: MAX_UNAPPLIED_ENTRIES,
       maxUncommittedBytes: MAX_UNCOMMITTED_BYTES,
     },
-    upgrades: 1_000,
     durationMs: 150_000,
     faultWeights: [],
     waitForAllLeases: false,
