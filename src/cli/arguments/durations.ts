@@ -22,6 +22,9 @@ export function inMilliseconds(
     const short = durationFlagOf(flag);
     if (short === undefined) continue;
     const typed = options[short];
+    const given = typed ?? value;
+    const advice = typeof given === 'string' ? monthsProblem(given) : undefined;
+    if (advice !== undefined) problems.push(`--${short} ${JSON.stringify(given)} is ambiguous: ${advice}`);
     if (typed === undefined) {
       if (typeof value === 'string') converted[flag] = millisecondsOf(value) ?? value;
     } else if (value !== undefined) problems.push(`give either --${short} or --${flag}, not both`);
@@ -35,12 +38,12 @@ export function inMilliseconds(
   return converted;
 }
 
-/** Returns a warning for a duration such as `6M`, which other tools read as months. Programs may rely on the minutes. */
-export function monthsWarning(flag: string, typed: unknown): string | undefined {
-  const amount = typeof typed === 'string' ? /^-?([\d.]+) ?M(?: ago)?$/.exec(typed.trim())?.[1] : undefined;
+/** Returns the forms that work in place of a duration such as `6M`, which other tools read as months. */
+export function monthsProblem(typed: string): string | undefined {
+  const amount = /^-?([\d.]+) ?M(?: ago)?$/.exec(typed.trim())?.[1];
   if (amount === undefined) return undefined;
   const days = Math.round(Number(amount) * DAYS_PER_MONTH);
-  return `--${flag} ${amount}M means ${amount} minutes, not months; write ${amount}m for minutes, or ${days}d for months`;
+  return `write ${amount}m for minutes, or ${days}d for months`;
 }
 
 function millisecondsOf(text: string): string | undefined {

@@ -1,117 +1,149 @@
 /** Reads times as people, `date` and `journalctl` write them, and prints them with their zone. */
+import { casual, type ParsedResult } from 'chrono-node/en';
 import { parseDuration } from '../../base/units.js';
-import { calendarReadings, millisecondsOf, partsOf, type Reading } from './calendar-time.js';
-import { MONTH } from './days.js';
-import { DAY_MS, formatOffset, localZone, ZONE } from './zones.js';
+import { monthsProblem } from './durations.js';
 
 /** How a time is written, for help and error messages. */
 export const TIME_FORM = '03:12, "yesterday 11pm", "2026-05-04 03:12 UTC", "May 04 03:12:07", "2h ago" or a Unix time';
 
-const RANGE = /^(?:from |between )?(.+?)(?: (?:to|until|and|-) | ?(?:\.\.|–) ?)(.+)$/;
-const HYPHENATED_RANGE = /^(.+(?::\d\d|[ap]m))-(\d\d?(?::| ?[ap]m).*)$/;
-/** Seconds or a `T` before the hyphen are the mark of a program's timestamp, whose offset is not in doubt. */
-const RANGE_OR_OFFSET = /^(?:.* )?\d\d?:\d\d-\d\d?:\d\d$/;
-const EXISTING_OFFSET = /-(?:(?:0?\d|1[0-2]):00|0?[239]:30)$/;
-const HALF_OF_DAY = /[ap]m$/;
-const TWO_DAYS = /(?<first>\d\d?) ?[-–] ?(?<last>\d\d?)/.source;
-const YEAR_AND_ZONE = `(?<rest>(?: \\d{4})?(?: (?:${ZONE}))?)`;
-const DAY_RANGES = [
-  new RegExp(`^(?<month>${MONTH}) ${TWO_DAYS}${YEAR_AND_ZONE}$`),
-  new RegExp(`^${TWO_DAYS} (?<month>${MONTH})${YEAR_AND_ZONE}$`),
-];
-/** Go prints the zone's name and a monotonic reading after the offset. The offset alone is exact. */
-const GO_TIME = /^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)? [+-]\d{4}) (?:[a-z]{3,5}|[+-]\d{2,4})(?: m=[+-][\d.]+)?$/;
+/** The time that a text names, in Unix milliseconds. `03:12` is a whole minute, and a date a whole day. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+  readonly isRange?: true;
+}
 
-/**
- * Returns every period after 1970 that `text` may name: none if it is not a time, and several if it is ambiguous. A time
- * without a zone is local. A reading in the future counts only if there is no other.
- */
-export function readingsOf(text: string, now: number): Reading[] {
+/** The end of a sentence that begins with the typed text. */
+export interface TimeProblem {
+  readonly problem: string;
+}
+
+type ParsedComponents = ParsedResult['start'];
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+const NOT_A_TIME: TimeProblem = { problem: `is not a time: write it like ${TIME_FORM}` };
+
+/** The library would choose one meaning of these forms in silence. Each comes with the forms that work. */
+const AMBIGUOUS_FORMS: readonly (readonly [form: RegExp, advice: string])[] = [
+  [
+    /(?:^| )\d\d?:\d\d-(?:(?:0?\d|1[0-2]):00|0?[239]:30)$/,
+    'write a range like "01:00 to 04:00", or a zone like "01:00 UTC-04:00"',
+  ],
+  [/:\d\d ?[+-]\d\d?(?: \d{4})?$/, 'write a range like "01:00 to 04:00", or a zone like "01:00 UTC-04:00"'],
+  [/(?:^| )\d\d?(?:\/\d|[.-]\d\d?[.-]\d)/, 'write a date like 2026-05-04 or "May 4"'],
+  [/\d{4}[-/.](?:1[3-9]|[2-9]\d)[-/.]/, 'write the month before the day, like 2026-05-14'],
+  [/. midnight|midnight ./i, 'write the day that begins then, with 00:00'],
+  [/\b(?:(?:to)?night|morning|afternoon|evening|week|month|quarter|year)/i, `write it like ${TIME_FORM}`],
+];
+/** Each of these names several zones, such as those of Chicago and of Shanghai. */
+const SHARED_ABBREVIATION = /\b[abcip]st\b/i;
+
+/** Go prints the zone's name and a monotonic reading after the offset. The offset alone is exact. */
+const GO_SUFFIX = /(?<=:\d\d(?:\.\d+)?) ([+-]\d{4}) (?:[a-z]{3,5}|[+-]\d{2,4})(?: m=[+-][\d.]+)?$/i;
+/** The library reads every fraction of a second only after a `T`, and {@link formatTime} prints a space. */
+const BEFORE_FRACTION = /(?<=\d{4}-\d\d-\d\d) (?=\d\d:\d\d:\d\d\.\d)/g;
+
+/** Returns the period that `text` names. A time without a zone is local, and one without a date is the latest up to `now`. */
+export function periodOf(text: string, now: number): Period | TimeProblem {
   const typed = text
     .trim()
-    .toLowerCase()
-    .replace(/,?\s+/g, ' ')
-    .replace(/([ap])\.m\./g, '$1m')
-    .replace(GO_TIME, '$1');
-  const all = allReadings(withDayRangeSpelledOut(typed), now).filter(({ from }) => from > 0);
-  const distinct = all.filter(
-    (each, at) => at === all.findIndex(({ from, to }) => from === each.from && to === each.to),
-  );
-  const past = distinct.filter(({ from }) => from <= now);
-  return past.length > 0 ? past : distinct.slice(0, 1);
+    .replace(/\s+/g, ' ')
+    .replace(/ ?\.\. ?/, ' to ')
+    .replace(GO_SUFFIX, '$1')
+    .replace(BEFORE_FRACTION, 'T');
+  const advice = monthsProblem(typed) ?? AMBIGUOUS_FORMS.find(([form]) => form.test(typed))?.[1];
+  if (advice !== undefined) return ambiguous(advice);
+  const period = countedPeriod(typed.toLowerCase(), now) ?? calendarPeriod(typed, now);
+  return 'from' in period && period.from <= 0 ? NOT_A_TIME : period;
 }
 
-/** Formats a time in the local zone, such as `2026-05-04 03:12:07.250+02:00`. {@link readingsOf} accepts the result. */
+/** Formats a time in the local zone, such as `2026-05-04 03:12:07.250+02:00`. {@link periodOf} accepts the result. */
 export function formatTime(unixMs: number): string {
-  const offsetMs = localZone(unixMs);
+  const offsetMs = localOffsetMs(unixMs);
   const local = new Date(unixMs + offsetMs).toISOString().replace('T', ' ');
-  return offsetMs === 0 ? local : local.replace('Z', formatOffset(offsetMs));
+  const offset = (offsetMs < 0 ? '-' : '+') + new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
+  return offsetMs === 0 ? local : local.replace('Z', offset);
 }
 
-/** Rewrites "jan 13-14", whose end would otherwise be read as the zone -14:00. */
-function withDayRangeSpelledOut(typed: string): string {
-  const fields = DAY_RANGES.map((form) => form.exec(typed)?.groups).find((groups) => groups !== undefined);
-  const { month = '', first = '', last = '', rest = '' } = fields ?? {};
-  return Number(last) > Number(first) ? `${month} ${first}${rest} to ${month} ${last}${rest}` : typed;
+function ambiguous(advice: string): TimeProblem {
+  return { problem: `is ambiguous: ${advice}` };
 }
 
-function allReadings(typed: string, now: number): Reading[] {
-  const single = singleReadings(typed, now);
-  const [, start, end] = RANGE.exec(typed) ?? HYPHENATED_RANGE.exec(typed) ?? [];
-  if (start === undefined || end === undefined) return single;
-  if (single.length > 0 && !RANGE_OR_OFFSET.test(typed)) return single;
-  const ranges = rangeReadings(start, end, now);
-  if (single.length === 0 || !EXISTING_OFFSET.test(typed)) return ranges;
-  return [...respelled(single, `${start} UTC-${end}`), ...respelled(ranges, `${start} to ${end}`)];
+function lasting(from: number, ms: number): Period {
+  return { from, to: from + ms - 1 };
 }
 
-/** Prefers a spelling that is close to the typed one, if that is enough to identify the reading. */
-function respelled(readings: Reading[], spelling: string): Reading[] {
-  return readings.length === 1 ? readings.map((reading) => ({ ...reading, spelling })) : readings;
-}
-
-function singleReadings(typed: string, now: number): Reading[] {
-  const lasting = (from: number, ms: number): Reading[] => [{ from, to: from + ms - 1, spelling: typed }];
-  const agoMs = typed === 'now' ? 0 : parseDuration(typed.replace(/^-| ago$/, '').replace(/^an? /, '1 '));
+/** Reads a duration before `now`, or a Unix time in seconds or milliseconds. */
+function countedPeriod(typed: string, now: number): Period | undefined {
+  const agoMs = parseDuration(typed.replace(/^-| ago$/, ''));
   if (agoMs !== undefined) return lasting(now - agoMs, 1);
   if (/^@?\d{13}$/.test(typed)) return lasting(Number(typed.replace('@', '')), 1);
   const [, seconds, fraction] = /^@?(\d{10})(?:\.(\d+))?$/.exec(typed) ?? [];
-  if (seconds !== undefined)
-    return lasting(Number(seconds) * 1_000 + millisecondsOf(fraction), fraction === undefined ? 1_000 : 1);
-  const parts = partsOf(typed);
-  return parts === undefined ? [] : calendarReadings(parts, now);
+  if (seconds === undefined) return undefined;
+  const fractionMs = Number((fraction ?? '').padEnd(3, '0').slice(0, 3));
+  return lasting(Number(seconds) * 1_000 + fractionMs, fraction === undefined ? 1_000 : 1);
 }
 
-/** Each end of a range takes what it lacks from the other, as in "2:00 to 4:00pm UTC yesterday". */
-function rangeReadings(start: string, end: string, now: number): Reading[] {
-  const [first, last] = [partsOf(start), partsOf(end)];
-  if (first === undefined || last === undefined)
-    return singleReadings(start, now).flatMap((reading) => rangesFrom(reading, singleReadings(end, now)));
-  const clock = withHalfOf(last.clock, first.clock);
-  const starts = calendarReadings({ day: first.day || last.day, clock, zone: first.zone || last.zone }, now);
-  const endParts = { ...last, zone: last.zone || first.zone };
-  return starts
-    .filter(({ from }) => from > 0)
-    .flatMap((reading) => {
-      if (last.day !== '') return rangesFrom(reading, calendarReadings(endParts, now));
-      // The end is the next such time. Two steps also find it if a clock change has made the day shorter.
-      const within = (ms: number): Reading[] => rangesFrom(reading, calendarReadings(endParts, reading.from + ms));
-      const soon = within(DAY_MS / 2);
-      return soon.length > 0 ? soon : within(DAY_MS);
-    });
+function calendarPeriod(typed: string, now: number): Period | TimeProblem {
+  const result = latestOccurrence(typed, now);
+  if (result === undefined) return NOT_A_TIME;
+  const { start, end } = result;
+  const problem = [start, end ?? start].map((time) => problemOf(time, typed)).find((each) => each !== undefined);
+  if (problem !== undefined) return problem;
+  return end ? { from: spanOf(start).from, to: spanOf(end).to, isRange: true } : spanOf(start);
 }
 
-/** Gives the start of "2:00 to 4:00pm" the end's half of the day, but not that of "11:00 to 1:00pm". */
-function withHalfOf(endClock: string, clock: string): string {
-  const half = HALF_OF_DAY.exec(endClock)?.[0];
-  if (half === undefined || !/^(?:[1-9]|1[0-2]):[\d:]+$/.test(clock)) return clock;
-  const isSameHalf = parseInt(clock) % 12 <= parseInt(endClock) % 12;
-  const otherHalf = half === 'am' ? 'pm' : 'am';
-  return clock + (isSameHalf ? half : otherHalf);
+/** The library takes the occurrence nearest to a reference, so earlier references find the latest one up to `now`. */
+function latestOccurrence(typed: string, now: number): ParsedResult | undefined {
+  const readAt = (days: number): ParsedResult | undefined =>
+    // The library skips words that it does not know, such as the name of a zone.
+    casual.parse(typed, new Date(now + days * DAY_MS)).find((result) => result.text === typed);
+  const nearest = readAt(0);
+  if (nearest === undefined || nearest.start.isCertain('year')) return nearest;
+  const { start } = nearest;
+  // Tomorrow's date is likely to come from another zone, and the caller rejects it as the future.
+  if (start.isCertain('day')) return spanOf(start).from > now + DAY_MS ? readAt(-365) : nearest;
+  const references = start.isCertain('weekday') ? [0, -7] : [1, 0, -1, -2];
+  return references.map(readAt).find((result) => result !== undefined && spanOf(result.start).from <= now);
 }
 
-function rangesFrom({ from, spelling }: Reading, ends: readonly Reading[]): Reading[] {
-  return ends
-    .filter(({ to }) => to >= from)
-    .map((end) => ({ from, to: end.to, spelling: `${spelling} to ${end.spelling}`, isRange: true }));
+function problemOf(time: ParsedComponents, typed: string): TimeProblem | undefined {
+  const isWrongWeekday = time.isCertain('weekday') && time.get('weekday') !== new Date(dayOf(time)).getUTCDay();
+  const isMonthAlone = time.isCertain('month') && !time.isCertain('day');
+  const namesAnything = time.isCertain('day') || time.isCertain('weekday') || time.isCertain('hour');
+  if (isWrongWeekday || isMonthAlone || !namesAnything) return NOT_A_TIME;
+  const { from } = spanOf(time);
+  if (!time.isCertain('timezoneOffset')) {
+    // The library takes the first of the two occurrences.
+    const setBackMs = localOffsetMs(from) - localOffsetMs(from + DAY_MS);
+    const occursTwice = setBackMs > 0 && localOffsetMs(from + setBackMs) < localOffsetMs(from);
+    if (!occursTwice || !time.isCertain('hour')) return undefined;
+    return ambiguous(`the clocks showed it twice, so write "${formatTime(from)}" or "${formatTime(from + setBackMs)}"`);
+  }
+  const isLocal = (time.get('timezoneOffset') ?? 0) * MINUTE_MS === localOffsetMs(from);
+  return SHARED_ABBREVIATION.test(typed) && !isLocal ? ambiguous('write the zone like UTC-06:00') : undefined;
+}
+
+/** A time lasts as long as its smallest typed unit, and at least a minute if it has no seconds. */
+function spanOf(time: ParsedComponents): Period {
+  const unixMs = time.date().getTime();
+  if (time.isCertain('millisecond')) return lasting(unixMs, 1);
+  if (time.isCertain('second')) return lasting(unixMs, 1_000);
+  if (time.isCertain('hour')) return lasting(unixMs - (unixMs % MINUTE_MS), MINUTE_MS);
+  const day = new Date(dayOf(time));
+  if (time.isCertain('timezoneOffset'))
+    return lasting(day.getTime() - (time.get('timezoneOffset') ?? 0) * MINUTE_MS, DAY_MS);
+  const midnight = (days: number): number =>
+    new Date(day.getUTCFullYear(), day.getUTCMonth(), day.getUTCDate() + days).getTime();
+  return { from: midnight(0), to: midnight(1) - 1 };
+}
+
+/** Returns the start of the date in UTC, whatever zone it is meant in. */
+function dayOf(time: ParsedComponents): number {
+  return Date.UTC(time.get('year') ?? 0, (time.get('month') ?? 1) - 1, time.get('day') ?? 1);
+}
+
+function localOffsetMs(unixMs: number): number {
+  return -new Date(unixMs).getTimezoneOffset() * MINUTE_MS;
 }

@@ -75,18 +75,15 @@ If a node other than the leader responds, the result can lag slightly behind the
 
 Write a TIME like ${TIME_FORM}.
 Timestamps copied from date, journalctl or a Go program work too. The default time zone is the local one (TZ).
-A TIME may name a weekday or a zone, as in "friday 3am" or "03:12 Asia/Tokyo". Names of months and days must be English.
+A TIME may name a weekday or a zone, as in "friday 3am" or "03:12 UTC+09:00". Names of months and days must be English.
 A date alone means the whole day, and a time alone means its most recent occurrence. A Unix time is in seconds or
 milliseconds. Only --at takes a range, such as "yesterday 11pm..1am" or "May 3-4".
 
-The command rejects a time that has two meanings, and shows how to write each. In a script, there are two exceptions,
-which only cause a warning. First, 02:00-04:00 is read as 02:00 in the zone UTC-04:00, and not as a range. Second, a
-minute that occurs twice because daylight saving time ends is read as its first occurrence.
-The command assumes a script if it writes to a pipe or a file, if you give --json, or if NO_COLOR is set.`,
+The command rejects a time that has two meanings, such as 02:00-04:00 or 04/05/2026, and names the forms that work.`,
   exitCodes: `Exit codes: 0 success, even if no lease matches or the history has gaps; 2 usage error; 3 the cluster was
 unreachable or returned an error.`,
   async run(input, io) {
-    const query = readQuery(input, io);
+    const query = readQuery(input);
     const limit = input.integer('limit', 1, MAX_LIMIT) ?? DEFAULT_LIMIT;
     return await runOnCluster(input, io, async (cluster) => {
       const found = await search(cluster, query, limit);
@@ -100,14 +97,14 @@ unreachable or returned an error.`,
   },
 };
 
-function readQuery(input: Input, io: Io): Query {
+function readQuery(input: Input): Query {
   const domain = input.optionalLeasedDomain() ?? '';
   const prefix = input.text('prefix') ?? '';
   if (domain !== '' && input.has('prefix')) input.addProblem('give either a domain or --prefix, not both');
   else if (domain.endsWith('/') && prefixProblem(domain) === undefined)
     input.addProblem(`for all domains under ${domain}, use --prefix ${domain}`);
   if (input.has('at') && input.has('since')) input.addProblem('give either --at or --since, not both');
-  const [at, since] = [readTime(input, io, 'at'), readTime(input, io, 'since')];
+  const [at, since] = [readTime(input, 'at'), readTime(input, 'since')];
   const token = input.revision('token') ?? 0;
   return { type: 'getHistory', domain, prefix, token, sinceUnixMs: (at ?? since)?.from ?? 0, untilUnixMs: at?.to ?? 0 };
 }

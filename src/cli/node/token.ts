@@ -5,7 +5,6 @@ import { newBearerToken } from '../../credentials/access/new-token.js';
 import { parsePolicy } from '../../credentials/access/parse.js';
 import { UsageError } from '../../config/usage-error.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { monthsWarning } from '../arguments/durations.js';
 import type { Input } from '../arguments/input.js';
 import { EXIT } from '../io.js';
 import { print } from '../output/print.js';
@@ -62,8 +61,6 @@ recovered. The empty prefix '' matches every domain.`,
       out === undefined ? ['token', token] : ['file', out],
       ['entry', JSON.stringify(entry)],
     ]);
-    const aboutMonths = monthsWarning('expires-in', input.value('expires-in'));
-    if (aboutMonths !== undefined) io.err(`warning: ${aboutMonths}`);
     for (const warning of warnings) io.err(`warning: ${warning}`);
     if (!json) io.err('Add the entry to "principals" in the access file of every node. Keep the bearer token secret.');
     return EXIT.ok;

@@ -1,4 +1,4 @@
-/** `6M` has always meant six minutes, but other tools write months like that. */
+/** Other tools write months as `6M`, which would be six minutes here. */
 import { expect, it } from 'vitest';
 import { run } from '../kit.js';
 
@@ -6,10 +6,10 @@ it.each([
   ['token create ci --operator --expires-in 6M', true],
   ['token create ci --operator --expires-in 6m', false],
   ['token create ci --operator --expires-in 1H30M', false],
+  ['acquire a --ttl-ms 6M', true],
   ['history --since 6M', true],
   ['history --since 6m', false],
-])('%s is accepted, and warns: %s', async (line, warns) => {
+])('%s is rejected: %s', async (line, isRejected) => {
   const { code, err } = await run(line);
-  expect(code).not.toBe(2);
-  expect(err.includes('means 6 minutes, not months')).toBe(warns);
+  expect([code === 2, err.includes('write 6m for minutes, or 180d for months')]).toEqual([isRejected, isRejected]);
 });

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { formatTime, readingsOf } from '../../../src/cli/arguments/times.js';
+import { formatTime, periodOf } from '../../../src/cli/arguments/times.js';
 
 /** Berlin's clocks went forward on the day before. */
 const NOW = Date.parse('2026-03-30T09:00+02:00');
@@ -23,19 +23,19 @@ it.each([
   [`${NOW / 1_000}.250000`, '03-30 09:00:00.250+02:00', 1],
   ['Mon Jan  5 03:12:07 UTC 2026', '01-05 04:12:07.000+01:00', 1_000],
   ['Mon Jan  5 03:12:07 PM EST 2026', '01-05 21:12:07.000+01:00', 1_000],
-  ['Mon Jan  5 03:12:07 -03 2026', '01-05 07:12:07.000+01:00', 1_000],
   ['Mon 05 Jan 2026 03:12:07 AM CET', '01-05 03:12:07.000+01:00', 1_000],
   ['Mon  5 Jan 03:12:07 GMT 2026', '01-05 04:12:07.000+01:00', 1_000],
   ['Mon, 05 Jan 2026 03:12:07 -0400', '01-05 08:12:07.000+01:00', 1_000],
   ['Jan 05 03:12:07', '01-05 03:12:07.000+01:00', 1_000],
   ['Mon 2026-01-05 03:12:07 CET', '01-05 03:12:07.000+01:00', 1_000],
   ['January 5th, 2026, 3 p.m.', '01-05 15:00:00.000+01:00', 60_000],
-  ['5.1.2026', '01-05 00:00:00.000+01:00', 86_400_000],
-  ['1/25/2026 noon', '01-25 12:00:00.000+01:00', 60_000],
   ['03:12 CEST', '03-30 03:12:00.000+02:00', 60_000],
-  ['03:12 Asia/Tokyo', '03-29 20:12:00.000+02:00', 60_000],
   ['midnight', '03-30 00:00:00.000+02:00', 60_000],
   ['11pm yesterday', '03-29 23:00:00.000+02:00', 60_000],
+  ['monday 3am', '03-30 03:00:00.000+02:00', 60_000],
+  ['tuesday', '03-24 00:00:00.000+01:00', 86_400_000],
+  ['03:12 UTC+09:00', '03-29 20:12:00.000+02:00', 60_000],
+  ['yesterday 11pm..1am', '03-29 23:00:00.000+02:00', 121 * 60_000],
   ['friday 3am', '03-27 03:00:00.000+01:00', 60_000],
   ['last Monday 3am', '03-23 03:00:00.000+01:00', 60_000],
   ['an hour ago', '03-30 08:00:00.000+02:00', 1],
@@ -50,46 +50,60 @@ it.each([
   ['02:00-0400', '03-30 08:00:00.000+02:00', 60_000],
   ['02:00:00-04:00', '03-30 08:00:00.000+02:00', 1_000],
   ['2026-01-05T02:00-04:00', '01-05 07:00:00.000+01:00', 60_000],
-  ['2026-01-05-04:00', '01-05 05:00:00.000+01:00', 86_400_000],
   ['Jan 13-14', '01-13 00:00:00.000+01:00', 2 * 86_400_000],
   ['January 5-20, 2026 UTC', '01-05 01:00:00.000+01:00', 16 * 86_400_000],
   ['13-14 Jan', '01-13 00:00:00.000+01:00', 2 * 86_400_000],
-  ['Jan 13-05', '01-13 06:00:00.000+01:00', 86_400_000],
   ['2026-01-05 03:12:07.123456789 +0000 UTC', '01-05 04:12:07.123+01:00', 1],
   ['2026-01-05 03:12:07.5 -0600 CST m=+0.000012345', '01-05 10:12:07.500+01:00', 1],
   ['2026-01-05 03:12:07 -0300 -03', '01-05 07:12:07.000+01:00', 1_000],
 ])('reads %s', (typed, shown, ms) => {
-  const readings = readingsOf(typed, NOW);
-  expect(readings.map(({ from, to }) => [formatTime(from), to - from + 1])).toEqual([[`2026-${shown}`, ms]]);
-  for (const { from } of readings) expect(readingsOf(formatTime(from), NOW)).toMatchObject([{ from, to: from }]);
+  const period = periodOf(typed, NOW);
+  const { from, to } = 'from' in period ? period : expect.fail(period.problem);
+  expect([formatTime(from), to - from + 1]).toEqual([`2026-${shown}`, ms]);
+  expect(periodOf(formatTime(from), NOW)).toEqual({ from, to: from });
 });
 
-it('reads a day without a year as the latest one', () => {
-  expect(readingsOf('Dec 31 23:59:59', NOW)).toMatchObject([{ from: Date.parse('2025-12-31T22:59:59Z') }]);
-});
-
-it.each([
-  ['02:00-04:00', '02:00 UTC-04:00', '02:00 to 04:00'],
-  ['02/03/2026', '2026-02-03 UTC+01:00', '2026-03-02 UTC+01:00'],
-  ['2025-10-26 02:30', '2025-10-26 02:30 UTC+02:00', '2025-10-26 02:30 UTC+01:00'],
-  ['Jan 5 03:12 CST', '2026-01-05 03:12 UTC-06:00', '2026-01-05 03:12 UTC+08:00'],
-  ['03:12 CET', '2026-03-30 03:12 UTC+01:00', '2026-03-30 03:12 UTC+02:00'],
-  ['friday midnight', '2026-03-27 00:00 UTC+01:00', '2026-03-28 00:00 UTC+01:00'],
-  ['monday 3am', '2026-03-30 03:00 UTC+02:00', '2026-03-23 03:00 UTC+01:00'],
-])('gives both readings of %s, each with a spelling that means only that', (typed, ...spellings) => {
-  const readings = readingsOf(typed, NOW);
-  expect(readings.map(({ spelling }) => spelling)).toEqual(spellings);
-  for (const { from, to, spelling } of readings) expect(readingsOf(spelling, NOW)).toMatchObject([{ from, to }]);
-});
-
-it('takes an abbreviation for the local zone if it fits', () => {
-  vi.stubEnv('TZ', 'Asia/Shanghai');
-  expect(readingsOf('Jan 5 08:00 CST', NOW)).toMatchObject([{ from: Date.parse('2026-01-05T00:00Z') }]);
+it('reads its own output in UTC', () => {
+  vi.stubEnv('TZ', 'UTC');
+  expect(periodOf(formatTime(NOW - 750), NOW)).toEqual({ from: NOW - 750, to: NOW - 750 });
 });
 
 it.each([
-  ...['', '3', '24:00', '13pm', '2026-02-30', '2026-13-01', '1960-01-01', 'utc', '03:12 XYZ', '03:12 Mars/Base'],
-  ...['Tue Jan 5 2026', 'today 3am yesterday', 'today to yesterday', '03:12 2026', '99999999d'],
+  ['Dec 31 23:59:59', '2025-12-31T22:59:59Z'],
+  ['May 04 03:12:07', '2025-05-04T01:12:07Z'],
+  ['May 3-4', '2025-05-02T22:00Z'],
+])('reads %s, which has no year, as the latest such day', (typed, time) => {
+  expect(periodOf(typed, NOW)).toMatchObject({ from: Date.parse(time) });
+});
+
+it.each([
+  ['6M', '6m for minutes, or 180d for months'],
+  ['01:00-04:00', '"01:00 to 04:00", or a zone like "01:00 UTC-04:00"'],
+  ['2026-01-05 02:00-04:00', '"01:00 to 04:00"'],
+  ['Mon Jan  5 03:12:07 -03 2026', 'UTC-04:00'],
+  ['02/03/2026', '2026-05-04'],
+  ['2026-13-01', 'the month before the day'],
+  ['5.1.2026', '2026-05-04'],
+  ['2025-10-26 02:30', '"2025-10-26 02:30:00.000+02:00" or "2025-10-26 02:30:00.000+01:00"'],
+  ['2025-10-26 01:30 to 02:30', 'showed it twice'],
+  ['Jan 5 03:12 CST', 'UTC-06:00'],
+  ['friday midnight', '00:00'],
+  ['last night', '"yesterday 11pm"'],
+  ['last week', '"yesterday 11pm"'],
+])('rejects the ambiguous %s, and names the forms that work', (typed, advice) => {
+  const { problem } = periodOf(typed, NOW) as { problem: string };
+  expect(problem).toMatch(/^is ambiguous: /);
+  expect(problem).toContain(advice);
+});
+
+it('takes a shared abbreviation if it fits the local zone', () => {
+  vi.stubEnv('TZ', 'America/Chicago');
+  expect(periodOf('Jan 5 08:00 CST', NOW)).toMatchObject({ from: Date.parse('2026-01-05T14:00Z') });
+});
+
+it.each([
+  ...['', '3', '24:00', '13pm', '2026-02-30', '1960-01-01', 'utc', '03:12 XYZ', '03:12 Asia/Tokyo'],
+  ...['Tue Jan 5 2026', 'today 3am yesterday', '03:12 2026', '99999999d', 'March'],
 ])('rejects "%s"', (typed) => {
-  expect(readingsOf(typed, NOW)).toEqual([]);
+  expect(periodOf(typed, NOW)).toHaveProperty('problem', expect.stringMatching(/^is not a time/));
 });

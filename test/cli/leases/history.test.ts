@@ -73,17 +73,6 @@ it('suggests --prefix for a name that only has domains below it', async () => {
   expect((await run('history h', replies)).out).toContain('--prefix h/');
 });
 
-it('rejects what may be a range or an offset, but only warns a program', async () => {
-  const rejected = await run('history job --at 02:00-12:00', pages({}), { colour: true });
-  expect(rejected).toMatchObject({ code: 2, calls: [] });
-  expect(rejected.err).toMatch(/ambiguous.*"02:00 UTC-12:00".*"02:00 to 12:00"/s);
-  for (const flags of ['--at 02:00-12:00', '--at 02:00-12:00 --json', '--since 02:00-12:00']) {
-    const { code, err, calls } = await run(`history job ${flags}`, pages({}));
-    const hours = calls.map((call) => 'sinceUnixMs' in call && new Date(call.sinceUnixMs).getUTCHours());
-    expect([code, hours[0], err.includes('ambiguous')]).toEqual([0, 14, flags.includes('--at')]);
-  }
-});
-
 it('keeps an outage beside a tenure that spans it, which a rollback may have revived', async () => {
   const gaps = [{ fromUnixMs: AT - 1, toUnixMs: AT + 70_000, reason: 'outage' }];
   expect((await run('history job --at 2020-05-04T03:12Z', pages({ tenures: [ENDED], gaps }))).out).toContain('Gap');
@@ -93,9 +82,10 @@ it.each([
   ['job --prefix j', 'either a domain or --prefix'],
   ['--at 1h --since 2h', 'either --at or --since'],
   ['h/', '--prefix h/'],
+  ['--at 01:00-04:00 --json', 'ambiguous: write a range like "01:00 to 04:00"'],
   ['--at 04/05/2020', 'ambiguous'],
   ['--since 02:00..04:00', 'give a range to --at'],
-  ['--at soon', 'must be like 03:12'],
+  ['--at soon', 'is not a time: write it like 03:12'],
   ['--since 2999-01-01', 'in the future'],
 ])('rejects %s', async (words, problem) => {
   expect((await run(`history ${words}`, pages())).err).toContain(problem);
