@@ -191,13 +191,7 @@ groups:
           description: 'Find the clients that leak connections, or raise the open-file limit.'
       # The certificate of a node or of a CA is near its expiry, which normally means in the last tenth of its lifetime.
       - alert: FencepostCertificateExpiring
-        # A node before 0.5.0 does not report when the last tenth of a lifetime begins.
-        expr: |
-          fencepost_certificate_warning_timestamp_seconds < time()
-          or (
-            fencepost_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-            unless fencepost_certificate_warning_timestamp_seconds
-          )
+        expr: fencepost_certificate_warning_timestamp_seconds < time()
         labels:
           severity: warning
         annotations:

@@ -134,7 +134,7 @@ it('a current backup from a follower is restored on other machines, and reaches 
 
   const restored = await nodes('new', 'n1', 'n2');
   for (const node of restored) {
-    await fencepost(`snapshot restore a.backup --data-dir ${node.config.dataDir} --hold-ms 0`);
+    await fencepost(`snapshot restore a.backup --data-dir ${node.config.dataDir} --grant-freeze 0s`);
     await node.start();
   }
   const [first, second] = restored;
@@ -195,7 +195,7 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   for (const node of [survivor, lost]) await node.start();
   await survivor.token(acquire('first'));
   const { dataDir, clientAddress, cluster, nodeId } = survivor.config;
-  const recover = `recover --from ${dataDir} --save r.backup --data-dir new-n1 --hold-ms 0`;
+  const recover = `recover --from ${dataDir} --save r.backup --data-dir new-n1 --grant-freeze 0s`;
   await lost.stop();
   await until(
     'the survivor has no leader',
@@ -223,7 +223,7 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   const file = await readFile(join(home, 'r.backup'));
   expect(await failure(recover)).toContain('r.backup: already exists');
   expect(await readFile(join(home, 'r.backup'))).toEqual(file);
-  expect(await fencepost('snapshot restore r.backup --data-dir new-n2 --hold-ms 0')).toMatchObject({
+  expect(await fencepost('snapshot restore r.backup --data-dir new-n2 --grant-freeze 0s')).toMatchObject({
     stateDigest: result['stateDigest'],
   });
 
@@ -281,7 +281,8 @@ it('move succeeds with a warning if it cannot copy the history', async () => {
 it('recover copies the history, which outlasts a repeated restore, and every member serves it', async () => {
   await afterOneRun();
   await fencepost('recover --from old-n1 --save r.backup --data-dir new-n1');
-  for (const name of ['n1', 'n2']) await fencepost(`snapshot restore r.backup --data-dir new-${name} --hold-ms 0`);
+  for (const name of ['n1', 'n2'])
+    await fencepost(`snapshot restore r.backup --data-dir new-${name} --grant-freeze 0s`);
   const recovered = await nodes('new', 'n1', 'n2');
   for (const node of recovered) await node.start();
   const gap = { reason: 'before_bootstrap' };
@@ -334,7 +335,7 @@ it('a restore warns about semaphores and keeps a hold, which end-cool-down ends'
   await old.call({ type: 'release', lease: { domain: job.domain, token: await old.token(job) } });
   await fencepost(`snapshot save a.backup --endpoints ${old.config.clientAddress}`);
   await old.stop();
-  const { warnings } = await fencepost('snapshot restore a.backup --data-dir new-n1 --hold-ms 0');
+  const { warnings } = await fencepost('snapshot restore a.backup --data-dir new-n1 --grant-freeze 0s');
   expect(warnings).toEqual([expect.stringContaining('loses the added slots')]);
   await next.start();
   expect(await next.outcome(acquire('daily'))).toMatchObject({ reason: 'cool_down' });

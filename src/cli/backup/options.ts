@@ -23,7 +23,6 @@ export const RESTORE_OPTIONS: readonly OptionSpec[] = [
     about:
       'grant no lease for this long after the restore, so that the old leases run out (default: the longest TTL plus cool-down in the backup, plus 2 %)',
   },
-  { flag: 'hold-ms', value: 'MS', about: 'the same as --grant-freeze', hidden: true },
 ];
 
 /** Reads {@link RESTORE_OPTIONS}. */
@@ -36,15 +35,8 @@ export function readRestoreOptions(input: Input, io: Io): RestoreOptions {
   return {
     dataDir: resolve(io.folder, dataDir),
     floor: input.revision('floor'),
-    freezeMs: readGrantFreeze(input),
+    freezeMs: input.integer('grant-freeze-ms', 0, MAX_TTL_MS),
   };
-}
-
-function readGrantFreeze(input: Input): number | undefined {
-  const [ms, aliasMs] = ['grant-freeze-ms', 'hold-ms'].map((flag) => input.integer(flag, 0, MAX_TTL_MS));
-  if (ms !== undefined && aliasMs !== undefined && ms !== aliasMs)
-    input.addProblem(`--grant-freeze (${ms} ms) and --hold (${aliasMs} ms) are one setting, so give one value`);
-  return ms ?? aliasMs;
 }
 
 /** Returns the absolute path of the backup file `name`, and reports a name that cannot be one. */

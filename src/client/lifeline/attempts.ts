@@ -50,6 +50,8 @@ interface Attempt {
 const MAX_OPEN_ATTEMPTS = 4;
 /** A prompt retry would be rejected again. */
 const LASTING_REJECTIONS = new Set(['QUOTA_EXCEEDED', 'INVALID_REQUEST']);
+const NOT_FORWARDED =
+  'A proxy does not forward the method Lifeline, so a lease with crashGraceMs relies on its TTL. Add a route for it.';
 const UNCONFIRMED =
   'No node has confirmed the lifeline, so a lease with crashGraceMs may rely on its TTL. ' +
   'Check that the nodes are reachable, and that no proxy buffers responses.';
@@ -172,10 +174,12 @@ export class Attempts {
 
     const error = end.type === 'failure' ? errorFromFailure(end.failure, endpoint) : undefined;
     const wasSlow = !isConfirmed && this.#nowMs() - startedAtMs >= LIFELINE_SLOW_MS;
+    const isNotForwarded = !this.#wasEverConfirmed && end.type === 'unexpected' && end.cause === 'unknownMethod';
+    if (isNotForwarded) this.#ports.warn(NOT_FORWARDED);
     if (error !== undefined && (!error.retryable || error.code === 'QUOTA_EXCEEDED'))
       this.#ports.warn(`The lifeline was rejected, so a lease with crashGraceMs relies on its TTL: ${error.message}`);
 
-    if (LASTING_REJECTIONS.has(error?.code ?? ''))
+    if (isNotForwarded || LASTING_REJECTIONS.has(error?.code ?? ''))
       this.#schedule(LIFELINE_REJECTED_MS.typescript * (this.#jitter() + 0.25), this.#openNext);
     else if (wasRejected || wasSlow) this.#backOff();
     else this.#resume(isConfirmed ? 0 : LIFELINE_BACKOFF_MS * this.#jitter());

@@ -211,15 +211,12 @@ describe('usage', () => {
     expect(out).not.toContain('Commands:');
   });
 
-  it.each(['snapshot restore a --data-dir b', 'recover', 'config check'])(
-    '%s rejects two different grant freezes',
-    async (command) => {
-      const { code, err } = await run(`${command} --grant-freeze 2s --hold-ms 1000`);
-      expect(code).toBe(2);
-      expect(err).toContain('are one setting, so give one value');
-      expect((await run(`${command} --grant-freeze 1s --hold-ms 1000 --xyz`)).err).not.toContain('--grant-freeze');
-    },
-  );
+  it('rejects two different grant freezes', async () => {
+    const { code, err } = await run('config check --grant-freeze 2s --hold-ms 1000');
+    expect(code).toBe(2);
+    expect(err).toContain('are one setting, so give one value');
+    expect((await run('config check --grant-freeze 1s --hold-ms 1000 --xyz')).err).not.toContain('--grant-freeze');
+  });
 });
 
 describe('endpoints', () => {

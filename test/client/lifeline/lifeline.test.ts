@@ -239,6 +239,7 @@ it('a client that starts while a node is down does not pardon its dead predecess
 });
 
 it.for([
+  { cause: 'a proxy without the route', reply: UNIMPLEMENTED },
   { cause: 'an invalid request', reply: errorReply('INVALID_REQUEST') },
   { cause: 'the quota', reply: errorReply('QUOTA_EXCEEDED') },
 ])('warns once of $cause, and tries the next node after a minute', async ({ reply }) => {

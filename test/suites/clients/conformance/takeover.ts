@@ -6,6 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
+import { buildCommit } from '../../compat/history.js';
+import { LAST_RELEASE } from '../../compat/releases.js';
 import { Adapter, granted, type HeldLease } from './adapter.js';
 import { scheduledJob } from './scheduled-job.js';
 import { Stage, type Subject } from './stage.js';
@@ -159,9 +161,10 @@ export async function nodeRestart(subjects: readonly Subject[]): Promise<void> {
   }
 }
 
-/** The cluster is held below the version of lifelines, so its grants have no grace. */
+/** A cluster of the last release is held below the version of lifelines, so its grants have no grace. */
 export async function oldCluster(subjects: readonly Subject[]): Promise<void> {
-  await using cluster = await ProcessCluster.started({ nodes: 1, config: { maxClusterVersion: 6 } });
+  const { root } = await buildCommit(LAST_RELEASE.commit);
+  await using cluster = await ProcessCluster.started({ nodes: 1, package: root, config: { maxClusterVersion: 6 } });
   await Promise.all(
     subjects.map(async (subject) => {
       await using stage = await Stage.start(cluster, subject);

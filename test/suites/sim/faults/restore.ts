@@ -135,7 +135,7 @@ function restoredStateOf({ header, records }: Backup): RestoredState {
   );
   return {
     ...carried,
-    // The freeze for a backup that shows no TTL is longer than a whole run, so the operator gives `--hold-ms 0`.
+    // The freeze for a backup that shows no TTL is longer than a whole run, so the operator gives `--grant-freeze 0s`.
     freezeMs: showsTtls || counts.leases > 0 ? carried.freezeMs : 0,
     cluster,
     incarnation,

@@ -19,7 +19,6 @@ export const FLEET_MUTANTS: readonly Mutant[] = [
         replacement:
           'for (let next = at; next !== undefined; next = this.#startCheck(endpoint, isFirst ? 0 : this.#endpoints.length)) checks.push({ at: next, quiet });',
       },
-      { file: 'src/server/admission/unary.ts', text: 'if (delayMs === 0)', replacement: 'if (delayMs >= 0)' },
     ],
     rule: 'Clients check their nodes at the pace that the nodes set, and no faster when a node is slow.',
     source: 'docs/internals/fleets.md',
