@@ -166,13 +166,6 @@ module.exports = {
       to: { path: '^src/.*/legacy/' },
     },
     {
-      name: 'outbox-reaches-no-legacy',
-      comment: 'The outbox must not depend on a deprecated call, even through the guard.',
-      severity: 'error',
-      from: { path: '^src/guard/postgres/outbox[/.]' },
-      to: { path: '^src/.*/legacy/', reachable: true },
-    },
-    {
       name: 'guards-reach-no-admin',
       comment: 'Only `fencepost fence` uses the admin code, which loads drivers and reads files.',
       severity: 'error',

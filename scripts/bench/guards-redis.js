@@ -21,8 +21,8 @@ export async function openRedis(lease) {
       /** @type {import('./guards.js').Ways} */
       const ways = {
         'plain command': (id) => connection.send('INCR', key(id)),
-        'fenced command': (id) => fence.run(lease, [['INCR', key(id)]]),
-        'fenced Lua': (id) => fence.run(lease, add([key(id)])),
+        'fenced command': (id) => fence.fenced(lease, [['INCR', key(id)]]),
+        'fenced Lua': (id) => fence.fenced(lease, add([key(id)])),
       };
       const bases = { 'cost against plain': 'plain command' };
       return { subject: { name: `Redis through ${driver.name}`, ways, bases }, connection };

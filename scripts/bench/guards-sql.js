@@ -60,15 +60,14 @@ export async function openPostgres(lease, isDistant = false) {
   const adapted = postgresTransactions(adapters.module.pgAdapter(pool), { limitMs: 60_000 });
   const ways = {
     ...variantsOf({ pool, takeOut, fence, rows, update, lease }),
-    'domain layout through an adapter': (/** @type {number} */ id) =>
-      adapted.run(lease, (/** @type {any} */ tx) => tx.query(update, [id]).then(() => undefined)),
-    fenced: (/** @type {number} */ id) => fence.fenced(lease, (tx) => tx.query(update, [id])),
+    'fenced through an adapter': (/** @type {number} */ id) =>
+      adapted.fenced(lease, (/** @type {any} */ tx) => tx.query(update, [id]).then(() => undefined)),
     'batched write': (/** @type {number} */ id) => fence.write(lease, [{ text: update, values: [id] }]),
     'round trip of an empty query': () => pool.query(';'),
   };
   const name = isDistant ? `${kind.name}, ${ROUND_TRIP_MS} ms away` : kind.name;
-  // The aims of the layouts apply to a local server.
-  const chosen = Object.entries(ways).filter(([way]) => !isDistant || !way.includes('layout'));
+  // The aims of the row layout and the adapter apply to a local server.
+  const chosen = Object.entries(ways).filter(([way]) => !isDistant || !/layout|adapter/.test(way));
   return { subjects: [{ name, ways: Object.fromEntries(chosen), bases: BASES }], close };
 }
 
@@ -119,7 +118,7 @@ export async function openSqlite(lease) {
       update.run(String(id));
       db.exec('commit');
     },
-    'fenced update': (id) => fence.run(lease, () => update.run(String(id))),
+    'fenced update': (id) => fence.fenced(lease, () => update.run(String(id))),
   };
   return {
     subjects: [{ name: `SQLite through ${driver.name}`, ways, bases: BASES }],
@@ -147,7 +146,7 @@ function variantsOf({ pool, takeOut, fence, rows, update, lease }) {
       await connection.query('commit');
       connection.release();
     },
-    'domain layout': (id) => fence.run(lease, (/** @type {any} */ tx) => tx.query(update, [id]).then(() => undefined)),
+    fenced: (id) => fence.fenced(lease, (/** @type {any} */ tx) => tx.query(update, [id]).then(() => undefined)),
   };
 }
 

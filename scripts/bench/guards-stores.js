@@ -33,7 +33,7 @@ export async function openDynamo(lease) {
     'plain update': (id) => db.updateItem(add(id)),
     'plain update in a transaction': (id) => db.transactWriteItems({ TransactItems: [{ Update: add(id) }] }),
     'fenced update': (id) =>
-      fence.run({ ...lease, domain: `bench/${id}` }, (data) => {
+      fence.fenced({ ...lease, domain: `bench/${id}` }, (data) => {
         data.write({ Update: add(id) });
       }),
   };
@@ -62,7 +62,7 @@ export async function openS3(lease) {
   /** @type {import('./guards.js').Ways} */
   const ways = {
     'plain put': (id) => s3.putObject({ Bucket: bucket, Key: `${prefix}plain/${id}`, Body: body }),
-    'fenced put': (id) => fence.run({ ...lease, domain: `bench/${id}` }, (data) => data.put('account', body)),
+    'fenced put': (id) => fence.fenced({ ...lease, domain: `bench/${id}` }, (data) => data.put('account', body)),
   };
   return {
     subjects: [{ name: 'S3 (MinIO)', ways, bases: { 'cost against plain': 'plain put' } }],

@@ -7,13 +7,12 @@
  */
 import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
-import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from './core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, namedIssuer } from './core/fence.js';
 import { finished } from './core/finished.js';
 import { Mutex } from './core/mutex.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
-import { openHandle, RUN } from './core/legacy/open.js';
 import { withTimeout, type WorkTimeOptions, workTimeoutError, workTimeoutOf } from './core/timeout.js';
 import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from './core/types.js';
 
@@ -26,9 +25,9 @@ export type { WorkTimeOptions } from './core/timeout.js';
 
 /**
  * The outcome of a guarded operation on LevelDB. `missing` does not occur, because a put needs no existing row. `retry`
- * does not occur, because runs are serialised. Database errors are thrown.
+ * does not occur, because writers run one at a time. Database errors are thrown.
  */
-export type LevelOutcome<T> = Applied<T> | Stale | Rejected;
+type LevelOutcome<T> = Applied<T> | Stale | Rejected;
 
 /** Encoding options for string keys and values. They override the database's default encodings. */
 export interface TextEncodings {
@@ -53,9 +52,9 @@ export interface LevelDatabase<K, V> {
   batch(operations: LevelOperation<K, V>[], options: { sync: true }): Promise<void>;
 }
 
-/** The handle through which the work of one `run` reads and writes data. It throws once the run has ended. */
+/** The handle through which the work of `fenced` reads and writes data. It throws once the work has ended. */
 export interface FencedData<K, V> {
-  /** Reads the value stored before this run, or undefined if there is none. This run's own changes are not visible. */
+  /** Reads the value stored before this work, or undefined if there is none. The work's own changes are not visible. */
   get(key: K): Promise<V | undefined>;
   /** Adds a put to the batch that is written after the work. Throws a TypeError if `key` starts with `!fencepost!`. */
   put(key: K, value: V): void;
@@ -66,43 +65,20 @@ export interface FencedData<K, V> {
 /** The work of one guarded operation. It reads data and collects changes, which the guard writes atomically. */
 export type LevelWork<K, V, T> = (data: FencedData<K, V>) => Promise<T> | T;
 
-/**
- * A tenure: the time under one token, started by {@link LevelFence.open}. The fence has been raised, so no earlier
- * holder can change the data that this holder reads.
- */
-export interface Tenure<K, V> {
-  /** The domain of the opened lease. */
-  readonly domain: string;
-  /** The token of the opened lease. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link LevelFence.run} with the opened lease. */
-  run<T>(work: LevelWork<K, V, T>): Promise<LevelOutcome<T>>;
-}
-
 /** A guard for one LevelDB database. */
 export interface LevelFence<K, V> {
   /**
-   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
-   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
-   * store has lost a raise. Readers overlap, and fail if a writer raises the fence before they end.
+   * Checks the fence, runs `work`, writes the raised fence and all changes in one synced batch, and returns the work's
+   * value. If `work` throws or exceeds `workTimeoutMs`, nothing is written. With several leases, one per domain, all
+   * fences are checked and raised, or none.
+   *
+   * Writers of one database run one at a time. Under a shared lease the work may only read. Readers overlap, and fail if
+   * a writer raises the fence before they end.
+   *
+   * It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the store has lost
+   * a raise.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: LevelWork<K, V, T>): Promise<T>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
-   * can still write between your first read and your first write.
-   *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): Promise<LevelOutcome<Tenure<K, V>>>;
-  /**
-   * Checks the fence, runs `work`, and writes the raised fence and all changes in one synced batch. If the lease is
-   * stale or rejected, `work` is not called. If `work` throws or exceeds `workTimeoutMs`, nothing is written and `run`
-   * rejects. Runs on one database are serialised. With several leases, one per domain, all fences are checked and
-   * raised, or none.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   */
-  run<T>(lease: LeaseInput | readonly LeaseInput[], work: LevelWork<K, V, T>): Promise<LevelOutcome<T>>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
@@ -177,14 +153,8 @@ export function levelFence<K, V>(
       return { status: 'applied', value, earlierIncarnation: verdict.earlierIncarnation };
     });
 
-  const run = async <T>(
-    given: LeaseInput | readonly LeaseInput[],
-    work: LevelWork<K, V, T>,
-    rules = RUN,
-  ): Promise<LevelOutcome<T>> => {
-    const leases = leasesOf(given);
-    return observe(leases, await apply(leases, work, rules));
-  };
+  const runWriter = async <T>(call: FencedCall, work: LevelWork<K, V, T>): Promise<Outcome<T>> =>
+    observe(call.leases, await apply(call.leases, work, call));
 
   /** A reader needs no mutex: if the fence is at its token before and after the work, no other holder has written. */
   const runReader = async <T>(call: FencedCall, work: LevelWork<K, V, T>): Promise<Outcome<T>> => {
@@ -195,9 +165,7 @@ export function levelFence<K, V>(
 
   return {
     fenced: (lease, work) =>
-      calls.call(lease, (call) => (call.readOnly ? runReader(call, work) : run(lease, work, call))),
-    run: (lease, work) => run(lease, work),
-    open: (lease) => openHandle<Tenure<K, V>['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+      calls.call(lease, (call) => (call.readOnly ? runReader(call, work) : runWriter(call, work))),
     fence: (domain) => mutex.run(() => read(domain)),
     allowIssuer: (domain, cluster) =>
       mutex.run(async () => {
@@ -231,7 +199,7 @@ function collectChanges<K, V, T>(
 ): { readonly result: Promise<T>; readonly stop: () => void } {
   let open = true;
   const check = (): void => {
-    if (!open) throw new Error('the run of this handle has ended: use the handle only inside the work');
+    if (!open) throw new Error('the work of this handle has ended: use the handle only inside the work');
   };
   const change = (operation: { type: 'put'; key: K; value: V } | { type: 'del'; key: K }): void => {
     check();

@@ -10,14 +10,13 @@
  * @packageDocumentation
  */
 import { serializable } from '../base/json.js';
-import { admitAll, checkLease, type Fence, fenceOf, type FenceStore, leasesOf, namedIssuer } from './core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, type FenceStore, namedIssuer } from './core/fence.js';
 import { finished } from './core/finished.js';
 import { hasMethod } from './core/has-method.js';
 import { type DomainState, stateOf, StoredFences } from './core/memory-fences.js';
-import { type FencedCall, FencedCalls } from './core/fenced.js';
+import { type FencedCall, FencedCalls, SharedLeaseError } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
 import { sharedWeakMap } from './core/shared-state.js';
-import { openHandle } from './core/legacy/open.js';
 import {
   withTimeout,
   type WorkTimeOptions,
@@ -25,7 +24,7 @@ import {
   workTimeoutError,
   workTimeoutOf,
 } from './core/timeout.js';
-import type { Applied, FencedLease, LeaseInput, Rejected, Stale } from './core/types.js';
+import type { FencedLease, LeaseInput, Outcome } from './core/types.js';
 
 export { createFenceFile, fenceFile } from './fence-file/store.js';
 export type { Fence, FenceStore } from './core/fence.js';
@@ -34,55 +33,38 @@ export { FenceError, isStale } from './core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
 
-/** The outcome of an in-process operation. `missing` and `retry` do not occur. Errors of the work are thrown. */
-export type MemoryOutcome<T> = Applied<T> | Stale | Rejected;
+/** The work's access to the resource. Once the work has ended, both forms reject without calling `effect`. */
+export interface Act<R> {
+  /**
+   * Runs one effect on the resource and settles with its result. `signal` aborts when the work times out; a cancellable
+   * effect should listen to it. Under a shared lease it rejects with a TypeError, because the effect may write.
+   */
+  <T>(effect: Effect<R, T>): Promise<T>;
+  /** Does the same for an effect that only reads, also under a shared lease. The guard cannot check that it only reads. */
+  read<T>(effect: Effect<R, T>): Promise<T>;
+}
 
-/**
- * Runs one effect on the resource and settles with its result. If the run has ended, rejects without calling `effect`.
- * `signal` aborts when the run times out; a cancellable effect should listen to it.
- */
-export type Act<R> = <T>(effect: (resource: R, signal: AbortSignal) => Promise<T> | T) => Promise<T>;
+/** One access to the resource. */
+export type Effect<R, T> = (resource: R, signal: AbortSignal) => Promise<T> | T;
 
 /** The work of one guarded operation. It must access the resource only through `act`. */
 export type MemoryWork<R, T> = (act: Act<R>) => Promise<T> | T;
 
-/**
- * A tenure: the time under one token, started by {@link MemoryFence.open}. The fence has been raised, so no earlier
- * holder can change the state that this holder reads.
- */
-export interface MemoryTenure<R> {
-  /** The domain of the opened lease. */
-  readonly domain: string;
-  /** The token of the opened lease. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link MemoryFence.run} with the opened lease. */
-  run<T>(work: MemoryWork<R, T>): Promise<MemoryOutcome<T>>;
-}
-
 /** A guard for one resource of this process. */
 export interface MemoryFence<R> {
   /**
-   * Works like `run`, but returns the work's value or throws, and needs no `open`. It throws a {@link FenceError} for a
-   * stale or rejected lease, and an error with the code `WORK_TIMEOUT` if its work or an earlier effect hangs. It throws
-   * a TypeError for a shared lease, because this guard cannot tell a read from a write.
-   */
-  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: MemoryWork<R, T>): Promise<T>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
-   * can still write between your first read and your first write.
-   */
-  open(lease: LeaseInput): Promise<MemoryOutcome<MemoryTenure<R>>>;
-  /**
-   * Checks and raises the fence, then runs `work`. If the lease is stale or rejected, `work` is not called. Runs of one
-   * domain are serialised. Runs of different domains are concurrent, so a hung holder does not block other domains.
-   * With several leases, one per domain, all fences are checked and raised, or none. Such a run locks its domains one
-   * by one and keeps each lock while it waits for the next.
+   * Checks and raises the fence, runs `work`, and returns its value. It throws a {@link FenceError} for a stale or
+   * rejected lease, without calling `work`. Under a shared lease, the work may call only `act.read`.
+   *
+   * The calls of one domain run one at a time. Those of different domains are concurrent, so a hung holder does not block
+   * other domains. With several leases, one per domain, all fences are checked and raised, or none. Such a call locks its
+   * domains one by one and keeps each lock while it waits for the next.
    *
    * Nothing is rolled back if `work` throws, so put steps that must happen together into one `act`. If `work` exceeds
-   * `workTimeoutMs`, `run` rejects and `act` starts no further effects. The domain's next run still waits for effects
-   * in flight, because they cannot be undone. Give effects on a device that may hang their own timeout.
+   * `workTimeoutMs`, the call throws an error with the code `WORK_TIMEOUT`, and `act` starts no further effects. The
+   * domain's next call waits for effects in flight, because they cannot be undone, and throws the same error if one hangs.
    */
-  run<T>(lease: LeaseInput | readonly LeaseInput[], work: MemoryWork<R, T>): Promise<MemoryOutcome<T>>;
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: MemoryWork<R, T>): Promise<T>;
   /** Returns the fence of a domain, or undefined if the guard knows none. */
   fence(domain: string): Fence | undefined;
   /**
@@ -99,15 +81,15 @@ export interface MemoryFence<R> {
 }
 
 /**
- * A {@link MemoryFence} whose fences survive a restart. `open` and `run` store a raised fence before the work starts,
+ * A {@link MemoryFence} whose fences survive a restart. `fenced` stores a raised fence before the work starts,
  * within `workTimeoutMs`. If the store fails, a method rejects without calling the work, and is safe to repeat.
  */
 export interface DurableMemoryFence<R> extends Omit<MemoryFence<R>, 'allowIssuer' | 'reset'> {
-  /** Like {@link MemoryFence.allowIssuer}, but waits for the domain's earlier runs and stores the fence. */
+  /** Like {@link MemoryFence.allowIssuer}, but waits for the domain's earlier calls and stores the fence. */
   allowIssuer(domain: string, cluster: string): Promise<boolean>;
-  /** Like {@link MemoryFence.reset}, but waits for the domain's earlier runs and stores the fence. */
+  /** Like {@link MemoryFence.reset}, but waits for the domain's earlier calls and stores the fence. */
   reset(lease: LeaseInput): Promise<void>;
-  /** Rejects the runs that have not started, waits for the others and their effects, and closes the store. */
+  /** Rejects the calls that have not started, waits for the others and their effects, and closes the store. */
   close(): Promise<void>;
 }
 
@@ -182,7 +164,7 @@ function createGuard<R>(
   options: WorkTimeOptions & ObserverOptions,
   states: Map<string, DomainState>,
   stored?: StoredFences,
-): Pick<MemoryFence<R>, 'fenced' | 'open' | 'run' | 'fence'> {
+): Pick<MemoryFence<R>, 'fenced' | 'fence'> {
   const workTimeoutMs = workTimeoutOf(options);
   const observe = observerOf(options);
   const calls = new FencedCalls();
@@ -192,7 +174,7 @@ function createGuard<R>(
     runner: EffectRunner<R>,
     work: MemoryWork<R, T>,
     limitMs: number,
-  ): Promise<MemoryOutcome<T>> => {
+  ): Promise<Outcome<T>> => {
     const verdict = admitAll(leases, (domain) => stateOf(states, domain).fence);
     if (verdict.status !== 'admitted') return verdict;
     // Raise before the work, because effects cannot be undone. If failed work left the fence low, a stale holder could
@@ -203,10 +185,13 @@ function createGuard<R>(
         return work(act);
       }
       // As an effect, a save keeps its domains locked after a timeout, so it cannot overwrite a later save.
-      return act(async (_, signal) => {
-        await stored.raise(leases);
-        signal.throwIfAborted();
-      }).then(() => work(act));
+      // It leaves the resource alone, so a shared lease may run it.
+      return act
+        .read(async (_, signal) => {
+          await stored.raise(leases);
+          signal.throwIfAborted();
+        })
+        .then(() => work(act));
     };
     const value = await withTimeout(runner.run(raiseAndWork), limitMs, () => {
       runner.abort();
@@ -216,25 +201,17 @@ function createGuard<R>(
     return { status: 'applied', value: finished(work, value), earlierIncarnation: verdict.earlierIncarnation };
   };
 
-  const run = async <T>(
-    given: LeaseInput | readonly LeaseInput[],
-    work: MemoryWork<R, T>,
-    fenced?: FencedCall,
-  ): Promise<MemoryOutcome<T>> => {
-    const leases = leasesOf(given);
-    if (fenced?.readOnly)
-      throw new TypeError('an in-process guard cannot keep a shared lease from writing: read with run');
-    const limitMs = options.workTimeoutMs ?? fenced?.ttlMs ?? workTimeoutMs;
+  const run = async <T>(call: FencedCall, work: MemoryWork<R, T>): Promise<Outcome<T>> => {
+    const { leases, readOnly = false, ttlMs } = call;
+    const limitMs = options.workTimeoutMs ?? ttlMs ?? workTimeoutMs;
     const domains = leases.map(({ domain }) => stateOf(states, domain));
-    const runner = new EffectRunner(resource, stored);
+    const runner = new EffectRunner(resource, stored, readOnly);
     // The caller's promise settles at the timeout, but the locks are held until all effects in flight have ended.
-    const outcome = await new Promise<MemoryOutcome<T>>((resolve, reject) => {
+    const outcome = await new Promise<Outcome<T>>((resolve, reject) => {
       let hasFailed = false;
       const watch = watchHungEffects(domains, limitMs, (error) => {
-        // A program may rely on `run` to wait for a slow device.
-        hasFailed = fenced !== undefined;
-        if (hasFailed) reject(error);
-        else process.emitWarning(error.message);
+        hasFailed = true;
+        reject(error);
       });
       const locked = withLocks(domains, async () => {
         clearInterval(watch);
@@ -250,9 +227,7 @@ function createGuard<R>(
   };
 
   return {
-    fenced: (lease, work) => calls.call(lease, (call) => run(lease, work, call)),
-    run: (lease, work) => run(lease, work),
-    open: (lease) => openHandle<MemoryTenure<R>['run']>(lease, (opened) => (work) => run(opened, work)),
+    fenced: (lease, work) => calls.call(lease, (call) => run(call, work)),
     fence: (domain) => states.get(domain)?.fence,
   };
 }
@@ -281,18 +256,23 @@ function watchHungEffects(
 class EffectRunner<R> {
   readonly #resource: R;
   readonly #stored: StoredFences | undefined;
+  readonly #readOnly: boolean;
   readonly #abort = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   #open = true;
 
-  constructor(resource: R, stored: StoredFences | undefined) {
+  constructor(resource: R, stored: StoredFences | undefined, readOnly: boolean) {
+    this.#readOnly = readOnly;
     this.#stored = stored;
     this.#resource = resource;
   }
 
   async run<T>(work: MemoryWork<R, T>): Promise<T> {
+    const read = <V>(effect: Effect<R, V>): Promise<V> => this.#act(effect);
+    const write = <V>(effect: Effect<R, V>): Promise<V> =>
+      this.#readOnly ? Promise.reject(new SharedLeaseError({ readWith: 'act.read' })) : this.#act(effect);
     try {
-      return await work((effect) => this.#act(effect));
+      return await work(Object.assign(write, { read }));
     } finally {
       this.#open = false;
     }
@@ -309,7 +289,7 @@ class EffectRunner<R> {
     await Promise.allSettled(this.#running);
   }
 
-  async #act<T>(effect: (resource: R, signal: AbortSignal) => Promise<T> | T): Promise<T> {
+  async #act<T>(effect: Effect<R, T>): Promise<T> {
     if (!this.#open) throw new Error('the run of this handle has ended: call `act` only inside the work');
     this.#stored?.check();
     const running = (async () => effect(this.#resource, this.#abort.signal))();

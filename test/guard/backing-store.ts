@@ -8,7 +8,7 @@ import type { Fence } from '../../src/guard/core/fence.js';
 import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import { levelFence } from '../../src/guard/leveldb.js';
 import { memoryFence } from '../../src/guard/memory.js';
-import { type Call, OBSERVED, through } from './calls.js';
+import { OBSERVED, observed } from './outcomes.js';
 
 /** A requested change to this item in every lease's domain. An undefined `value` deletes the item. */
 export interface Change {
@@ -19,7 +19,6 @@ export interface Change {
 
 /** The store of a service, together with its guard. */
 export interface BackingStore {
-  readonly call: Call;
   open(lease: FencedLease): Promise<Outcome<unknown>>;
   run(leases: readonly FencedLease[], change: Change): Promise<Outcome<unknown>>;
   read(domain: string, item: string): Promise<string | undefined>;
@@ -37,42 +36,46 @@ function rowOf(domain: string, item: string): string {
   return `${domain} ${item}`;
 }
 
-export function memoryStore(call: Call): BackingStore {
+export function memoryStore(): BackingStore {
   const rows = new Map<string, string>();
-  const guard = through(call, memoryFence(rows, OBSERVED));
+  const guard = memoryFence(rows, OBSERVED);
   return {
     ...guard,
-    call,
+    open: (lease) => observed(() => guard.fenced(lease, () => undefined)),
     run: (leases, { item, value, between }) =>
-      guard.run(leases, async (act) => {
-        await between();
-        await act((data) => {
-          for (const { domain } of leases) {
-            if (value === undefined) data.delete(rowOf(domain, item));
-            else data.set(rowOf(domain, item), value);
-          }
-        });
-      }),
+      observed(() =>
+        guard.fenced(leases, async (act) => {
+          await between();
+          await act((data) => {
+            for (const { domain } of leases) {
+              if (value === undefined) data.delete(rowOf(domain, item));
+              else data.set(rowOf(domain, item), value);
+            }
+          });
+        }),
+      ),
     read: (domain, item) => Promise.resolve(rows.get(rowOf(domain, item))),
     close: () => Promise.resolve(),
   };
 }
 
-export async function levelStore(call: Call, directory: string): Promise<BackingStore> {
+export async function levelStore(directory: string): Promise<BackingStore> {
   const db = new ClassicLevel(directory);
   await db.open();
-  const guard = through(call, levelFence(db, OBSERVED));
+  const guard = levelFence(db, OBSERVED);
   return {
     ...guard,
-    call,
+    open: (lease) => observed(() => guard.fenced(lease, () => undefined)),
     run: (leases, { item, value, between }) =>
-      guard.run(leases, async (data) => {
-        for (const { domain } of leases) {
-          if (value === undefined) data.del(rowOf(domain, item));
-          else data.put(rowOf(domain, item), value);
-        }
-        await between();
-      }),
+      observed(() =>
+        guard.fenced(leases, async (data) => {
+          for (const { domain } of leases) {
+            if (value === undefined) data.del(rowOf(domain, item));
+            else data.put(rowOf(domain, item), value);
+          }
+          await between();
+        }),
+      ),
     read: (domain, item) => db.get(rowOf(domain, item)),
     close: () => db.close(),
     directory,
@@ -81,8 +84,8 @@ export async function levelStore(call: Call, directory: string): Promise<Backing
 }
 
 /** Creates a LevelDB store in a temporary directory, which {@link discard} deletes. */
-export async function freshLevelStore(call: Call): Promise<BackingStore> {
-  return levelStore(call, await mkdtemp(join(tmpdir(), 'fencepost-conformance-')));
+export async function freshLevelStore(): Promise<BackingStore> {
+  return levelStore(await mkdtemp(join(tmpdir(), 'fencepost-conformance-')));
 }
 
 export async function discard(store: BackingStore): Promise<void> {

@@ -2,15 +2,12 @@
 import { expect } from 'vitest';
 import { FenceMovedBackError } from '../../src/guard/core/moved-back.js';
 import { isStale } from '../../src/guard/core/sql-errors.js';
-import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
+import type { FencedLease } from '../../src/guard/core/types.js';
 import { lease } from './lease.js';
-
-type Eventually<T> = T | Promise<T>;
 
 interface Subject<Tx> {
   readonly guard: {
     fenced(lease: FencedLease, work: (tx: Tx) => unknown): unknown;
-    open(lease: FencedLease): Eventually<Outcome<{ run(work: () => unknown): unknown }>>;
     reset?(lease: FencedLease, note: string): unknown;
   };
   /** Sets the fence without the guard's knowledge. */
@@ -31,12 +28,8 @@ export async function checkFenced<Tx>({ guard, lower, write, read }: Subject<Tx>
   expect(String(await read())).toBe('1');
 
   await put(lease(7), '5');
-  const opened = await guard.open(lease(7));
   await lower(lease(6));
   await expect(put(lease(7), '6')).rejects.toThrow(FenceMovedBackError);
-  await expect(async () => opened.status === 'applied' && (await opened.value.run(() => 1))).rejects.toThrow(
-    FenceMovedBackError,
-  );
   expect(String(await read())).toBe('5');
   await put(lease(8), '7');
 

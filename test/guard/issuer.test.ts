@@ -27,13 +27,15 @@ it.each(['etcd', ':prod', 'etcd:', 'etcd:a,b', 'etcd:a b', 'etcd:é', `etcd:${'a
   'the issuer %j is invalid',
   async (issuer) => {
     const lease = { ...OWN, issuer: issuer as string };
-    await expect(memoryFence({}).open(lease)).rejects.toThrow(/issuer must be kind:name, such as etcd:prod/);
+    await expect(memoryFence({}).fenced(lease, () => undefined)).rejects.toThrow(
+      /issuer must be kind:name, such as etcd:prod/,
+    );
   },
 );
 
 it('allowIssuer takes a cluster name or a full issuer', async () => {
   const guard = memoryFence({});
-  await guard.open(ETCD);
+  await guard.fenced(ETCD, () => undefined);
   for (const [name, issuer] of [
     ['prod', 'fencepost:prod'],
     ['etcd:prod', 'etcd:prod'],

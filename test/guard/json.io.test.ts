@@ -1,6 +1,7 @@
-/** The conformance suite checks stale outcomes, and the test file of each store checks its tenures and fences. */
+/** The conformance suite checks stale outcomes, and the test file of each store checks its fences. */
 import { expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
+import { outcomeOf } from '../../src/guard/core/fenced.js';
 import { checkRequestLeases } from '../../src/guard/core/request-leases.js';
 import { fencingMetadata } from '../../src/guard/grpc/metadata.js';
 import { fencingHeaders, fieldsOf } from '../../src/guard/http/headers.js';
@@ -11,10 +12,9 @@ import { viaJson } from './json.js';
 const LEASE = { domain: 'd', token: 2n ** 60n + 1n, cluster: 'prod', incarnation: 'a'.repeat(32) };
 const token = String(LEASE.token);
 
-it('tenures and fences of the in-process guard survive JSON.stringify and keep their bigints', async () => {
+it('fences of the in-process guard survive JSON.stringify and keep their bigints', async () => {
   const guard = memoryFence({});
-  const opened = await guard.open(LEASE);
-  expect(viaJson(opened)).toEqual({ status: 'applied', value: { domain: 'd', token } });
+  await guard.fenced(LEASE, () => undefined);
   expect(viaJson(guard.fence('d'))).toMatchObject({ token });
   guard.allowIssuer('d', 'next');
   expect(viaJson(guard.fence('d'))).toMatchObject({ token, issuer: 'fencepost:next' });
@@ -32,8 +32,8 @@ it('the leases that a request presents survive JSON.stringify', async () => {
 
 it('a guard compares a decimal string as a number, and reports a bigint', async () => {
   const guard = memoryFence({});
-  expect(await guard.open({ ...LEASE, token: '10' })).toMatchObject({ value: { token: 10n } });
-  expect(await guard.run([{ ...LEASE, token: '9' }], () => 0)).toEqual({ status: 'stale', fence: 10n });
+  await guard.fenced({ ...LEASE, token: '10' }, () => undefined);
+  expect(await outcomeOf(guard.fenced([{ ...LEASE, token: '9' }], () => 0))).toEqual({ status: 'stale', fence: 10n });
   guard.reset({ ...LEASE, token });
   expect(guard.fence('d')?.token).toBe(LEASE.token);
 });
@@ -48,7 +48,7 @@ const MALFORMED = ['', '0', '07', '-7', '+7', ' 7', '7\n', '7n', '7.0', '1e3', '
 it.each(MALFORMED)('a guard rejects the token %j, and names it', async (text) => {
   const guard = memoryFence({});
   const message = `or its decimal string, not ${JSON.stringify(text)}`;
-  await expect(guard.open({ ...LEASE, token: text })).rejects.toThrow(message);
+  await expect(guard.fenced({ ...LEASE, token: text }, () => undefined)).rejects.toThrow(message);
   expect(() => {
     guard.reset({ ...LEASE, token: text });
   }).toThrow(message);

@@ -2,20 +2,21 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import type { Between, GuardedStore } from '../../src/guard/conformance/index.js';
+import type { Between, GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
+import type { FencedLease, Outcome } from '../../src/guard/core/types.js';
 import { levelFence, type LevelFence, type LevelWork } from '../../src/guard/leveldb.js';
-import { type Call, OBSERVED, through } from './calls.js';
+import { OBSERVED, observed } from './outcomes.js';
 import { builtModule, killMidOperation } from './killed.js';
-import { describeConformance, type Subject } from './suite.js';
+import { describeConformance } from './suite.js';
 
 const CRASH = `
   import { ClassicLevel } from 'classic-level';
   import { levelFence } from '${builtModule('guard/leveldb.js')}';
-  const [call, directory, lease, row, value] = process.argv.slice(1);
+  const [directory, lease, row, value] = process.argv.slice(1);
   const db = new ClassicLevel(directory);
   await db.open();
   const { token, ...rest } = JSON.parse(lease);
-  await levelFence(db)[call]({ ...rest, token: BigInt(token) }, async (data) => {
+  await levelFence(db).fenced({ ...rest, token: BigInt(token) }, async (data) => {
     data.put(row, value);
     process.stdout.write('checked');
     await new Promise(() => setInterval(() => {}, 1000));
@@ -23,36 +24,29 @@ const CRASH = `
 
 class LevelStore implements GuardedStore {
   readonly maxJump = 631_152_000_000_000n;
-  readonly #call: Call;
   readonly #directory: string;
   #db: ClassicLevel;
   #fence: LevelFence<string, string>;
 
-  private constructor(call: Call, directory: string, db: ClassicLevel) {
-    this.#call = call;
+  private constructor(directory: string, db: ClassicLevel) {
     this.#directory = directory;
     this.#db = db;
-    this.#fence = through(call, levelFence(db, OBSERVED));
+    this.#fence = levelFence(db, OBSERVED);
   }
 
-  static async create(call: Call): Promise<LevelStore> {
+  static async create(): Promise<LevelStore> {
     const directory = await mkdtemp(join(tmpdir(), 'fencepost-conformance-'));
     const db = new ClassicLevel(directory);
     await db.open();
-    return new LevelStore(call, directory, db);
+    return new LevelStore(directory, db);
   }
 
-  async open(...[lease]: Parameters<GuardedStore['open']>): ReturnType<GuardedStore['open']> {
-    const opened = await this.#fence.open(lease);
-    if (opened.status !== 'applied') return opened;
-    return {
-      ...opened,
-      value: { write: (item, value, between) => opened.value.run(put(lease.domain, item, value, between)) },
-    };
+  open(lease: FencedLease): Promise<Outcome<unknown>> {
+    return observed(() => this.#fence.fenced(lease, () => undefined));
   }
 
   write(...[lease, item, value, between]: Parameters<GuardedStore['write']>) {
-    return this.#fence.run(lease, put(lease.domain, item, value, between));
+    return observed(() => this.#fence.fenced(lease, put(lease.domain, item, value, between)));
   }
 
   read(domain: string, item: string): Promise<string | undefined> {
@@ -65,21 +59,25 @@ class LevelStore implements GuardedStore {
   }
 
   remove(...[lease, item]: Parameters<NonNullable<GuardedStore['remove']>>) {
-    return this.#fence.run(lease, (data) => {
-      data.del(rowOf(lease.domain, item));
-    });
+    return observed(() =>
+      this.#fence.fenced(lease, (data) => {
+        data.del(rowOf(lease.domain, item));
+      }),
+    );
   }
 
   writeAll(...[leases, item, value]: Parameters<NonNullable<GuardedStore['writeAll']>>) {
-    return this.#fence.run(leases, (data) => {
-      for (const { domain } of leases) data.put(rowOf(domain, item), value);
-    });
+    return observed(() =>
+      this.#fence.fenced(leases, (data) => {
+        for (const { domain } of leases) data.put(rowOf(domain, item), value);
+      }),
+    );
   }
 
   async writeAndCrash(...[lease, item, value]: Parameters<NonNullable<GuardedStore['writeAndCrash']>>) {
     await this.#db.close();
     const text = JSON.stringify({ ...lease, token: lease.token.toString() });
-    await killMidOperation(CRASH, this.#call, this.#directory, text, rowOf(lease.domain, item), value);
+    await killMidOperation(CRASH, this.#directory, text, rowOf(lease.domain, item), value);
     await this.restart();
   }
 
@@ -92,16 +90,18 @@ class LevelStore implements GuardedStore {
         throw new Error('the answer is lost');
       },
     });
-    return through(this.#call, losing).run(lease, (data) => {
-      data.put(rowOf(lease.domain, item), value);
-    });
+    return observed(() =>
+      losing.fenced(lease, (data) => {
+        data.put(rowOf(lease.domain, item), value);
+      }),
+    );
   }
 
   async restart(): Promise<void> {
     if (this.#db.status === 'open') await this.#db.close();
     this.#db = new ClassicLevel(this.#directory);
     await this.#db.open();
-    this.#fence = through(this.#call, levelFence(this.#db, OBSERVED));
+    this.#fence = levelFence(this.#db, OBSERVED);
   }
 
   /** Compacts the database, which is when LevelDB drops obsolete data. */
@@ -133,9 +133,9 @@ function put(domain: string, item: string, value: string, between: Between): Lev
   };
 }
 
-const LEVELDB: Subject = {
+const LEVELDB: GuardSubject = {
   name: 'LevelDB',
-  create: (call) => LevelStore.create(call),
+  create: () => LevelStore.create(),
   skips: { 'write without a lease': 'the guard cannot see writes that bypass it' },
 };
 

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { outcomeOf } from '../../src/guard/core/fenced.js';
 import { type FencedData, type FencedLease, levelFence, type LevelFence } from '../../src/guard/leveldb.js';
 import { viaJson } from './json.js';
 import { lease, PROD } from './lease.js';
@@ -30,9 +31,11 @@ async function reopen(): Promise<void> {
 }
 
 const put = (of: FencedLease, value: string, key = 'x') =>
-  fence.run(of, (data) => {
-    data.put(key, value);
-  });
+  outcomeOf(
+    fence.fenced(of, (data) => {
+      data.put(key, value);
+    }),
+  );
 
 test('fenced keeps its promises', () =>
   checkFenced<FencedData<string, string>>({
@@ -69,27 +72,15 @@ describe('token order', () => {
   test('a lower token is stale: its work is not called, and nothing changes', async () => {
     await put(lease(6), 'mine');
     let called = false;
-    const outcome = await fence.run(lease(5), () => {
-      called = true;
-    });
+    const outcome = await outcomeOf(
+      fence.fenced(lease(5), () => {
+        called = true;
+      }),
+    );
     expect(outcome).toEqual({ status: 'stale', fence: 6n });
     expect(called).toBe(false);
     expect(await db.get('x')).toBe('mine');
     expect((await fence.fence('orders/eu'))?.token).toBe(6n);
-  });
-});
-
-describe('a tenure', () => {
-  test('raises the fence before it reads, so a predecessor can no longer write', async () => {
-    await put(lease(5), 'old');
-    const opened = await fence.open(lease(6));
-    if (opened.status !== 'applied') throw new Error(opened.status);
-    expect((await put(lease(5), 'late')).status).toBe('stale');
-    const done = await opened.value.run(async (data) => {
-      data.put('x', `${String(await data.get('x'))} and new`);
-    });
-    expect(done.status).toBe('applied');
-    expect(await db.get('x')).toBe('old and new');
   });
 });
 
@@ -104,10 +95,12 @@ test('allowIssuer tells whether the domain has a fence, and operator calls check
 describe('atomicity', () => {
   test('work that fails writes nothing and raises nothing', async () => {
     await put(lease(5), 'a');
-    const failing = fence.run(lease(6), (data) => {
-      data.put('x', 'b');
-      throw new Error('no paper');
-    });
+    const failing = outcomeOf(
+      fence.fenced(lease(6), (data) => {
+        data.put('x', 'b');
+        throw new Error('no paper');
+      }),
+    );
     await expect(failing).rejects.toThrow('no paper');
     expect(await db.get('x')).toBe('a');
     expect((await put(lease(5), 'c')).status).toBe('applied');
@@ -122,7 +115,7 @@ describe('atomicity', () => {
         return Promise.resolve();
       },
     });
-    await watched.run(lease(5), (data) => {
+    await watched.fenced(lease(5), (data) => {
       data.put('x', 'a');
       data.del('y');
     });
@@ -146,7 +139,7 @@ describe('atomicity', () => {
       batch: () => Promise.reject(new Error('disk is gone')),
     });
     await expect(
-      broken.run(lease(6), (data) => {
+      broken.fenced(lease(6), (data) => {
         data.put('x', 'b');
       }),
     ).rejects.toThrow('disk is gone');
@@ -156,11 +149,13 @@ describe('atomicity', () => {
   test('when two holders race, no write of the lower token lands after one of the higher', async () => {
     // Each run appends its token to one log under the fence. The tokens in the log must never decrease.
     const append = (token: number) =>
-      fence.run(lease(token), async (data) => {
-        const before = (await data.get('log')) ?? '';
-        await Promise.resolve();
-        data.put('log', `${before}${token},`);
-      });
+      outcomeOf(
+        fence.fenced(lease(token), async (data) => {
+          const before = (await data.get('log')) ?? '';
+          await Promise.resolve();
+          data.put('log', `${before}${token},`);
+        }),
+      );
     for (let round = 0; round < 40; round++) {
       const [low, high] = [100 + 2 * round, 101 + 2 * round];
       const outcomes = await Promise.all([append(low), append(high), append(low), append(high), append(low)]);
@@ -179,13 +174,17 @@ describe('atomicity', () => {
       [levelFence(db), levelFence(db)],
       [levelFence(db.sublevel('s')), levelFence(db.sublevel('s'))],
     ] as const) {
-      const slow = first.run(lease(5), async (data) => {
-        await new Promise((resolve) => setImmediate(resolve));
-        data.put('x', 'slow');
-      });
-      const quick = second.run(lease(6), async (data) => {
-        data.put('x', `${String(await data.get('x'))}, then quick`);
-      });
+      const slow = outcomeOf(
+        first.fenced(lease(5), async (data) => {
+          await new Promise((resolve) => setImmediate(resolve));
+          data.put('x', 'slow');
+        }),
+      );
+      const quick = outcomeOf(
+        second.fenced(lease(6), async (data) => {
+          data.put('x', `${String(await data.get('x'))}, then quick`);
+        }),
+      );
       expect([(await slow).status, (await quick).status]).toEqual(['applied', 'applied']);
       expect((await first.fence('orders/eu'))?.token).toBe(6n);
     }
@@ -199,10 +198,12 @@ describe('several domains in one operation', () => {
 
   test('all fences are checked and raised, or none', async () => {
     const move = (eu: number, us: number, value: string) =>
-      fence.run(both(eu, us), (data) => {
-        data.put('eu', value);
-        data.put('us', value);
-      });
+      outcomeOf(
+        fence.fenced(both(eu, us), (data) => {
+          data.put('eu', value);
+          data.put('us', value);
+        }),
+      );
     expect((await move(5, 7, 'a')).status).toBe('applied');
     expect(await move(6, 6, 'b')).toEqual({ status: 'stale', fence: 7n });
     expect(await move(4, 8, 'c')).toEqual({ status: 'stale', fence: 5n });
@@ -212,16 +213,18 @@ describe('several domains in one operation', () => {
   });
 
   test('the operation needs at least one lease, and at most one per domain', async () => {
-    await expect(fence.run([], () => undefined)).rejects.toThrow('at least one lease');
-    await expect(fence.run([lease(5), lease(6)], () => undefined)).rejects.toThrow('only one lease per domain');
-    await expect(fence.run([lease(5), lease(0, { domain: 'b' })], () => undefined)).rejects.toThrow('(lease 2 of 2)');
+    await expect(fence.fenced([], () => undefined)).rejects.toThrow('at least one lease');
+    await expect(fence.fenced([lease(5), lease(6)], () => undefined)).rejects.toThrow('only one lease per domain');
+    await expect(fence.fenced([lease(5), lease(0, { domain: 'b' })], () => undefined)).rejects.toThrow(
+      '(lease 2 of 2)',
+    );
   });
 });
 
 describe('the handle', () => {
   test('throws after its run has ended', async () => {
     let kept: { put(key: string, value: string): void; get(key: string): Promise<string | undefined> } | undefined;
-    await fence.run(lease(5), (data) => {
+    await fence.fenced(lease(5), (data) => {
       kept = data;
     });
     expect(() => kept?.put('x', 'late')).toThrow('has ended');
@@ -231,16 +234,20 @@ describe('the handle', () => {
   test('of hanging work times out and does not block a successor', async () => {
     const impatient = levelFence(db, { workTimeoutMs: 20 });
     let late: (() => void) | undefined;
-    const hanging = impatient.run(lease(5), async (data) => {
-      data.put('x', 'hung');
-      await new Promise<void>((resolve) => {
-        late = resolve;
-      });
-      data.put('x', 'late');
-    });
-    const next = impatient.run(lease(6), (data) => {
-      data.put('x', 'next');
-    });
+    const hanging = outcomeOf(
+      impatient.fenced(lease(5), async (data) => {
+        data.put('x', 'hung');
+        await new Promise<void>((resolve) => {
+          late = resolve;
+        });
+        data.put('x', 'late');
+      }),
+    );
+    const next = outcomeOf(
+      impatient.fenced(lease(6), (data) => {
+        data.put('x', 'next');
+      }),
+    );
     await expect(hanging).rejects.toThrow('workTimeoutMs');
     expect((await next).status).toBe('applied');
     late?.();
@@ -255,14 +262,18 @@ describe('the handle', () => {
     await bytes.open();
     const key = new TextEncoder().encode('!fencepost!orders/eu');
     const guarded = levelFence(bytes);
-    const attack = guarded.run(lease(5), (data) => {
-      data.del(key);
-    });
+    const attack = outcomeOf(
+      guarded.fenced(lease(5), (data) => {
+        data.del(key);
+      }),
+    );
     await expect(attack).rejects.toThrow('keys that begin with');
     const write = (token: number) =>
-      guarded.run(lease(token), (data) => {
-        data.put(key.slice(3), key);
-      });
+      outcomeOf(
+        guarded.fenced(lease(token), (data) => {
+          data.put(key.slice(3), key);
+        }),
+      );
     expect((await write(5)).status).toBe('applied');
     expect((await write(4)).status).toBe('stale');
     await bytes.close();
@@ -272,16 +283,16 @@ describe('the handle', () => {
 describe('validation', () => {
   test('an invalid lease is rejected with every problem listed', async () => {
     const bad = { domain: 'a//b', token: 5, cluster: '', incarnation: 7 } as unknown as FencedLease;
-    await expect(fence.run(bad, () => undefined)).rejects.toThrow(/domain.*token.*cluster.*incarnation/);
-    await expect(fence.open(lease(0))).rejects.toThrow('token');
-    await expect(fence.open(lease(2n ** 63n))).rejects.toThrow('token');
+    await expect(fence.fenced(bad, () => undefined)).rejects.toThrow(/domain.*token.*cluster.*incarnation/);
+    await expect(fence.fenced(lease(0), () => undefined)).rejects.toThrow('token');
+    await expect(fence.fenced(lease(2n ** 63n), () => undefined)).rejects.toThrow('token');
   });
 
   test('the lease of a semaphore slot is valid and has its own fence', async () => {
     expect((await put(lease(6, { domain: 'gpu#0' }), 'a')).status).toBe('applied');
     expect((await put(lease(5, { domain: 'gpu#1' }), 'b')).status).toBe('applied');
     expect((await put(lease(5, { domain: 'gpu#0' }), 'c')).status).toBe('stale');
-    await expect(fence.open(lease(5, { domain: 'gpu#01' }))).rejects.toThrow('domain');
+    await expect(fence.fenced(lease(5, { domain: 'gpu#01' }), () => undefined)).rejects.toThrow('domain');
   });
 
   test.each([
@@ -296,10 +307,7 @@ describe('validation', () => {
   });
 });
 
-test('a tenure and a fence survive JSON.stringify', async () => {
-  const held = { domain: 'd', token: 5n, cluster: 'prod', incarnation: 'a' };
-  expect(viaJson([await fence.open(held), await fence.fence('d')])).toMatchObject([
-    { value: { token: '5' } },
-    { token: '5' },
-  ]);
+test('a fence survives JSON.stringify', async () => {
+  await fence.fenced(lease(5), () => undefined);
+  expect(viaJson(await fence.fence('orders/eu'))).toMatchObject({ token: '5' });
 });

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { GuardedStore } from '../../src/guard/conformance/index.js';
+import type { GuardedStore, GuardSubject } from '../../src/guard/conformance/index.js';
 import {
   createFenceFile,
   type DurableMemoryFence,
@@ -11,9 +11,9 @@ import {
   type MemoryWork,
 } from '../../src/guard/memory.js';
 import { temporaryFolder } from '../support/cleanup.js';
-import { type Call, OBSERVED, through } from './calls.js';
+import { OBSERVED, observed } from './outcomes.js';
 import { builtModule, killMidOperation } from './killed.js';
-import { describeConformance, type Subject } from './suite.js';
+import { describeConformance } from './suite.js';
 
 type Rows = Map<string, string>;
 
@@ -30,23 +30,20 @@ function storeOf(rows: Rows, fence: MemoryFence<Rows> | DurableMemoryFence<Rows>
       });
     };
   return {
-    async open(lease) {
-      const opened = await fence.open(lease);
-      if (opened.status !== 'applied') return opened;
-      return {
-        ...opened,
-        value: { write: (item, value, between) => opened.value.run(put(lease.domain, item, value, between)) },
-      };
-    },
-    write: (lease, item, value, between) => fence.run(lease, put(lease.domain, item, value, between)),
+    open: (lease) => observed(() => fence.fenced(lease, () => undefined)),
+    write: (lease, item, value, between) =>
+      observed(() => fence.fenced(lease, put(lease.domain, item, value, between))),
     read: (domain, item) => Promise.resolve(rows.get(row(domain, item))),
     close: () => Promise.resolve(),
-    remove: (lease, item) => fence.run(lease, (act) => act((data) => data.delete(row(lease.domain, item)))),
+    remove: (lease, item) =>
+      observed(() => fence.fenced(lease, (act) => act((data) => data.delete(row(lease.domain, item))))),
     writeAll: (leases: readonly FencedLease[], item, value) =>
-      fence.run(leases, (act) =>
-        act((data) => {
-          for (const { domain } of leases) data.set(row(domain, item), value);
-        }),
+      observed(() =>
+        fence.fenced(leases, (act) =>
+          act((data) => {
+            for (const { domain } of leases) data.set(row(domain, item), value);
+          }),
+        ),
       ),
     maxJump: 631_152_000_000_000n,
     async reset(lease) {
@@ -61,14 +58,14 @@ function storeOf(rows: Rows, fence: MemoryFence<Rows> | DurableMemoryFence<Rows>
 const HANG_IN_WORK = `
 import { durableMemoryFence, fenceFile } from '${builtModule('guard/memory.js')}';
 const fence = await durableMemoryFence({}, fenceFile(process.argv[1]));
-await fence[process.argv[3]](JSON.parse(process.argv[2]), () => new Promise(() => console.log('acting')));`;
+await fence.fenced(JSON.parse(process.argv[2]), () => new Promise(() => console.log('acting')));`;
 
 /** The rows stand for a device, so they outlive the guard. */
-async function createDurable(call: Call): Promise<GuardedStore> {
+async function createDurable(): Promise<GuardedStore> {
   const file = join(temporaryFolder(), 'fences');
   const rows: Rows = new Map();
   await createFenceFile(file);
-  const start = async () => through(call, await durableMemoryFence(rows, fenceFile(file), OBSERVED));
+  const start = () => durableMemoryFence(rows, fenceFile(file), OBSERVED);
   const fence = await start();
   const restart = async (): Promise<void> => {
     await fence.close();
@@ -79,7 +76,7 @@ async function createDurable(call: Call): Promise<GuardedStore> {
     restart,
     async writeAndCrash(lease, item, value) {
       await fence.close();
-      await killMidOperation(HANG_IN_WORK, file, JSON.stringify({ ...lease, token: String(lease.token) }), call);
+      await killMidOperation(HANG_IN_WORK, file, JSON.stringify({ ...lease, token: String(lease.token) }));
       rows.set(`${lease.domain} ${item}`, value);
       await restart();
     },
@@ -92,11 +89,11 @@ const SKIPS = {
   'write without a lease': 'the guard cannot see writes that bypass it',
 };
 
-const MEMORY: Subject = {
+const MEMORY: GuardSubject = {
   name: 'in-process',
-  create(call) {
+  create() {
     const rows: Rows = new Map();
-    return Promise.resolve(storeOf(rows, through(call, memoryFence(rows, OBSERVED))));
+    return Promise.resolve(storeOf(rows, memoryFence(rows, OBSERVED)));
   },
   skips: {
     'crash between check and commit': ENDS,

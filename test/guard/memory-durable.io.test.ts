@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Barrier } from '../../src/guard/conformance/check.js';
+import { outcomeOf } from '../../src/guard/core/fenced.js';
 import {
   createFenceFile,
   type DurableMemoryFence,
@@ -28,7 +29,7 @@ describe('a durable in-process guard', () => {
   it('saves each token once, even a loaded one, and no stale one', async () => {
     const store = mockStore();
     const guard = await durableMemoryFence({}, store);
-    for (const token of [5, 6, 6, 7, 7, 6]) await guard.open(lease(token));
+    for (const token of [5, 6, 6, 7, 7, 6]) await outcomeOf(guard.fenced(lease(token), () => undefined));
     expect(store.save.mock.calls.map(([fences]) => fences.get(D)?.token)).toEqual([6n, 7n]);
   });
 
@@ -36,21 +37,21 @@ describe('a durable in-process guard', () => {
     const [store, work] = [mockStore(), vi.fn()];
     const guard = await durableMemoryFence({}, store);
     store.save.mockRejectedValue(new Error('disk full'));
-    await expect(guard.run(lease(7), work)).rejects.toThrow('orders/eu may not have been stored: disk full');
-    await expect(guard.run(lease(7), work)).rejects.toThrow('disk full');
+    await expect(guard.fenced(lease(7), work)).rejects.toThrow('orders/eu may not have been stored: disk full');
+    await expect(guard.fenced(lease(7), work)).rejects.toThrow('disk full');
     expect(work).not.toHaveBeenCalled();
     store.save.mockReset();
-    await guard.run(lease(7), work);
+    await guard.fenced(lease(7), work);
     expect(work).toHaveBeenCalledOnce();
   });
 
   it('saves again after a failed reset, which may have lowered the stored fence', async () => {
     const store = mockStore();
     const guard = await durableMemoryFence({}, store);
-    await guard.open(lease(6));
+    await guard.fenced(lease(6), () => undefined);
     store.save.mockRejectedValueOnce(new Error('sync failed'));
     await expect(guard.reset(lease(2))).rejects.toThrow('sync failed');
-    await guard.open(lease(6));
+    await guard.fenced(lease(6), () => undefined);
     expect(store.save).toHaveBeenLastCalledWith(new Map([[D, SIX]]));
   });
 
@@ -58,8 +59,8 @@ describe('a durable in-process guard', () => {
     const [store, work, barrier] = [mockStore(), vi.fn(), new Barrier()];
     const guard = await durableMemoryFence({}, store, { workTimeoutMs: 5 });
     store.save.mockImplementationOnce(barrier.pass);
-    await expect(guard.run(lease(7), work)).rejects.toThrow('workTimeoutMs');
-    const next = guard.open(lease(8));
+    await expect(guard.fenced(lease(7), work)).rejects.toThrow('workTimeoutMs');
+    const next = outcomeOf(guard.fenced(lease(8), () => undefined));
     await nextTurn();
     expect(store.save).toHaveBeenCalledOnce();
     barrier.open();
@@ -70,14 +71,14 @@ describe('a durable in-process guard', () => {
   it('closes the store after the effects in flight, and starts no more work', async () => {
     const [store, barrier] = [mockStore(), new Barrier()];
     const guard = await durableMemoryFence({}, store);
-    await barrier.reached(guard.run(lease(6), (act) => act(barrier.pass)));
+    await barrier.reached(outcomeOf(guard.fenced(lease(6), (act) => act(barrier.pass))));
     const closed = guard.close();
     await nextTurn();
     expect(store.close).not.toHaveBeenCalled();
     barrier.open();
     await Promise.all([closed, guard.close()]);
     expect(store.close).toHaveBeenCalledOnce();
-    await expect(guard.open(lease(6))).rejects.toThrow('closed');
+    await expect(guard.fenced(lease(6), () => undefined)).rejects.toThrow('closed');
   });
 
   it('must be the only guard of its resource', async () => {
@@ -120,8 +121,8 @@ describe('a fence file', () => {
     writeFileSync(file, FROZEN);
     const guard = await open(file);
     expect(guard.fence('__proto__')).toEqual({ token: 7n, issuer: 'etcd:prod', incarnation: 'é\n' });
-    expect((await guard.open(lease(2n ** 63n - 2n))).status).toBe('stale');
-    expect((await guard.open(lease(2n ** 63n - 1n))).status).toBe('applied');
+    expect((await outcomeOf(guard.fenced(lease(2n ** 63n - 2n), () => undefined))).status).toBe('stale');
+    expect((await outcomeOf(guard.fenced(lease(2n ** 63n - 1n), () => undefined))).status).toBe('applied');
     expect(readFileSync(file)).toEqual(FROZEN);
   });
 
@@ -149,7 +150,9 @@ describe('a fence file', () => {
     const guard = await open(file);
     const runs = [];
     for (let at = 0; at < 50; at++) {
-      runs.push(guard.run(lease(6, { domain: `d${at}` }), () => readFileSync(file, 'utf8').includes(`"d${at}"`)));
+      runs.push(
+        outcomeOf(guard.fenced(lease(6, { domain: `d${at}` }), () => readFileSync(file, 'utf8').includes(`"d${at}"`))),
+      );
       await nextTurn();
     }
     for (const outcome of await Promise.all(runs)) expect(outcome).toMatchObject({ value: true });
@@ -160,7 +163,7 @@ describe('a fence file', () => {
     const file = await created();
     const guard = await open(file);
     mkdirSync(`${file}.tmp`);
-    await expect(guard.open(lease(9))).rejects.toThrow('EISDIR');
+    await expect(guard.fenced(lease(9), () => undefined)).rejects.toThrow('EISDIR');
     rmdirSync(`${file}.tmp`);
     await guard.reset(lease(6));
     expect([await guard.allowIssuer(D, 'west'), await guard.allowIssuer('none', 'west')]).toEqual([true, false]);
@@ -171,13 +174,15 @@ describe('a fence file', () => {
   it('stops a guard whose lock was removed, even in the middle of its work', async () => {
     const file = await created();
     const [first, effect] = [await open(file), vi.fn()];
-    const overtaken = first.run(lease(10), async (act) => {
-      rmSync(`${file}.lock`, { recursive: true });
-      await (await open(file)).open(lease(30));
-      await act(effect);
-    });
+    const overtaken = outcomeOf(
+      first.fenced(lease(10), async (act) => {
+        rmSync(`${file}.lock`, { recursive: true });
+        await (await open(file)).fenced(lease(30), () => undefined);
+        await act(effect);
+      }),
+    );
     await expect(overtaken).rejects.toThrow('was removed');
-    await expect(first.open(lease(20))).rejects.toThrow('was removed');
+    await expect(first.fenced(lease(20), () => undefined)).rejects.toThrow('was removed');
     expect(effect).not.toHaveBeenCalled();
     expect(readFileSync(file, 'utf8')).toContain('"30"');
   });

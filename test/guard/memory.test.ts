@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { outcomeOf } from '../../src/guard/core/fenced.js';
 import { type FencedLease, memoryFence, type MemoryFence } from '../../src/guard/memory.js';
 import { D, lease, PROD } from './lease.js';
 
@@ -36,17 +37,27 @@ beforeEach(() => {
 });
 
 const draw = (of: FencedLease | readonly FencedLease[], what: string) =>
-  fence.run(of, (act) =>
-    act(({ done }) => {
-      done.push(what);
-    }),
+  outcomeOf(
+    fence.fenced(of, (act) =>
+      act(({ done }) => {
+        done.push(what);
+      }),
+    ),
   );
 
 describe('fenced', () => {
-  it('returns the value or throws, and takes no shared lease', async () => {
+  it('returns the value or throws', async () => {
     expect(await fence.fenced(lease(5), () => 'value')).toBe('value');
     await expect(fence.fenced(lease(4), vi.fn())).rejects.toThrow('stale');
-    await expect(fence.fenced(lease(6, { shared: true }), vi.fn())).rejects.toThrow('shared');
+  });
+
+  it('lets a shared lease raise the fence and read, but not act', async () => {
+    await draw(lease(5), 'a');
+    const reader = lease(6, { shared: true });
+    expect(await fence.fenced(reader, (act) => act.read(({ done }) => done.length))).toBe(1);
+    await expect(draw(reader, 'b')).rejects.toThrow('may only read, with act.read');
+    expect(await draw(lease(5), 'late')).toEqual({ status: 'stale', fence: 6n });
+    expect(device.done).toEqual(['a']);
   });
 
   it('fails behind a hung effect, and never runs its work later', async () => {
@@ -62,7 +73,9 @@ describe('fenced', () => {
 
 describe('the fence', () => {
   it('rejects a bare token and asks for the lease', async () => {
-    await expect(fence.open(5n as unknown as FencedLease)).rejects.toThrow('Pass the lease, not its token');
+    await expect(fence.fenced(5n as unknown as FencedLease, () => undefined)).rejects.toThrow(
+      'Pass the lease, not its token',
+    );
   });
 
   it.each([undefined, null, 'plotter'])('rejects a value that is not a lease: %s', async (none) => {
@@ -70,7 +83,7 @@ describe('the fence', () => {
     const given = none as unknown as FencedLease;
     await expect(draw(given, 'a')).rejects.toThrow(error);
     await expect(draw([lease(5), given], 'a')).rejects.toThrow(error);
-    await expect(fence.open(given)).rejects.toThrow(error);
+    await expect(fence.fenced(given, () => undefined)).rejects.toThrow(error);
     expect(() => {
       fence.reset(given);
     }).toThrow(error);
@@ -89,20 +102,24 @@ describe('the fence', () => {
   });
 
   it('does not call the work of a stale lease', async () => {
-    await fence.open(lease(6));
-    const called = fence.run(lease(5), () => {
-      throw new Error('called');
-    });
+    await fence.fenced(lease(6), () => undefined);
+    const called = outcomeOf(
+      fence.fenced(lease(5), () => {
+        throw new Error('called');
+      }),
+    );
     expect(await called).toEqual({ status: 'stale', fence: 6n });
   });
 
   it('stays raised when the work throws, because its effects are not undone', async () => {
-    const failing = fence.run(lease(6), async (act) => {
-      await act(({ done }) => {
-        done.push('half');
-      });
-      throw new Error('no paper');
-    });
+    const failing = outcomeOf(
+      fence.fenced(lease(6), async (act) => {
+        await act(({ done }) => {
+          done.push('half');
+        });
+        throw new Error('no paper');
+      }),
+    );
     await expect(failing).rejects.toThrow('no paper');
     expect(device.done).toEqual(['half']);
     expect((await draw(lease(5), 'late')).status).toBe('stale');
@@ -119,9 +136,9 @@ describe('the fence', () => {
   });
 
   it('is shared by all guards of one resource', async () => {
-    await memoryFence(device).open(lease(6));
+    await memoryFence(device).fenced(lease(6), () => undefined);
     expect((await draw(lease(5), 'late')).status).toBe('stale');
-    expect((await memoryFence(new Device()).open(lease(5))).status).toBe('applied');
+    expect((await outcomeOf(memoryFence(new Device()).fenced(lease(5), () => undefined))).status).toBe('applied');
   });
 
   it('belongs to one cluster until an operator allows another, and can be lowered by a reset', async () => {
@@ -140,39 +157,27 @@ describe('the fence', () => {
   });
 });
 
-describe('a tenure', () => {
-  it('can act until a tenure with a higher token opens', async () => {
-    const opened = await fence.open(lease(5));
-    if (opened.status !== 'applied') throw new Error(opened.status);
-    const { value: tenure } = opened;
-    expect(tenure).toMatchObject({ domain: D, token: 5n });
-    expect(await tenure.run((act) => act(({ done }) => done.push('a')))).toMatchObject({ status: 'applied', value: 1 });
-    expect((await fence.open(lease(6))).status).toBe('applied');
-    expect((await tenure.run((act) => act(({ done }) => done.push('late')))).status).toBe('stale');
-    expect(device.done).toEqual(['a']);
-  });
-});
-
 describe('serialization', () => {
   it('a queued call uses the lease as it was at the time of the call', async () => {
     const effect = new Effect();
-    const first = fence.run(lease(5), (act) => act(() => effect.run()));
+    const first = outcomeOf(fence.fenced(lease(5), (act) => act(() => effect.run())));
     await effect.begun;
     const mutable = { ...lease(5) };
-    const opened = fence.open(mutable);
+    const opened = outcomeOf(fence.fenced(mutable, () => undefined));
     mutable.token = 7n;
     effect.end();
     await first;
-    expect(await opened).toMatchObject({ status: 'applied', value: { token: 5n } });
+    await opened;
+    expect(fence.fence(D)?.token).toBe(5n);
   });
 
   it('a run that was admitted before a raise finishes before the raise', async () => {
     const effect = new Effect();
     const order: string[] = [];
-    const slow = fence.run(lease(5), (act) => act(() => effect.run())).then(() => order.push('slow'));
+    const slow = outcomeOf(fence.fenced(lease(5), (act) => act(() => effect.run()))).then(() => order.push('slow'));
     await effect.begun;
-    const next = fence.open(lease(6)).then(() => order.push('next'));
-    const elsewhere = await fence.open(lease(1, { domain: 'other' }));
+    const next = outcomeOf(fence.fenced(lease(6), () => undefined)).then(() => order.push('next'));
+    const elsewhere = await outcomeOf(fence.fenced(lease(1, { domain: 'other' }), () => undefined));
     expect(elsewhere.status).toBe('applied');
     expect(fence.fence(D)?.token).toBe(5n);
     effect.end();
@@ -184,10 +189,10 @@ describe('serialization', () => {
     const effect = new Effect();
     let over = false;
     const forgotten: Promise<unknown>[] = [];
-    await fence.run(lease(5), (act) => {
+    await fence.fenced(lease(5), (act) => {
       forgotten.push(act(() => effect.run().then(() => (over = true))));
     });
-    const next = fence.run(lease(6), () => over);
+    const next = outcomeOf(fence.fenced(lease(6), () => over));
     // This gives the next run a chance to begin too early.
     await new Promise((resolve) => setImmediate(resolve));
     effect.end();
@@ -202,14 +207,16 @@ describe('work that takes too long', () => {
   it('times out, starts no further effects, and does not block its successor', async () => {
     let wake: () => void = () => undefined;
     let late: Promise<unknown> = Promise.resolve();
-    const hanging = impatient().run(lease(5), async (act) => {
-      await new Promise<void>((resolve) => {
-        wake = resolve;
-      });
-      late = act(({ done }) => done.push('late'));
-      await late;
-    });
-    const next = impatient().run(lease(6), (act) => act(({ done }) => done.push('next')));
+    const hanging = outcomeOf(
+      impatient().fenced(lease(5), async (act) => {
+        await new Promise<void>((resolve) => {
+          wake = resolve;
+        });
+        late = act(({ done }) => done.push('late'));
+        await late;
+      }),
+    );
+    const next = outcomeOf(impatient().fenced(lease(6), (act) => act(({ done }) => done.push('next'))));
     await expect(hanging).rejects.toThrow('workTimeoutMs = 20');
     expect((await next).status).toBe('applied');
     wake();
@@ -221,16 +228,18 @@ describe('work that takes too long', () => {
   it('has its running effect signalled to abort, and its successor waits for that effect', async () => {
     const effect = new Effect();
     let told: unknown;
-    const hanging = impatient().run(lease(5), (act) =>
-      act(async ({ done }, signal) => {
-        signal.addEventListener('abort', () => {
-          told = signal.reason;
-        });
-        await effect.run();
-        done.push('slow');
-      }),
+    const hanging = outcomeOf(
+      impatient().fenced(lease(5), (act) =>
+        act(async ({ done }, signal) => {
+          signal.addEventListener('abort', () => {
+            told = signal.reason;
+          });
+          await effect.run();
+          done.push('slow');
+        }),
+      ),
     );
-    const next = impatient().run(lease(6), (act) => act(({ done }) => done.push('next')));
+    const next = outcomeOf(impatient().fenced(lease(6), (act) => act(({ done }) => done.push('next'))));
     await expect(hanging).rejects.toThrow('the next run waits for them');
     expect(told).toMatchObject({ message: 'the guarded run timed out' });
     expect(fence.fence(D)?.token).toBe(5n);
@@ -247,8 +256,8 @@ describe('work that takes too long', () => {
 
 describe('the handle', () => {
   it('throws after its run has ended', async () => {
-    let kept: Parameters<Parameters<typeof fence.run>[1]>[0] | undefined;
-    await fence.run(lease(5), (act) => {
+    let kept: Parameters<Parameters<typeof fence.fenced>[1]>[0] | undefined;
+    await fence.fenced(lease(5), (act) => {
       kept = act;
     });
     await expect(kept?.(({ done }) => done.push('late'))).rejects.toThrow('has ended');
@@ -259,7 +268,7 @@ describe('the handle', () => {
     const lazy = function* () {
       yield device.done.push('late');
     };
-    await expect(fence.run(lease(5), lazy)).rejects.toThrow('returns a generator');
+    await expect(fence.fenced(lease(5), lazy)).rejects.toThrow('returns a generator');
   });
 
   it('has ended for a generator that finished work returns, which causes one warning', async () => {
@@ -268,12 +277,14 @@ describe('the handle', () => {
       warn.mockRestore();
     });
     for (const step of ['first', 'second']) {
-      const outcome = await fence.run(lease(5), async (act) => {
-        await act(({ done }) => done.push(step));
-        return (function* () {
-          yield act(({ done }) => done.push('late'));
-        })();
-      });
+      const outcome = await outcomeOf(
+        fence.fenced(lease(5), async (act) => {
+          await act(({ done }) => done.push(step));
+          return (function* () {
+            yield act(({ done }) => done.push('late'));
+          })();
+        }),
+      );
       await expect(outcome.status === 'applied' && outcome.value.next().value).rejects.toThrow('has ended');
     }
     expect(device.done).toEqual(['first', 'second']);
@@ -281,10 +292,12 @@ describe('the handle', () => {
   });
 
   it('propagates an error from an effect, and needs a valid lease', async () => {
-    const failing = fence.run(lease(5), (act) =>
-      act(() => {
-        throw new Error('jam');
-      }),
+    const failing = outcomeOf(
+      fence.fenced(lease(5), (act) =>
+        act(() => {
+          throw new Error('jam');
+        }),
+      ),
     );
     await expect(failing).rejects.toThrow('jam');
     await expect(draw(lease(0), 'a')).rejects.toThrow('token');

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Level } from 'level';
 import { expect, it, onTestFinished } from 'vitest';
+import { outcomeOf } from '../../src/guard/core/fenced.js';
 import { fencingMetadata, grpcFencing } from '../../src/guard/grpc/index.js';
 import { fencingHeaders } from '../../src/guard/http/index.js';
 import { createFencing } from '../../src/guard/http/server.js';
@@ -23,10 +24,10 @@ function recorder() {
 it('the observer gets each outcome with its leases, without the value of the work', async () => {
   const { events, observer } = recorder();
   const guard = memoryFence({}, { observer });
-  expect(await guard.run(lease(6), () => 'secret')).toMatchObject({ value: 'secret' });
-  await guard.open(lease(5));
-  await guard.open(lease(7, 'staging'));
-  await expect(guard.run(lease(6), () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
+  expect(await outcomeOf(guard.fenced(lease(6), () => 'secret'))).toMatchObject({ value: 'secret' });
+  await outcomeOf(guard.fenced(lease(5), () => undefined));
+  await outcomeOf(guard.fenced(lease(7, 'staging'), () => undefined));
+  await expect(guard.fenced(lease(6), () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
   expect(viaJson(events)).toEqual([
     { leases: [{ ...lease(6), token: '6' }], outcome: { status: 'applied' } },
     { leases: [{ ...lease(5), token: '5' }], outcome: { status: 'stale', fence: '6' } },
@@ -42,7 +43,7 @@ it.each([
   ['rejects', () => Promise.reject(new Error('no metrics'))],
 ])('an observer that %s causes a warning and leaves the outcome alone', async (_, observer) => {
   const warned = once(process, 'warning');
-  expect((await memoryFence({}, { observer }).open(lease(5))).status).toBe('applied');
+  expect((await outcomeOf(memoryFence({}, { observer }).fenced(lease(5), () => undefined))).status).toBe('applied');
   expect(String(await warned)).toContain('the observer of a Fencepost guard failed');
 });
 
@@ -56,13 +57,13 @@ it('the LevelDB guard reports its outcomes', async () => {
   onTestFinished(() => db.close().then(() => rm(folder, { recursive: true })));
   const { events, observer } = recorder();
   const guard = levelFence(db, { observer });
-  for (const token of [6, 5]) await guard.open(lease(token));
+  for (const token of [6, 5]) await outcomeOf(guard.fenced(lease(token), () => undefined));
   expect(events.map(({ outcome }) => outcome.status)).toEqual(['applied', 'stale']);
 });
 
 it('HTTP and gRPC report only the requests that they reject before the guard runs', async () => {
   const guard = memoryFence({});
-  await guard.open(lease(6));
+  await guard.fenced(lease(6), () => undefined);
   const { events, observer } = recorder();
   const options = { domains: () => 'a', guard, observer };
   const ignore = () => undefined;

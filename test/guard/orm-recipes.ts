@@ -1,20 +1,15 @@
 /** Reads the recipes for ORMs from the manual. */
 import { type Edition, TODAY } from '../suites/compat/editions.js';
-import { withGuardRenamed } from '../suites/compat/history.js';
 import { blocksIn } from '../support/snippets.js';
 
-/** Returns today's recipe for a library on a store, and each released one that differs. */
-export function recipesOf(
-  editions: readonly Edition[],
-  library: string,
-  store: 'postgres' | 'mysql',
-): { version: string; recipe: string }[] {
+/** Returns today's recipe for a library on PostgreSQL, and the released one if it differs. */
+export function recipesOf(editions: readonly Edition[], library: string): { version: string; recipe: string }[] {
   const versionByRecipe = new Map<string, string>();
   for (const { version, text } of editions) {
-    const [, rest = ''] = withGuardRenamed(text).split(`### ${library}\n`);
+    const [, rest = ''] = text.split(`### ${library}\n`);
     const [section = ''] = rest.split(/^#+ /m);
-    const recipe = blocksIn(section, 'ts').find((code) => new RegExp(`${store}(Orm|Transactions)`).test(code));
-    if (recipe === undefined && version === TODAY) throw new Error(`the page has no recipe for ${library} on ${store}`);
+    const recipe = blocksIn(section, 'ts').find((code) => code.includes('postgresOrm('));
+    if (recipe === undefined && version === TODAY) throw new Error(`the page has no recipe for ${library}`);
     if (recipe !== undefined && !versionByRecipe.has(recipe)) versionByRecipe.set(recipe, version);
   }
   return [...versionByRecipe].map(([recipe, version]) => ({ version, recipe }));

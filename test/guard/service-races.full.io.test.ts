@@ -12,8 +12,7 @@ const SUBJECTS = [
   ...serviceSubjects('gRPC', GRPC_TRANSPORT),
 ];
 
-it.for(SUBJECTS)('two holders race for 1 000 rounds: $name', { timeout: LIMIT_MS + 1_000 }, async (guard) => {
-  const subject = { ...guard, create: () => guard.create('fenced') };
+it.for(SUBJECTS)('two holders race for 1 000 rounds: $name', { timeout: LIMIT_MS + 1_000 }, async (subject) => {
   const race = conformanceCases(subject, { limitMs: LIMIT_MS }).find(({ name }) => name === 'two holders racing');
   if (race === undefined || race.skipped !== undefined) expect.fail('the kit runs no race for this subject');
   await race.run();

@@ -24,7 +24,7 @@ export interface Transport {
 export const CRASH_PRELUDE = `
   import { ClassicLevel } from 'classic-level';
   import { levelFence } from '${builtModule('guard/leveldb.js')}';
-  const [guardCall, directory, text, item, value] = process.argv.slice(1);
+  const [directory, text, item, value] = process.argv.slice(1);
   const lease = { ...JSON.parse(text), token: BigInt(JSON.parse(text).token) };
   const db = new ClassicLevel(directory);
   await db.open();
@@ -54,10 +54,8 @@ export class ServiceStore implements GuardedStore {
     return created;
   }
 
-  async open(lease: FencedLease): ReturnType<GuardedStore['open']> {
-    const opened = await this.#post('/open', [lease], {});
-    if (opened.status !== 'applied') return opened;
-    return { ...opened, value: { write: (item, value, between) => this.write(lease, item, value, between) } };
+  open(lease: FencedLease): Promise<Outcome<unknown>> {
+    return this.#post('/open', [lease], {});
   }
 
   async write(lease: FencedLease, item: string, value: string, between: Between): Promise<Outcome<unknown>> {
@@ -90,7 +88,7 @@ export class ServiceStore implements GuardedStore {
   async writeAndCrash(lease: FencedLease, item: string, value: string): Promise<void> {
     await this.#end();
     const text = JSON.stringify({ ...lease, token: lease.token.toString() });
-    await killMidOperation(this.#transport.crash, this.#store.call, this.#store.directory ?? '', text, item, value);
+    await killMidOperation(this.#transport.crash, this.#store.directory ?? '', text, item, value);
     await this.#begin();
   }
 
@@ -156,7 +154,7 @@ export class ServiceStore implements GuardedStore {
   }
 
   async #begin(): Promise<void> {
-    this.#store = await levelStore(this.#store.call, this.#store.directory ?? '');
+    this.#store = await levelStore(this.#store.directory ?? '');
     await this.#listen();
   }
 }

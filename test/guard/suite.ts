@@ -1,21 +1,10 @@
 /** Registers the conformance kit as Vitest tests. */
 import { randomUUID } from 'node:crypto';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { retryUntilSettled } from '../../src/guard/conformance/check.js';
-import {
-  conformanceCases,
-  type ConformanceOptions,
-  type GuardedStore,
-  type GuardSubject,
-} from '../../src/guard/conformance/index.js';
+import { conformanceCases, type ConformanceOptions, type GuardSubject } from '../../src/guard/conformance/index.js';
 import { EXTENDED_TAG, IS_EXTENDED, sized } from '../support/gate.js';
-import { type Call, describeCalls } from './calls.js';
 import { viaJson } from './json.js';
-
-/** A guard whose store can use either call. */
-export interface Subject extends Omit<GuardSubject, 'create'> {
-  create(call: Call): Promise<GuardedStore>;
-}
 
 /** Only a hung case reaches this limit. On a busy machine, the full race on DynamoDB Local takes about three minutes. */
 const LIMIT_MS = sized(180_000, 600_000);
@@ -23,13 +12,12 @@ const LIMIT_MS = sized(180_000, 600_000);
 const GATE_ROUNDS = 50;
 
 /**
- * Registers a test for each call and each case that applies to the guard. A skipped case gets no test, so it cannot count as passed.
+ * Registers a test for each case that applies to the guard. A skipped case gets no test, so it cannot count as passed.
  * The subject gives the reason for each skip. A store with a slow client can lower `rounds`.
  */
-export function describeConformance(guard: Subject, options: ConformanceOptions = {}): void {
+export function describeConformance(subject: GuardSubject, options: ConformanceOptions = {}): void {
   const settings = { limitMs: LIMIT_MS, otherIssuers: true, ...options, ...(!IS_EXTENDED && { rounds: GATE_ROUNDS }) };
-  describeCalls(`conformance of ${guard.name} through %s`, (call) => {
-    const subject: GuardSubject = { ...guard, create: () => guard.create(call) };
+  describe(`conformance of ${subject.name}`, () => {
     for (const { name, skipped, run } of conformanceCases(subject, settings)) {
       const tags = name === 'two holders racing' ? [EXTENDED_TAG] : [];
       if (skipped === undefined) it(name, { timeout: LIMIT_MS + 1_000, tags }, run);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { Level } from 'level';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { outcomeOf } from '../../src/guard/core/fenced.js';
 
 it('two copies of the LevelDB guard never lower a fence that they raise at the same time', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'fencepost-copies-'));
@@ -20,8 +21,8 @@ it('two copies of the LevelDB guard never lower a fence that they raise at the s
 
   const lease = { domain: 'orders', cluster: 'test', incarnation: '0'.repeat(32) };
   const opened = await Promise.all([
-    one.levelFence(db).open({ ...lease, token: 2n }),
-    other.levelFence(db).open({ ...lease, token: 1n }),
+    outcomeOf(one.levelFence(db).fenced({ ...lease, token: 2n }, () => undefined)),
+    outcomeOf(other.levelFence(db).fenced({ ...lease, token: 1n }, () => undefined)),
   ]);
   expect(opened.map(({ status }) => status)).toEqual(['applied', 'stale']);
 });

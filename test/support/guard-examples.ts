@@ -7,8 +7,6 @@ export type Need = 'dynamodb' | 'mariadb' | 'postgres' | 'redis' | 's3' | 'sqlit
 export interface ExampleSetup {
   /** A string that occurs in this block and no other. */
   readonly block: string;
-  /** Identifies the block in the pages of a release where it lacks `block`. */
-  readonly formerly?: string;
   /** The code that runs before the block. */
   readonly given: string;
   /** The code that runs after the block. The program's output must match `prints`. */
@@ -53,7 +51,7 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
   {
     block: 'memoryFence({}, { observer })',
     given: '',
-    show: 'for (const token of [2n, 1n, 1n]) await guard.open({ ...lease, token });\nconsole.log([...counts].join(" "));',
+    show: 'for (const token of [2n, 1n, 1n]) await guard.fenced({ ...lease, token }, () => {}).catch(() => {});\nconsole.log([...counts].join(" "));',
     prints: /^applied,1 stale,2$/,
   },
   {
@@ -216,12 +214,12 @@ for (const each of [stale, lease]) {
 const guard = memoryFence({ region: 'eu', qty: 10 });
 const { unary } = grpcFencing<ServerUnaryCall<Stock, Stock>>({ domains: () => 'orders/eu' });
 server.addService(service, {
-  begin: unary((_, leases) => guard.run(leases, (act) => act((stock) => stock))),
-  put: unary(({ request }, leases) => guard.run(leases, (act) => act((stock) => Object.assign(stock, request)))),
+  begin: unary((_, leases) => outcomeOf(guard.fenced(leases, (act) => act((stock) => stock)))),
+  put: unary(({ request }, leases) => outcomeOf(guard.fenced(leases, (act) => act((stock) => Object.assign(stock, request))))),
 });
 const stub = await listening(service);
 import type { ServerUnaryCall } from '@grpc/grpc-js';
-import { grpcFencing } from 'fencepost/guard/grpc';
+import { grpcFencing, outcomeOf } from 'fencepost/guard/grpc';
 import { memoryFence } from 'fencepost/guard/memory';\n`,
     show: 'console.log(JSON.stringify(put));',
     prints: /^\{"status":"applied","value":\{"region":"eu","qty":9\}\}$/,
@@ -247,7 +245,7 @@ console.log((await new pg.Pool().query('select qty from stock')).rows[0].qty);`,
   {
     block: "'XADD'",
     given: '',
-    show: `await guard.open({ ...lease, token: BigInt(lease.token) + 1n });
+    show: `await guard.fenced({ ...lease, token: BigInt(lease.token) + 1n }, []);
 const late = await append('late', '{}').catch((error) => error.outcome);
 const entries = await new Redis({}).xrange('{orders/eu}:events', '-', '+');
 console.log(late.status, entries.map(([, fields]) => fields[1]).join());`,
@@ -299,7 +297,6 @@ for (let at = 0; at < 2; at++) await fetch('http://127.0.0.1:PORT', { method: 'P
   {
     // The README's example takes one from the stock. That of earlier releases paid the order that the outbox shipped.
     block: "update stock set qty = qty - 1 where sku = 'a'",
-    formerly: "update orders set status = 'paid'",
     given: '',
     show: "console.log((await new pg.Pool().query('select status || qty as both from orders, stock')).rows[0].both);",
     prints: /^(?:(?:3 left\n)?shipped3|applied\npaid\d+)$/,

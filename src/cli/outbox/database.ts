@@ -4,6 +4,7 @@ import { type QueueStatus, type Stall, stallsOf, statusOf } from '../../guard/po
 import { takeConnection, watchUntilGivenBack } from '../../guard/postgres/borrow.js';
 import type { PostgresPool } from '../../guard/postgres/outbox.js';
 import { SILENCE_MS } from '../../guard/postgres/outbox/dispatcher.js';
+import { IS_SCHEMA_CURRENT, outdatedSchemaError } from '../../guard/postgres/outbox/exchange.js';
 import { withSetupAdvice } from '../../guard/postgres/transaction.js';
 
 export interface Pool extends PostgresPool {
@@ -29,11 +30,11 @@ export function openPool(connectionString: string, folder: string, timeoutMs: nu
   }).on('error', ignore);
 }
 
-/** Throws if the role cannot use the outbox. Returns whether the schema has version 9 or later. */
-export async function checkSchema(pool: Pool): Promise<boolean> {
+/** Throws if the role cannot use the outbox, or if its schema is too old. */
+export async function checkSchema(pool: Pool): Promise<void> {
   await withSetupAdvice(pool.query("select fencing.outbox_failures('', 0)"));
-  const { rows } = await pool.query("select where to_regproc('fencing.outbox_stalls') is not null");
-  return rows.length > 0;
+  const { rows } = await pool.query(`select where ${IS_SCHEMA_CURRENT}`);
+  if (rows.length === 0) throw outdatedSchemaError();
 }
 
 export async function readQueue(pool: Pool, queue: string): Promise<QueueReading> {

@@ -112,7 +112,7 @@ function readFile(input: Input, io: Io, flag: string): Buffer | undefined {
   }
 }
 
-/** Node's `fetch` takes no certificate, takes no proxy before version 22, and rejects the ports that browsers block. */
+/** Node's `fetch` takes no certificate, and rejects the ports that browsers block. */
 export async function openRoute({ proxy, identity }: Route): Promise<Dispatcher> {
   // The library is large, and no other command needs it.
   const { Agent, EnvHttpProxyAgent, ProxyAgent } = await import('undici');

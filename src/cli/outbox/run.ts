@@ -155,11 +155,7 @@ export async function run(
 
 async function checkDatabase({ pool, log, failure }: Sender): Promise<void> {
   try {
-    if (!(await checkSchema(pool)))
-      log.say(
-        'outdated',
-        'pauses, large payloads and the causes of a stall need a newer schema: run fencepost fence migrate',
-      );
+    await checkSchema(pool);
   } catch (error) {
     if (!mayPass(error)) throw failure(error);
     log.sayRarely('database', failure(error).message);

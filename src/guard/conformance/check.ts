@@ -106,8 +106,8 @@ export class Actor {
     lease: FencedLease,
   ): Promise<{ write(value: string, between?: Between): Promise<Outcome<unknown>> }> {
     const outcome = await retryUntilSettled(() => this.store.open(lease));
-    const { value: handle } = assertApplied(outcome, `open under token ${lease.token}`);
-    return { write: (value, between = NO_PAUSE) => retryUntilSettled(() => handle.write(ITEM, value, between)) };
+    assertApplied(outcome, `open under token ${lease.token}`);
+    return { write: (value, between) => this.write(lease, value, ITEM, between) };
   }
 }
 

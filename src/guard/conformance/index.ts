@@ -13,7 +13,7 @@ import { race } from './race.js';
 import { CASE_NAMES, type CaseName, type GuardedStore, type GuardSubject } from './subject.js';
 
 export { CASE_NAMES } from './subject.js';
-export type { Between, CaseName, GuardedStore, GuardSubject, SubjectTenure } from './subject.js';
+export type { Between, CaseName, GuardedStore, GuardSubject } from './subject.js';
 export type { Applied, FencedLease, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /** Options of {@link conformanceCases} and {@link checkConformance}. */

@@ -41,12 +41,6 @@ export type CaseName = (typeof CASE_NAMES)[number];
  */
 export type Between = () => Promise<void>;
 
-/** A tenure returned by the guard's `open`, adapted for the kit. */
-export interface SubjectTenure {
-  /** Like {@link GuardedStore.write}, but through the handle that the guard's `open` returned. */
-  write(item: string, value: string, between: Between): Promise<Outcome<unknown>>;
-}
-
 /**
  * A store behind the guard under test. The store holds short strings, addressed by domain and item name. An item need
  * not exist before it is written. Methods return the guard's outcome unchanged and throw on failures.
@@ -55,8 +49,8 @@ export interface SubjectTenure {
  * {@link GuardSubject.skips} lists the case with a reason.
  */
 export interface GuardedStore {
-  /** Starts a tenure by calling the guard's `open`, or its `fenced` with empty work. */
-  open(lease: FencedLease): Promise<Outcome<SubjectTenure>>;
+  /** Only raises the fence, as a guard's `fenced` does with empty work. */
+  open(lease: FencedLease): Promise<Outcome<unknown>>;
   /** Creates or overwrites the item with `value` in one guarded operation. */
   write(lease: FencedLease, item: string, value: string, between: Between): Promise<Outcome<unknown>>;
   /** Reads the committed value, bypassing the guard. Resolves to undefined if the item does not exist. */

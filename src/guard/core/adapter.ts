@@ -2,7 +2,7 @@
 import { errorMessage } from '../../base/error-message.js';
 import { hasMethod } from './has-method.js';
 import { sharedState } from './shared-state.js';
-import type { LeaseInput, Outcome } from './types.js';
+import type { LeaseInput } from './types.js';
 
 /** Tells a guard how to use your database library. `Tx` is the library's handle of a transaction. */
 export interface TransactionAdapter<Tx> {
@@ -14,16 +14,6 @@ export interface TransactionAdapter<Tx> {
 
 /** The work of a guarded transaction. It may be retried, so it must have no effects outside the transaction. */
 export type TransactionWork<Tx, T> = (tx: Tx) => PromiseLike<T> | T;
-
-/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
-export interface TransactionTenure<Tx> {
-  /** The domain whose fence was raised. */
-  readonly domain: string;
-  /** The lease's token. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link TransactionFence.run} with the lease that opened this tenure. */
-  run<T>(work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
-}
 
 /**
  * A guard for the transactions of your own database library. Only statements on the transaction's handle are fenced. A
@@ -44,27 +34,6 @@ export interface TransactionFence<Tx> {
    * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>): Promise<T>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
-   * holder can still write between your first read and your first write.
-   */
-  open(lease: LeaseInput): Promise<Outcome<TransactionTenure<Tx>>>;
-  /**
-   * Begins a transaction through the adapter, checks and raises the fence, runs `work` and commits. If the lease is
-   * stale or rejected, `work` is not called. With several leases, one per domain, either all fences are raised or none.
-   *
-   * Contention, such as a deadlock, restarts the transaction, including `work`. The outcome is `retry` after five
-   * attempts, or if earlier holders lock the fence for longer than `limitMs` or the session's own lock timeout.
-   *
-   * If `work` throws, or the server ends the transaction at its time limit, `run` throws and nothing is written. It
-   * throws a TypeError for an invalid lease or adapter, and a {@link SetupError} if the database is not set up. If the
-   * connection is lost during the commit, `run` throws although the transaction may have committed. The same holds if
-   * a hook of the library throws after the commit, unless the guard knows of that commit and returns `applied`.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   * On MySQL and MariaDB, `fenced` throws after contention in the work, so repeat the call yourself.
-   */
-  run<T>(lease: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>): Promise<Outcome<T>>;
   /**
    * Fences a transaction that your code or framework has begun. Call it first in that transaction, and let its errors
    * roll the transaction back. It retries nothing.
@@ -112,7 +81,7 @@ export function recipeFor(value: unknown, library = libraryOf(value)): string {
   return `see the recipe for ${library ?? 'your library'} in ${RECIPES}`;
 }
 
-/** Throws if the work returned a Kysely or TypeORM query that was never sent. `applied` would hide that mistake. */
+/** Throws if the work returned a Kysely or TypeORM query that was never sent. A commit would hide that mistake. */
 export function checkExecuted(value: unknown): void {
   if (hasMethod(value, 'execute') && (hasMethod(value, 'compile') || hasMethod(value, 'getQuery')))
     throw new TypeError(

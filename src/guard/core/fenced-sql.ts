@@ -12,7 +12,7 @@ import { type Attempt, withRetries } from './retry.js';
 import { FenceError } from './sql-errors.js';
 import { DEFAULT_LIMIT_MS, NoRowMatchedError } from './sql.js';
 import { WorkTimeoutError } from './timeout.js';
-import type { FencedLease, LeaseInput, Rejected, Stale } from './types.js';
+import type { FencedLease, LeaseInput, Outcome, Rejected, Stale } from './types.js';
 
 /** The result of `fencing.start` and `fencing_start`. */
 export interface Report {
@@ -57,9 +57,20 @@ export function fencedSql<Tx>(
     calls.call(given, async (call) => {
       if (typeof work !== 'function') throw new TypeError('the work must be a function: fenced(lease, (tx) => …)');
       checkNotNested(driver.source);
-      const operation = new Operation(driver, call, options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS, work);
-      return observe(call.leases, await withRetries(() => operation.attempt()));
+      const limitMs = options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS;
+      return observe(call.leases, await fencedOutcome(driver, call, limitMs, work));
     });
+}
+
+/** Runs the transactions of one call of `fenced`, and returns their outcome without reporting it. */
+export function fencedOutcome<Tx, T>(
+  driver: Driver<Tx>,
+  call: FencedCall,
+  limitMs: number,
+  work: TransactionWork<Tx, T>,
+): Promise<Outcome<T>> {
+  const operation = new Operation(driver, call, limitMs, work);
+  return withRetries(() => operation.attempt());
 }
 
 /** Throws if statements are still `pending` after the work. A commit would miss their errors and their sequels. */

@@ -30,7 +30,7 @@ export class NotAppliedError extends Error {
   }
 }
 
-/** What `fenced` and the handle of `open` require of an operation, beyond `run`. */
+/** What a call of `fenced` requires of an operation on the store. */
 export interface Rules {
   readonly reached: Reached;
   /** Whether the work must not write, because all its leases are shared. */
@@ -137,8 +137,10 @@ export class SharedLeaseError extends TypeError {
     brandError(this, 'SharedLeaseError');
   }
 
-  constructor(options?: ErrorOptions) {
-    super('the lease is shared, so its work may only read. Acquire an exclusive lease to write', options);
+  /** `readWith` names the method for reads, if the guard has a separate one. */
+  constructor(options: ErrorOptions & { readonly readWith?: string } = {}) {
+    const how = options.readWith === undefined ? '' : `, with ${options.readWith}`;
+    super(`the lease is shared, so its work may only read${how}. Acquire an exclusive lease to write`, options);
   }
 }
 

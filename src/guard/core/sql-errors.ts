@@ -14,7 +14,7 @@ export class FenceError extends Error {
 
   /** The SQLSTATE: `FT001` for a stale token, and `FT003`, `FT004` or `FT005` for a rejected lease. */
   readonly code: string;
-  /** The outcome that `run` would have returned. */
+  /** The reason: the higher token that the fence has accepted, or the cause of the rejection. */
   readonly outcome: Stale | Rejected;
 
   /** Creates the error for `outcome`. */

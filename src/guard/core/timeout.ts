@@ -7,7 +7,7 @@ const MAX_WORK_MS = 3_600_000;
 export interface WorkTimeOptions {
   /**
    * The time limit for the work of one operation, in milliseconds: an integer from 1 to 3 600 000. Default: the
-   * lease's TTL in `fenced`, and otherwise 10 000.
+   * lease's TTL, or 10 000 for a lease without one.
    * The guard abandons work that exceeds it, so that a hung holder does not block its successor.
    */
   readonly workTimeoutMs?: number;

@@ -14,12 +14,11 @@
  * @packageDocumentation
  */
 import { randomUUID } from 'node:crypto';
-import { admitAll, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, namedIssuer } from '../core/fence.js';
 import { finished } from '../core/finished.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openHandle, RUN } from '../core/legacy/open.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import {
   checkClient,
@@ -56,7 +55,7 @@ export interface DynamoFenceOptions extends ObserverOptions {
 export interface FencedWrites<W> {
   /**
    * Adds a put, update, delete or condition check to the transaction. If the action's own condition fails, nothing is
-   * changed and the outcome is `missing`. DynamoDB allows 100 actions per transaction, including one for each fence,
+   * changed and `fenced` throws a {@link NotAppliedError}. DynamoDB allows 100 actions per transaction, including one for each fence,
    * and only one action per item. Throws a TypeError if the action targets the fence table.
    */
   write(action: W): void;
@@ -68,47 +67,21 @@ export interface FencedWrites<W> {
  */
 export type DynamoWork<W, T> = (data: FencedWrites<W>) => Promise<T> | T;
 
-/**
- * A tenure: the time under one token, started by {@link DynamoFence.open}. The fence has been raised, so no earlier
- * holder can change the data that this holder reads.
- */
-export interface DynamoTenure<W> {
-  /** The domain of the opened lease. */
-  readonly domain: string;
-  /** The token of the opened lease. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link DynamoFence.run} with the opened lease. */
-  run<T>(work: DynamoWork<W, T>): Promise<Outcome<T>>;
-}
-
 /** A guard for the DynamoDB tables of one account and region. */
 export interface DynamoFence<W> {
   /**
-   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
-   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
-   * store has lost a raise. A {@link NotAppliedError} stands for any other outcome.
-   */
-  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<T>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call this first, then read with `ConsistentRead`.
-   * Otherwise the previous holder can still write between your first read and your first write.
+   * Raises the fence at a token's first use, runs `work`, sends its writes in one transaction that checks the fence, and
+   * returns the work's value. If `work` throws, no data is changed. With several leases, one per domain, all fences are
+   * checked and raised, or none. Under a shared lease the work may only read.
    *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): Promise<Outcome<DynamoTenure<W>>>;
-  /**
-   * Raises the fence at a token's first use, runs `work`, and sends its writes in one transaction that checks the fence.
-   * If `work` throws, no data is changed. With several leases, one per
-   * domain, all fences are checked and raised, or none. If DynamoDB cancels the transaction because of a conflict or
-   * throttling, the guard resends it up to five times and then returns `retry`.
+   * It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the store has lost
+   * a raise. It throws a {@link NotAppliedError} if the condition of a write fails, or if DynamoDB cancels five
+   * attempts because of a conflict or throttling. Other DynamoDB errors are rethrown.
    *
    * If a response is lost, the AWS client retries with the same request token, and DynamoDB applies the transaction
-   * once. If the client gives up, `run` throws and the result is unknown: read the data before you retry. Other
-   * DynamoDB errors are rethrown.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
+   * once. If the client gives up, the call throws and the result is unknown: read the data before you retry.
    */
-  run<T>(lease: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<Outcome<T>>;
+  fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: DynamoWork<W, T>): Promise<T>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
@@ -213,19 +186,13 @@ export function dynamoFence<W extends DynamoWrite>(
   };
 
   /** The work reads before the transaction checks the fence, so an earlier holder must be locked out by then. */
-  const run = async <T>(call: FencedCall, work: DynamoWork<W, T>, rules: Rules): Promise<Outcome<T>> => {
-    const raise = (): Promise<Outcome<unknown>> => apply(call.leases, () => undefined, rules);
-    return observe(call.leases, await afterRaise(call, raise, () => apply(call.leases, work, rules)));
+  const run = async <T>(call: FencedCall, work: DynamoWork<W, T>): Promise<Outcome<T>> => {
+    const raise = (): Promise<Outcome<unknown>> => apply(call.leases, () => undefined, call);
+    return observe(call.leases, await afterRaise(call, raise, () => apply(call.leases, work, call)));
   };
 
   return {
-    fenced: (lease, work) => calls.call(lease, (call) => run(call, work, call)),
-    run: async (lease, work) => run(calls.begin(lease), work, RUN),
-    open: (lease) =>
-      openHandle<DynamoTenure<W>['run']>(lease, (opened, rules) => async (work) => {
-        const leases = leasesOf(opened);
-        return observe(leases, await apply(leases, work, rules));
-      }),
+    fenced: (lease, work) => calls.call(lease, (call) => run(call, work)),
     fence: read,
     async allowIssuer(domain, cluster) {
       const outcome = await withRetries(async (): Promise<Attempt<boolean>> => {
@@ -270,7 +237,7 @@ async function collectWrites<W extends DynamoWrite, T>(
   const writes: W[] = [];
   let isOpen = true;
   const write = (action: W): void => {
-    if (!isOpen) throw new Error('the work of this run has ended: add all writes before the work returns');
+    if (!isOpen) throw new Error('the work of this handle has ended: add all writes before the work returns');
     const { ConditionCheck: check, Put: put, Update: update, Delete: remove } = action;
     const names = [check, put, update, remove].flatMap((each) => each?.TableName ?? []);
     if (names.some((name) => tableNameOf(name) === tableNameOf(table))) {

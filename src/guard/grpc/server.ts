@@ -38,7 +38,7 @@ export type UnaryCallback<T> = (error: Error | null, value?: T, trailers?: Metad
 /** Fencing helpers for handlers whose calls have the type `C`. */
 export interface GrpcFencing<C> {
   /**
-   * Wraps `work` as a unary grpc-js handler. `work` must pass the leases to a guard's `run` and return the outcome. An
+   * Wraps `work` as a unary grpc-js handler. `work` must pass the leases to a guard's `fenced` and return its `outcomeOf`. An
    * `applied` outcome sends its value as the response, and any other outcome ends the call with an error status. If
    * `work` throws, the call ends with that error. A write under a shared lease ends it with FAILED_PRECONDITION.
    */
@@ -48,7 +48,7 @@ export interface GrpcFencing<C> {
   /**
    * For streaming handlers: checks the call at its start and resolves to its leases. Rejects with a
    * {@link GrpcRefusalError}, with which the handler must end the call. Each later message that changes data needs its
-   * own `run` on the guard.
+   * own call of `fenced` on the guard.
    */
   admit(call: C): Promise<readonly FencedLease[]>;
   /** For streaming handlers: returns the value of an `applied` outcome. Otherwise throws a {@link GrpcRefusalError}. */

@@ -29,7 +29,7 @@ export interface HttpFencingOptions<Q> {
 /** The fencing helpers common to all frameworks. `Q` is the request type and `A` the response type. */
 export interface HttpFencing<Q, A> {
   /**
-   * Returns the leases of the request, for the guard's `run` or `open`. The list is empty if the request needs no
+   * Returns the leases of the request, for the guard's `fenced`. The list is empty if the request needs no
    * lease; guards do not accept an empty list. Throws if the request has not passed `admit`, so that a route without
    * `admit` cannot continue unguarded.
    */

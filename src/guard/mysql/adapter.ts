@@ -9,18 +9,14 @@ import { checkAdapter } from '../core/orm.js';
 import { MIN_LIMIT_MS } from './enter.js';
 import { adapterDriver } from './fenced.js';
 import { join } from './join.js';
-import { legacyCalls } from './legacy/adapter.js';
 
 /** Options for {@link mysqlTransactions} and {@link mysqlOrm}. */
 export interface MysqlTransactionsOptions extends ObserverOptions {
   /**
-   * How long a paused holder may block the next one in `run`, in milliseconds: an integer from 2 000 to 3 600 000.
-   * Default: the lease's TTL in `fenced`, and otherwise 3 000.
-   * The work of `fenced` gets all of it. The shares below apply to the other calls.
+   * How long the work of `fenced` may block the next holder, in milliseconds: an integer from 2 000 to 3 600 000.
+   * Default: the lease's TTL, or 3 000 for a lease without one.
    *
-   * A third of it, rounded down to whole seconds but at least one, limits each idle period of the transaction. Half of
-   * the remainder limits each statement; on MySQL, only each `select` and each wait for a lock. The server cannot limit
-   * a whole transaction, so one that stays busy can run longer.
+   * The guard rolls back work that takes longer. If this process is paused, the server closes its idle connection.
    */
   readonly limitMs?: number;
 }
@@ -30,7 +26,7 @@ export interface MysqlTransactionsOptions extends ObserverOptions {
  * uses the same fences as {@link mysqlFence}. `docs/guards/orms.md` has an example. Throws a TypeError if the adapter or
  * an option is invalid.
  *
- * `run` commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
+ * `fenced` commits as soon as the work resolves, so the adapter must begin a top-level transaction, never a nested one.
  * `advance` sets no time limits, because these servers have no settings that end with the transaction.
  */
 export function mysqlTransactions<Tx>(
@@ -44,10 +40,9 @@ export function mysqlTransactions<Tx>(
 
   return {
     fenced: fencedSql(adapterDriver(adapter), options),
-    ...legacyCalls(adapter, limitMs, observe),
     async advance(tx, given) {
       const leases = leasesOf(given);
-      const outcome = observe(leases, await join(adapter, tx, { leases, limitMs: null, raised: false }));
+      const outcome = observe(leases, await join(adapter, tx, leases));
       if (outcome.status !== 'applied') throw new FenceError(outcome);
     },
   };

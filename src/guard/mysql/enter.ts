@@ -2,7 +2,6 @@
 import { codesOf } from '../../base/error-codes.js';
 import { RECIPES, REPORT_PREFIX, reportIn, type TransactionAdapter } from '../core/adapter.js';
 import { admit, issuerOf } from '../core/fence.js';
-import { checkReached, type Reached } from '../core/moved-back.js';
 import type { FencedLease, Rejected, Stale } from '../core/types.js';
 import { CONTENTION, decodeHex, DOES_NOT_EXIST, literal, withSetupAdvice } from './transaction.js';
 
@@ -14,7 +13,7 @@ export const RETRYABLE = [...CONTENTION, 'P2034'];
 /** The SQLSTATE of a call outside a transaction. */
 const NO_TRANSACTION = 'FT006';
 
-export const ENDED_EARLY =
+const ENDED_EARLY =
   'the transaction ended during the guarded work. Either the server rolled it back and nothing was written, or a ' +
   'statement such as DDL committed some of the writes. Check the data before you retry';
 
@@ -46,7 +45,7 @@ export function rejectionOutcome(
   leases: readonly FencedLease[],
 ): Stale | Rejected {
   const lease = leases[Number(at)];
-  if (lease === undefined) throw new Error(`fencing_enter rejected lease ${at}, but was given only ${leases.length}`);
+  if (lease === undefined) throw new Error(`fencing_join rejected lease ${at}, but was given only ${leases.length}`);
   const stored = {
     token: BigInt(fence),
     issuer: decodeHex(issuer) ?? issuerOf(lease),
@@ -66,12 +65,7 @@ export function rejectionOutcome(
       `recognise as ${issuerOf(lease)}. Run fencepost fence migrate.`;
     return { status: 'rejected', reason: 'issuer', message };
   }
-  throw new Error(`fencing_enter rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
-}
-
-/** Throws if the fence of the last lease has moved back. The handle of `open` has only that lease. */
-export function checkFound({ fence }: EnterResult, leases: readonly FencedLease[], reached: Reached): void {
-  for (const lease of leases.slice(-1)) checkReached(lease, BigInt(fence), reached);
+  throw new Error(`fencing_join rejected the lease of ${lease.domain} (${status}), although its fence allows it`);
 }
 
 /** Calls a procedure in a library's transaction, and returns the result that it has stored in `@fencing_report`. */

@@ -20,16 +20,15 @@
 import { checkLease, type Fence, issuerOf, namedIssuer } from '../core/fence.js';
 import { FencedCalls } from '../core/fenced.js';
 import { fencedSql } from '../core/fenced-sql.js';
-import { observerOf, type ObserverOptions } from '../core/observer.js';
+import type { ObserverOptions } from '../core/observer.js';
 import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
-import type { LeaseInput, Outcome } from '../core/types.js';
+import type { LeaseInput } from '../core/types.js';
 import { MIN_LIMIT_MS } from './enter.js';
 import { poolDriver } from './fenced.js';
-import { legacyCalls } from './legacy/pool.js';
 import { checkPool } from './pool.js';
 import { literal, type MysqlPool, type MysqlWork, rowsOf, decodeHex } from './transaction.js';
 
-export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
+export type { TransactionAdapter, TransactionFence, TransactionWork } from '../core/adapter.js';
 export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export { NotAppliedError } from '../core/fenced.js';
@@ -56,13 +55,9 @@ export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retr
 export interface MysqlFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 2 000 to 3 600 000. Default: the lease's TTL in `fenced`, and otherwise 3 000.
-   * The work of `fenced` gets all of it. The shares below apply to the other calls.
+   * 2 000 to 3 600 000. Default: the lease's TTL, or 3 000 for a lease without one.
    *
-   * A third of it, rounded down to whole seconds but at least one, is the idle timeout. The server closes a connection
-   * that idles for that long in the transaction, even if this process is paused. Half of the remainder is the limit for
-   * the work, and also for each statement. MySQL can limit only a `select` and each wait for a lock, so a slow write
-   * can block the next holder for longer there.
+   * The guard rolls back work that takes longer. If this process is paused, the server closes its idle connection.
    */
   readonly limitMs?: number;
   /**
@@ -70,16 +65,6 @@ export interface MysqlFenceOptions extends ObserverOptions {
    * fence is locked before the work reads, so the work sees all commits of earlier holders.
    */
   readonly isolation?: 'read committed' | 'repeatable read' | 'serializable';
-}
-
-/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
-export interface MysqlTenure {
-  /** The domain whose fence was raised. */
-  readonly domain: string;
-  /** The lease's token. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link MysqlFence.run} with the lease that opened this tenure. */
-  run<T>(work: MysqlWork<T>): Promise<Outcome<T>>;
 }
 
 /** A guard for one MySQL or MariaDB database, with one fence per domain. Create it with {@link mysqlFence}. */
@@ -98,32 +83,6 @@ export interface MysqlFence {
    * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<T>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
-   * holder can still write between your first read and your first write.
-   *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): Promise<Outcome<MysqlTenure>>;
-  /**
-   * Checks and raises the fence, runs `work` and commits, all in one transaction. If the lease is stale or rejected,
-   * `work` is not called. With several leases, one per domain, either all fences are raised or none.
-   *
-   * A deadlock (1213), a lock wait timeout (1205) or a snapshot conflict (1020) restarts the transaction, including
-   * `work`. The outcome is `retry` after five attempts, or if earlier holders lock the fence for longer than `limitMs`.
-   *
-   * If `work` throws or exceeds its time limit, or the database reports another error, `run` rolls back and throws.
-   * It throws a TypeError for an invalid lease, and a {@link SetupError} if the database is not set up. In two cases
-   * `run` throws although data may have been committed:
-   *
-   * - The connection is lost or `max_statement_time` expires during the commit. Check the data before retrying.
-   * - `work` commits indirectly, for example in a procedure. The writes before that commit persist and were fenced.
-   *   Any further writes that the procedure commits also persist, but were not fenced.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   * On MySQL and MariaDB, `fenced` throws after contention in the work, so repeat the call yourself.
-   */
-  run<T>(lease: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<Outcome<T>>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
@@ -153,12 +112,10 @@ export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): My
   const { limitMs = DEFAULT_LIMIT_MS, isolation = 'repeatable read' } = options;
   checkOptions(limitMs, isolation, MIN_LIMIT_MS);
   checkPool('mysqlFence', pool, ['getConnection', 'query']);
-  const observe = observerOf(options);
   const calls = new FencedCalls();
 
   return {
     fenced: fencedSql(poolDriver(pool, isolation), options, calls),
-    ...legacyCalls(pool, { limitMs, isolation }, observe),
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;

@@ -66,17 +66,17 @@ export interface FencedTransaction {
    * implicitly. Savepoints and temporary tables are allowed.
    *
    * A failed statement rolls back only itself, so the work may continue. After a deadlock, a lock wait timeout or a
-   * snapshot conflict, however, all further statements throw. `run` then restarts the transaction, and `fenced` throws.
+   * snapshot conflict, however, all further statements throw, and so does `fenced`.
    */
   query(text: string, values?: readonly unknown[]): Promise<MysqlResult>;
   /**
    * Like `query`, for an insert, update or delete that must match a row. If it matches none, this method throws, the
-   * transaction is rolled back and the outcome is `missing`. Do not catch that error.
+   * transaction is rolled back and `fenced` throws a `NotAppliedError`. Do not catch that error.
    */
   change(text: string, values?: readonly unknown[]): Promise<MysqlResult>;
 }
 
-/** The work of a guarded transaction. It may be retried, so it must have no effects outside the transaction. */
+/** The work of a guarded transaction. A rollback cannot undo its effects outside the transaction. */
 export type MysqlWork<T> = (tx: FencedTransaction) => Promise<T> | T;
 
 /** Overrides the options of a pool that change the shape of rows. */
@@ -205,21 +205,6 @@ export const TIMEOUTS = [LOCK_TIMEOUT, 1969];
 /** Whether the error is due to contention, so that the whole transaction may be retried. */
 export function isRetryable(error: unknown): boolean {
   return CONTENTION.includes(errnoOf(error) ?? 0);
-}
-
-/** Whether the error is a lock wait timeout or a statement timeout. */
-export function isTimeout(error: unknown): boolean {
-  return TIMEOUTS.includes(errnoOf(error) ?? 0);
-}
-
-/** The statement timeouts of MariaDB and MySQL, and MySQL's idle timeout. */
-const TIME_LIMITS = [1969, 3024, 4031];
-
-/** Whether a time limit may have caused the error. At its idle limit, MariaDB closes the connection without a reason. */
-export function mayBeTimeLimit(error: unknown): boolean {
-  return (
-    TIME_LIMITS.includes(errnoOf(error) ?? 0) || (error instanceof Error && 'fatal' in error && error.fatal === true)
-  );
 }
 
 /** The error number for both a missing procedure and a missing savepoint. */

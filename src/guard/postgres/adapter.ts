@@ -9,7 +9,6 @@ import { checkAdapter } from '../core/orm.js';
 import { isPgClient, surviveLostConnections } from './borrow.js';
 import { MIN_LIMIT_MS } from './enter.js';
 import { adapterDriver } from './fenced.js';
-import { legacyCalls } from './legacy/adapter.js';
 import { Transactions } from './statements.js';
 
 /** Options for {@link postgresTransactions} and {@link postgresOrm}. */
@@ -17,20 +16,11 @@ export interface PostgresTransactionsOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
    * 100 to 3 600 000. Default: the lease's TTL in `fenced`, and otherwise 3 000.
-   * The work of `fenced` gets all of it. The shares below apply to the other calls.
    *
    * The server ends a transaction that takes longer, even if this process is paused. PostgreSQL before 17 cannot limit
-   * a whole transaction. There each statement and each idle period are limited to a third of this value.
+   * a whole transaction. There `advance` limits each statement and each idle period to a third of this value.
    */
   readonly limitMs?: number;
-  /**
-   * Accepts postgres.js 3, which the guard otherwise rejects with a TypeError. Default: false.
-   *
-   * After the server has ended a transaction, that driver can send the transaction's next statement over a new
-   * connection. Protect every table that the work writes. The statement then fails, unless it joins another fenced
-   * transaction of the same pool and domain.
-   */
-  readonly allowPostgresJs3?: boolean;
   /**
    * The `pg.Pool` or `pg.Client` under Kysely or under an adapter. The guard listens for its errors, which would
    * otherwise end the process when the server closes a connection. Kysely's main object requires this option, because
@@ -44,24 +34,22 @@ export interface PostgresTransactionsOptions extends ObserverOptions {
  * It uses the same fences as {@link postgresFence}. `docs/guards/orms.md` has an example. If the library uses `pg`, also
  * pass the option `pool`. Throws a TypeError if the adapter or an option is invalid.
  *
- * At `repeatable read` and `serializable`, the fence must be raised before the transaction takes its snapshot. `run`
- * does that in a separate transaction. `advance` cannot, and throws unless `open` was called with the lease.
+ * At `repeatable read` and `serializable`, the fence must be raised before the transaction takes its snapshot. `fenced`
+ * does that in a separate transaction. `advance` cannot, so call `fenced` with empty work once for each new lease.
  */
 export function postgresTransactions<Tx>(
   adapter: TransactionAdapter<Tx>,
   options: PostgresTransactionsOptions = {},
 ): TransactionFence<Tx> {
   checkAdapter('PostgreSQL', adapter);
-  const { limitMs = DEFAULT_LIMIT_MS, allowPostgresJs3 = false } = options;
+  const { limitMs = DEFAULT_LIMIT_MS } = options;
   checkOptions(limitMs, 'read committed', MIN_LIMIT_MS);
-  if (typeof allowPostgresJs3 !== 'boolean') throw new TypeError('allowPostgresJs3 must be true or false');
   const observe = observerOf(options);
   if (isPgClient(options.pool)) surviveLostConnections(options.pool);
-  const transactions = new Transactions(adapter, limitMs, allowPostgresJs3);
+  const transactions = new Transactions(adapter, limitMs);
 
   return {
     fenced: fencedSql(adapterDriver(adapter, transactions), options),
-    ...legacyCalls(adapter, transactions, observe),
     async advance(tx, given) {
       const leases = leasesOf(given);
       const outcome = observe(leases, await transactions.advance(tx, leases));

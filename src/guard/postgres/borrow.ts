@@ -65,10 +65,7 @@ function reclaim(this: { release(error: Error): void }, error: Error): void {
 /** Throws a TypeError if the connection is in a transaction with writes or locks, and leaves that transaction open. */
 export async function borrow(pool: PostgresPool): Promise<PostgresConnection> {
   const connection: PostgresConnection & { getTransactionStatus?(): unknown } = await takeConnection(pool);
-  // An older `pg` has no status, but its own pool lends a connection to one user at a time.
-  const isPoolOfPg = 'idleCount' in pool;
-  const isIdle = connection.getTransactionStatus ? connection.getTransactionStatus() === 'I' : isPoolOfPg;
-  if (isIdle) return connection;
+  if (connection.getTransactionStatus?.() === 'I') return connection;
   connection.on('error', ignore);
   // After an error the guard's first statement fails too, and the guard then cleans up.
   const held = await connection.query(HOLDS_ANYTHING).catch(ignore);

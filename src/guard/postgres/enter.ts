@@ -1,7 +1,6 @@
 /** Builds the calls of `fencing.enter`, which begin the guarded part of a transaction, and reads their results. */
 import { serializable } from '../../base/json.js';
 import { issuerOf } from '../core/fence.js';
-import { checkReached, type Reached } from '../core/moved-back.js';
 import type { FencedLease, Rejected, Stale } from '../core/types.js';
 import { literal } from './transaction.js';
 
@@ -14,11 +13,8 @@ export const LOCK_TIMEOUT = '55P03';
 export interface EnterResult {
   readonly status: 'applied' | 'stale' | Rejected['reason'];
   readonly fence: string;
-  /** The fence before the call. Schemas before version 5 omit it. */
-  readonly found?: string;
   readonly earlier: string | null;
   readonly message: string;
-  readonly work_ms: number;
 }
 
 /** Returns a lease as the SQL arguments domain, token, issuer and incarnation. */
@@ -46,9 +42,4 @@ export function rejectionOf(results: readonly EnterResult[]): Stale | Rejected |
 /** Returns the previous incarnation of the first fence whose incarnation changed. */
 export function earlierIncarnationOf(results: readonly EnterResult[]): string | undefined {
   return results.find(({ earlier }) => earlier !== null)?.earlier ?? undefined;
-}
-
-/** Throws if a fence has moved back. */
-export function checkFound(leases: readonly FencedLease[], results: readonly EnterResult[], reached: Reached): void {
-  for (const [at, lease] of leases.entries()) checkReached(lease, BigInt(results[at]?.found ?? lease.token), reached);
 }

@@ -21,7 +21,7 @@ import {
 } from './transaction.js';
 
 /** The SQLSTATEs of contention, and the code by which Prisma's models report it. */
-export const RETRYABLE = [...CONTENTION, 'P2034'];
+const RETRYABLE = [...CONTENTION, 'P2034'];
 
 const startCall = (limitMs: number, leases: string): string => `fencing.start(${limitMs}, ${literal(leases)})`;
 const finishCall = ({ transaction }: Report): string => `fencing.finish(${literal(transaction)})`;
@@ -33,7 +33,7 @@ export function reportOf(result: PostgresResult | undefined): Report {
 /** A pooler hides a crash after the rollback, so the flush also checks that the raise still exists. */
 const FLUSH = 'select fencing.flush() where fencing.highest($1) >= $2';
 
-/** Makes an early raise durable after failed work, and returns whether it did. An older schema needs no flush, and has none. */
+/** Makes an early raise durable after failed work, and returns whether it did. */
 export async function flush(connection: PostgresConnection, { leases: [lease] }: FencedCall): Promise<boolean> {
   const result = await connection.query(FLUSH, [lease?.domain, String(lease?.token)]).catch(() => undefined);
   return result?.rows.length === 1;

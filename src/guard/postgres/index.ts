@@ -22,10 +22,9 @@ import { fencedSql } from '../core/fenced-sql.js';
 import { checkNotNested } from '../core/nesting.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
-import type { LeaseInput, Outcome } from '../core/types.js';
+import type { LeaseInput } from '../core/types.js';
 import { MIN_LIMIT_MS } from './enter.js';
 import { poolDriver } from './fenced.js';
-import { legacyCalls } from './legacy/pool.js';
 import {
   checkPool,
   type PostgresPool,
@@ -37,7 +36,7 @@ import {
 } from './transaction.js';
 import { checkStatements, writeBatch } from './write.js';
 
-export type { TransactionAdapter, TransactionFence, TransactionTenure, TransactionWork } from '../core/adapter.js';
+export type { TransactionAdapter, TransactionFence, TransactionWork } from '../core/adapter.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
@@ -63,12 +62,9 @@ export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retr
 export interface PostgresFenceOptions extends ObserverOptions {
   /**
    * How long a transaction may block the next holder once it has locked the fence, in milliseconds: an integer from
-   * 100 to 3 600 000. Default: the lease's TTL in `fenced` and `write`, and otherwise 3 000.
-   * The work of these two gets all of it. The shares below apply to the other calls.
+   * 100 to 3 600 000. Default: the lease's TTL, or 3 000 for a lease without one.
    *
-   * The server aborts a transaction that takes longer, even if this process is paused. PostgreSQL before 17 cannot
-   * limit a whole transaction. There the work, each statement and each idle period are limited to a third of this
-   * value.
+   * The guard rolls back work that takes longer. If this process is paused, the server ends the transaction.
    */
   readonly limitMs?: number;
   /**
@@ -80,16 +76,6 @@ export interface PostgresFenceOptions extends ObserverOptions {
    * could miss the last commits of the previous holder. That raise persists even if the work throws.
    */
   readonly isolation?: 'read committed' | 'repeatable read' | 'serializable';
-}
-
-/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
-export interface PostgresTenure {
-  /** The domain whose fence was raised. */
-  readonly domain: string;
-  /** The lease's token. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link PostgresFence.run} with the lease that opened this tenure. */
-  run<T>(work: PostgresWork<T>): Promise<Outcome<T>>;
 }
 
 /** A guard for one PostgreSQL database, with one fence per domain. Create it with {@link postgresFence}. */
@@ -116,28 +102,6 @@ export interface PostgresFence {
    * statement. A lost connection, or an error of the driver such as its `query_timeout`, leaves the result unknown.
    */
   write(lease: LeaseInput | readonly LeaseInput[], statements: readonly PostgresStatement[]): Promise<PostgresResult[]>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
-   * holder can still write between your first read and your first write.
-   *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): Promise<Outcome<PostgresTenure>>;
-  /**
-   * Checks and raises the fence, runs `work` and commits, all in one transaction. If the lease is stale or rejected,
-   * `work` is not called. With several leases, one per domain, either all fences are raised or none.
-   *
-   * A serialization failure or a deadlock restarts the transaction, including `work`. The outcome is `retry` after five
-   * attempts, or if earlier holders lock the fence for longer than `limitMs` or a lower `lock_timeout`.
-   *
-   * If `work` throws or exceeds its time limit, or the database reports another error, `run` rolls back and throws.
-   * It throws a TypeError for an invalid lease, and a {@link SetupError} if the database is not set up. If the
-   * connection is lost during the commit, `run` throws although the transaction
-   * may have committed: check the data before retrying.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   */
-  run<T>(lease: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<Outcome<T>>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
@@ -187,7 +151,6 @@ export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions 
         return results;
       });
     },
-    ...legacyCalls(pool, { limitMs, isolation }, observe),
     async fence(domain) {
       const sql =
         'select s.token::text as token, s.issuer, s.incarnation from fencing.show($1) s where s.token is not null';

@@ -4,7 +4,6 @@ import { adapterFor, type Orm, type OrmTransaction, poolOf } from '../core/orm.j
 import { postgresTransactions, type PostgresTransactionsOptions } from './adapter.js';
 import { isPgClient, reclaimLostConnections } from './borrow.js';
 
-// An overload of `postgresTransactions` would keep released programs from passing that function to a generic one.
 /**
  * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize, Prisma or postgres.js. The work
  * gets the library's own transaction. The guard uses the same fences as {@link postgresFence}. Kysely also needs the

@@ -7,7 +7,7 @@ import type { Statements } from './fenced.js';
 import { IN_FAILED_TRANSACTION, literal, withSetupAdvice, workContinuedError } from './transaction.js';
 
 /** The result of the guard's first statement in a transaction. */
-export interface Entry {
+interface Entry {
   /** Whether the transaction's reads see every commit of earlier holders. */
   readonly current: boolean;
   /** One result for each lease. */
@@ -20,19 +20,17 @@ export interface Entry {
 export class Transactions<Tx> implements Statements<Tx> {
   readonly #adapter: TransactionAdapter<Tx>;
   readonly #limitMs: number;
-  readonly #allowPostgresJs3: boolean;
   /** Whether the adapter has been seen to keep two statements in one transaction. */
   #verified = false;
 
-  constructor(adapter: TransactionAdapter<Tx>, limitMs: number, allowPostgresJs3: boolean) {
+  constructor(adapter: TransactionAdapter<Tx>, limitMs: number) {
     this.#adapter = adapter;
     this.#limitMs = limitMs;
-    this.#allowPostgresJs3 = allowPostgresJs3;
   }
 
   /** Fences the caller's transaction. If a lease is not accepted, the server also aborts that transaction. */
   async advance(tx: Tx, leases: readonly FencedLease[]): Promise<Applied<undefined> | Stale | Rejected> {
-    const entry = await this.enter(tx, leases);
+    const entry = await this.#enter(tx, leases);
     const rejection = rejectionOf(entry.results);
     if (rejection !== undefined) {
       // A caller that catches the error must not be able to write. This statement fails, which aborts the transaction.
@@ -40,17 +38,17 @@ export class Transactions<Tx> implements Statements<Tx> {
       await this.select(tx, jsonArray(calls)).catch(() => undefined);
       return rejection;
     }
-    await this.checkInside(tx, entry, `advance needs the handle of an open transaction: see ${RECIPES}`);
+    await this.#checkInside(tx, entry, `advance needs the handle of an open transaction: see ${RECIPES}`);
     if (!entry.current) {
       throw new Error(
         "this transaction's snapshot may miss the last writes of the previous holder. At repeatable read and " +
-          'serializable, call open with the lease before the transaction begins',
+          'serializable, call fenced with the lease and empty work before the transaction begins',
       );
     }
     return { status: 'applied', value: undefined, earlierIncarnation: earlierIncarnationOf(entry.results) };
   }
 
-  async enter(tx: Tx, leases: readonly FencedLease[]): Promise<Entry> {
+  async #enter(tx: Tx, leases: readonly FencedLease[]): Promise<Entry> {
     // At the stricter levels the snapshot is taken before the wait for the fence. It has all commits of earlier holders
     // only if it already contains the raise.
     const raised = leases.map(({ domain, token }) => `fencing.highest(${literal(domain)}) = ${token}`).join(' and ');
@@ -62,7 +60,7 @@ export class Transactions<Tx> implements Statements<Tx> {
 
   async verify(tx: Tx, xid: string): Promise<void> {
     if (this.#verified) return;
-    await this.checkInside(tx, { xid }, `the adapter's execute must run in the transaction: see ${RECIPES}`);
+    await this.#checkInside(tx, { xid }, `the adapter's execute must run in the transaction: see ${RECIPES}`);
     this.#verified = true;
   }
 
@@ -79,7 +77,7 @@ export class Transactions<Tx> implements Statements<Tx> {
   }
 
   /** Throws unless `tx` is still in the transaction of `entry`, and that transaction can commit. */
-  async checkInside(tx: Tx, { xid }: Pick<Entry, 'xid'>, problem: string): Promise<void> {
+  async #checkInside(tx: Tx, { xid }: Pick<Entry, 'xid'>, problem: string): Promise<void> {
     const found = await this.select(tx, 'to_json(pg_current_xact_id()::text)').catch((error: unknown) => {
       throw codesOf(error).has(IN_FAILED_TRANSACTION) ? workContinuedError(error) : error;
     });
@@ -88,7 +86,7 @@ export class Transactions<Tx> implements Statements<Tx> {
 
   async select(tx: Tx, json: string): Promise<unknown> {
     const result = await this.#adapter.execute(tx, `select '${REPORT_PREFIX}' || ${json}::text as report`);
-    if (!this.#allowPostgresJs3) checkDriver(result);
+    checkDriver(result);
     return reportIn(result);
   }
 }
@@ -103,8 +101,7 @@ export class Transactions<Tx> implements Statements<Tx> {
 function checkDriver(result: unknown): void {
   if (Array.isArray(result) && ['state', 'statement', 'columns'].every((name) => Object.hasOwn(result, name)))
     throw new TypeError(
-      'postgres.js 3 can send a statement outside its transaction, past the fence. ' +
-        `Protect the tables and set allowPostgresJs3 (see ${RECIPES}), or run npm install postgres@4`,
+      'postgres.js 3 can send a statement outside its transaction, past the fence: run npm install postgres@4',
     );
 }
 

@@ -88,7 +88,7 @@ export interface FencedTransaction {
   query(text: string, values?: readonly unknown[]): Promise<PostgresResult>;
   /**
    * Like `query`, for an insert, update or delete that must match a row. If it matches none, this method throws, the
-   * transaction is rolled back and the outcome is `missing`. Do not catch that error.
+   * transaction is rolled back and `fenced` throws a `NotAppliedError`. Do not catch that error.
    */
   change(text: string, values?: readonly unknown[]): Promise<PostgresResult>;
 }

@@ -5,7 +5,7 @@ import { isUnknownScript } from './replies.js';
 /** A command argument that the driver sends unchanged. */
 export type RedisArgument = string | Buffer;
 
-/** The part of a `Redis` or `Cluster` client of `ioredis` (5 or later) or `iovalkey` that the guard uses. */
+/** The part of a `Redis` or `Cluster` client of `ioredis` or `iovalkey` that the guard uses. */
 export interface IoredisClient {
   /** Runs a cached script by its SHA-1. */
   evalsha(sha1: string, numkeys: number, ...args: RedisArgument[]): Promise<unknown>;
@@ -23,7 +23,7 @@ export interface IoredisClient {
 }
 
 /**
- * The part of a node-redis client (the package `redis`, 4 or later) that the guard uses. The results of `createClient`
+ * The part of a node-redis client (the package `redis`) that the guard uses. The results of `createClient`
  * and `createCluster` implement it.
  */
 export interface NodeRedisClient {
@@ -66,23 +66,7 @@ export function evaluatorOf(client: RedisClient): Evaluate {
 
 type Call = (script: string, keys: string[], args: RedisArgument[]) => Promise<unknown>;
 
-/** The cluster client of node-redis 4. Later versions have `destroy`. */
-interface NodeRedis4Cluster extends NodeRedisClient {
-  sendCommand(firstKey: string | undefined, isReadonly: boolean, args: RedisArgument[]): Promise<unknown>;
-}
-
-function isNodeRedis4Cluster(client: RedisClient): client is NodeRedis4Cluster {
-  return 'evalSha' in client && isClusterClient(client) && 'sendCommand' in client && !('destroy' in client);
-}
-
 function callsOf(client: RedisClient): readonly [Call, Call] {
-  if (isNodeRedis4Cluster(client)) {
-    // Its `evalSha` and `eval` overlook the keys and pick a random node, again after each redirection.
-    return [
-      (sha1, keys, args) => client.sendCommand(keys[0], false, ['EVALSHA', sha1, `${keys.length}`, ...keys, ...args]),
-      (lua, keys, args) => client.sendCommand(keys[0], false, ['EVAL', lua, `${keys.length}`, ...keys, ...args]),
-    ];
-  }
   if ('evalSha' in client) {
     return [
       (sha1, keys, args) => client.evalSha(sha1, { keys, arguments: args }),

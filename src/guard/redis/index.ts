@@ -10,19 +10,18 @@
  *
  * **No setting protects data across a failover.** Replication is asynchronous, so a promoted replica may have an older
  * fence. `WAIT` and `min-replicas-to-write` only make that less likely. Also not protected: writes that bypass the
- * guard, `FLUSHALL`, a restored backup, reads outside a run, and two processes that share one token.
+ * guard, `FLUSHALL`, a restored backup, reads outside the guard, and two processes that share one token.
  *
  * @packageDocumentation
  */
 import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
-import { admit, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { admit, checkLease, type Fence, fenceOf, namedIssuer } from '../core/fence.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from '../core/fenced.js';
 import { FenceMovedBackError } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
-import { RUN, AFTER_OPEN, withHandle } from '../core/legacy/open.js';
-import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome, Retry } from '../core/types.js';
 import { checkClient } from './client-check.js';
 import { evaluatorOf, isClusterClient, type RedisArgument, type RedisClient, type Script } from './client.js';
 import { isForbiddenWrite, isRedirection, isSlotMoving } from './replies.js';
@@ -54,18 +53,6 @@ export type { FencedScript, RedisCommand, ScriptCall } from './script.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
 
 /**
- * The outcome of a guarded operation on Redis. `missing` does not occur: the replies show what your commands found.
- * `retry` does not occur, because the server runs operations one at a time.
- */
-export type RedisOutcome<T> = Applied<T> | Stale | Rejected;
-
-/**
- * The outcome of a guarded operation on Redis Cluster. `retry` means that the domain's hash slot was moving between
- * nodes during all five attempts. Nothing was changed.
- */
-export type RedisClusterOutcome<T> = RedisOutcome<T> | Retry;
-
-/**
  * A command in a list failed. Redis does not roll back: the fence stays raised, and the earlier commands stay applied.
  * The later commands were not run.
  */
@@ -92,64 +79,26 @@ export class RedisCommandError extends Error {
   }
 }
 
-/**
- * A tenure: the time under one token, started by {@link RedisFence.open}. The fence has been raised, so no earlier
- * holder can change the data that this holder reads.
- */
-export interface RedisTenure {
-  /** The domain of the opened lease. */
-  readonly domain: string;
-  /** The token of the opened lease. The fence is at least this high. */
-  readonly token: bigint;
-  /** Runs a list of commands with the opened lease, like `run` of {@link RedisFence}. */
-  run(commands: readonly RedisCommand[]): Promise<RedisOutcome<readonly unknown[]>>;
-  /** Runs a script call with the opened lease, like `run` of {@link RedisFence}. */
-  run(call: ScriptCall): Promise<RedisOutcome<unknown>>;
-}
-
-/** A guard whose operations never return `retry`. {@link redisFence} creates it. */
+/** A guard for one Redis server or cluster. Create it with {@link redisFence} or {@link redisClusterFence}. */
 export interface RedisFence {
   /**
-   * Atomically checks and raises the fence, runs the commands, and returns their replies. Under a shared lease they may
-   * only read. It throws a {@link FenceError} for a stale or rejected lease, a {@link FenceMovedBackError} if the server
-   * lost a raise, and a {@link NotAppliedError} in place of the outcome `retry`. Its other errors are those of `run`.
-   */
-  fenced(lease: LeaseInput | readonly LeaseInput[], commands: readonly RedisCommand[]): Promise<readonly unknown[]>;
-  /** Does the same for a script created by {@link fencedScript}, and returns the script's value. */
-  fenced(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<unknown>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
-   * can still write between your first read and your first write.
-   *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): Promise<RedisOutcome<RedisTenure>>;
-  /**
-   * Atomically checks the fence, raises it and runs the commands in order. The outcome's value is the list of replies,
-   * as the driver returns them. If the lease is stale or rejected, no command runs. With several leases, one per
-   * domain, all fences are checked and raised, or none. On Redis Cluster those fences must be in the same hash slot.
+   * Atomically checks and raises the fence, runs the commands in order, and returns their replies as the driver does.
+   * Under a shared lease the commands may only read. With several leases, one per domain, all fences are checked and
+   * raised, or none. On Redis Cluster those fences must be in the same hash slot.
    *
    * Rejects with:
    *
+   * - A {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the server lost a raise.
+   *   No command runs.
    * - A {@link RedisCommandError} if a command fails. The earlier commands stay applied.
    * - A TypeError if a command is invalid. Nothing is sent.
    * - The server's error if it rejects the whole script (out of memory, replica, full disk). Nothing is changed.
    * - An Error if the stored fence is damaged. Nothing is changed.
    * - The driver's error if the connection is lost. The result is unknown, so read the data before you retry.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
-  run(
-    lease: LeaseInput | readonly LeaseInput[],
-    commands: readonly RedisCommand[],
-  ): Promise<RedisOutcome<readonly unknown[]>>;
-  /**
-   * Atomically checks the fence, raises it and runs a script created by {@link fencedScript}. The outcome's value is
-   * the script's return value. If the lease is stale or rejected, the script does not run.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   */
-  run(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<RedisOutcome<unknown>>;
+  fenced(lease: LeaseInput | readonly LeaseInput[], commands: readonly RedisCommand[]): Promise<readonly unknown[]>;
+  /** Does the same for a script created by {@link fencedScript}, and returns the script's value. */
+  fenced(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<unknown>;
   /** Returns the fence of a domain, or undefined if the domain has none. Throws if the stored fence is damaged. */
   fence(domain: string): Promise<Fence | undefined>;
   /**
@@ -166,56 +115,19 @@ export interface RedisFence {
   reset(lease: LeaseInput): Promise<void>;
 }
 
-/** A tenure on Redis Cluster. It is a {@link RedisTenure} whose operations may also return `retry`. */
-export interface RedisClusterTenure extends Omit<RedisTenure, 'run'> {
-  /** Runs a list of commands with the opened lease, like `run` of {@link RedisClusterFence}. */
-  run(commands: readonly RedisCommand[]): Promise<RedisClusterOutcome<readonly unknown[]>>;
-  /** Runs a script call with the opened lease, like `run` of {@link RedisClusterFence}. */
-  run(call: ScriptCall): Promise<RedisClusterOutcome<unknown>>;
-}
-
-/**
- * A guard for one Redis Cluster. It is a {@link RedisFence} whose operations may also return `retry`. `reset` throws
- * the driver's error instead, and changes nothing.
- */
-export interface RedisClusterFence extends Omit<RedisFence, 'open' | 'run'> {
-  /**
-   * Starts a tenure, like `open` of {@link RedisFence}. It also works while the domain's hash slot moves.
-   *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): Promise<RedisClusterOutcome<RedisClusterTenure>>;
-  /**
-   * Runs a list of commands, like `run` of {@link RedisFence}. No command runs while the domain's hash slot moves.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   */
-  run(
-    lease: LeaseInput | readonly LeaseInput[],
-    commands: readonly RedisCommand[],
-  ): Promise<RedisClusterOutcome<readonly unknown[]>>;
-  /**
-   * Runs a script, like `run` of {@link RedisFence}. The script does not start while the domain's hash slot moves.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   */
-  run(lease: LeaseInput | readonly LeaseInput[], call: ScriptCall): Promise<RedisClusterOutcome<unknown>>;
-}
-
 /**
  * Creates a guard that uses `client`. The guard stores fences without a TTL under keys that start with
  * `fencepost:fence:`. Do not write to those keys.
  *
- * With a cluster client, the guard works like {@link redisClusterFence}, but throws the driver's error in place of the
- * outcome `retry`.
+ * With a cluster client, the guard works like {@link redisClusterFence}, but throws the driver's error in place of a
+ * {@link NotAppliedError}.
  *
  * Throws a TypeError if an option is invalid, if `client` is not a Redis client, or if it would resend an operation
  * whose response was lost. `ioredis` and `iovalkey` need `maxRetriesPerRequest: 0`. Their `Cluster` needs
  * `retryDelayOnFailover: 0`, and with a `clusterNodeRetryStrategy` also `redisOptions.maxRetriesPerRequest: 0`.
  */
 export function redisFence(client: RedisClient, options: ObserverOptions = {}): RedisFence {
-  // A caller that does not expect `retry` could mistake it for success, so this guard throws.
-  return createGuard(client, options, 'throw') as RedisFence;
+  return createGuard(client, options, 'throw');
 }
 
 /**
@@ -223,9 +135,9 @@ export function redisFence(client: RedisClient, options: ObserverOptions = {}): 
  * front of the cluster. Every key of an operation must have the domain as its hash tag, as in `{orders/eu}:stock`.
  *
  * While resharding moves the domain's hash slot, an operation does not start. The guard makes five attempts and then
- * returns `retry`. Throws a TypeError in the same cases as {@link redisFence}.
+ * throws a {@link NotAppliedError}; `reset` throws the driver's error. Throws a TypeError in the same cases as {@link redisFence}.
  */
-export function redisClusterFence(client: RedisClient, options: ObserverOptions = {}): RedisClusterFence {
+export function redisClusterFence(client: RedisClient, options: ObserverOptions = {}): RedisFence {
   return createGuard(client, options, 'return');
 }
 
@@ -234,7 +146,7 @@ type Work = readonly RedisCommand[] | ScriptCall;
 /** A script's reply: a status followed by its details. */
 type Reply = readonly [string, ...unknown[]];
 
-function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 'return' | 'throw'): RedisClusterFence {
+function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 'return' | 'throw'): RedisFence {
   checkClient(client);
   const observe = observerOf(options);
   const evaluate = evaluatorOf(client);
@@ -282,11 +194,7 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     return reply[2];
   };
 
-  const send = async (
-    leases: readonly FencedLease[],
-    work: Prepared,
-    rules: Rules,
-  ): Promise<RedisClusterOutcome<unknown>> => {
+  const send = async (leases: readonly FencedLease[], work: Prepared, rules: Rules): Promise<Outcome<unknown>> => {
     const fences = leases.flatMap((lease) => {
       const { token, issuer, incarnation } = fenceOf(lease);
       const reached = rules.reached(lease);
@@ -317,11 +225,7 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     return verdict;
   };
 
-  const sendWork = async (
-    leases: readonly FencedLease[],
-    work: Work,
-    rules: Rules,
-  ): Promise<RedisClusterOutcome<unknown>> => {
+  const sendWork = async (leases: readonly FencedLease[], work: Work, rules: Rules): Promise<Outcome<unknown>> => {
     if (!isList(work)) return send(leases, preparedCall(work), rules);
     const outcome = await send(leases, preparedCommands(work), rules);
     if (outcome.status !== 'applied') return outcome;
@@ -330,22 +234,13 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     return { ...outcome, value: replies };
   };
 
-  const run = async (
-    given: LeaseInput | readonly LeaseInput[],
-    work: Work,
-    rules = RUN,
-  ): Promise<RedisClusterOutcome<unknown>> => {
-    const leases = leasesOf(given);
-    return observe(leases, await sendWork(leases, work, rules));
-  };
-
   let settings: Promise<void> | undefined;
   const checkSettings = (): Promise<void> => (settings ??= warnOfSettings(client as unknown as RedisServer));
 
   const runFenced = async (call: FencedCall, work: Work): Promise<Outcome<unknown>> => {
     const { leases, reached } = call;
     await checkSettings();
-    if (!call.readOnly) return run(leases, work, call);
+    if (!call.readOnly) return observe(leases, await sendWork(leases, work, call));
     try {
       return observe(
         leases,
@@ -363,12 +258,6 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
   const calls = new FencedCalls();
   return {
     fenced: ((given, work: Work) => calls.call(given, (call) => runFenced(call, work))) as RedisFence['fenced'],
-    run: ((given, work: Work) => run(given, work)) as RedisClusterFence['run'],
-    async open(lease) {
-      const opened = copyLease(lease);
-      const [raised] = await Promise.all([run(opened, []), checkSettings()]);
-      return withHandle(raised, opened, ((work: Work) => run(opened, work, AFTER_OPEN)) as RedisClusterTenure['run']);
-    },
     async fence(domain) {
       const stored = (await operate(domain, READ, [], [])) as readonly unknown[];
       return stored.length === 0 ? undefined : fenceFrom(stored);

@@ -175,7 +175,7 @@ return {'applied', {}}`,
 /** A command name and its arguments, such as `['HSET', 'stock:{orders/eu}', 'a', 9]`. Numbers are sent as strings. */
 export type RedisCommand = readonly [name: string, ...args: (string | number | Buffer)[]];
 
-/** A script with its keys and arguments, created by a {@link FencedScript}. Pass it to the guard's `run`. */
+/** A script with its keys and arguments, created by a {@link FencedScript}. Pass it to the guard's `fenced`. */
 export interface ScriptCall {
   /** The complete Lua source, including the fence check, and its SHA-1. */
   readonly script: { readonly lua: string; readonly sha1: string };
@@ -193,7 +193,7 @@ export type FencedScript = (keys: readonly string[], args?: readonly (string | n
  * `lua` is the body of a function with the parameters `KEYS` and `ARGV`, and its return value becomes the outcome's
  * value. Pass every key that the script accesses in `KEYS`.
  *
- * If the script fails or returns an error, `run` throws the server's error. Earlier writes are not rolled back, so do
+ * If the script fails or returns an error, `fenced` throws the server's error. Earlier writes are not rolled back, so do
  * all checks before the first write. The server serves no other client while the script runs, and only a shutdown can
  * stop a script that has written. Avoid unbounded loops.
  */

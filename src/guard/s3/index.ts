@@ -17,13 +17,12 @@
  * @packageDocumentation
  */
 import type { Readable } from 'node:stream';
-import { admit, checkLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
-import { FencedCalls, type Rules } from '../core/fenced.js';
+import { admit, checkLease, type Fence, fenceOf, namedIssuer } from '../core/fence.js';
+import { type FencedCall, FencedCalls, type Rules } from '../core/fenced.js';
 import { checkReached } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { type Attempt, withRetries } from '../core/retry.js';
-import { openHandle, RUN } from '../core/legacy/open.js';
-import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { Bucket, type NextManifest, type Version } from './bucket.js';
 import { checkClient, type S3Client } from './client.js';
 import { isUploadGone } from './multipart.js';
@@ -37,12 +36,6 @@ export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { S3Client, S3ObjectName, S3PutInput } from './client.js';
 export type { FencedObjects } from './objects.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
-
-/**
- * The outcome of a guarded operation on S3. `retry` means that concurrent writers replaced the manifest during every
- * attempt. `missing` does not occur: the work can report absent objects in its return value.
- */
-export type S3Outcome<T> = Applied<T> | Stale | Rejected | Retry;
 
 /**
  * The work of one guarded operation, which reads and writes the domain's objects. The guard may call it several times,
@@ -61,19 +54,6 @@ export interface S3FenceOptions extends ObserverOptions {
   readonly prefix?: string;
 }
 
-/**
- * A tenure: the time under one token, started by {@link S3Fence.open}. The fence has been raised, so no earlier holder
- * can change the data that this holder reads.
- */
-export interface S3Tenure {
-  /** The domain of the opened lease. */
-  readonly domain: string;
-  /** The token of the opened lease. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link S3Fence.run} with the opened lease. */
-  run<T>(work: S3Work<T>): Promise<S3Outcome<T>>;
-}
-
 /** What {@link S3Fence.sweep} removed. */
 export interface S3Swept {
   /** The number of deleted objects. */
@@ -85,34 +65,20 @@ export interface S3Swept {
 /** A guard for the S3 objects under one prefix. */
 export interface S3Fence {
   /**
-   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
-   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
-   * store has lost a raise. A {@link NotAppliedError} stands for any other outcome.
-   */
-  fenced<T>(lease: LeaseInput, work: S3Work<T>): Promise<T>;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call this before you read. Otherwise the previous holder
-   * can still write between your first read and your first write.
+   * Reads the manifest, checks the fence, runs `work`, replaces the manifest, and returns the work's value. All puts and
+   * deletes of the work become visible at once, or none does. If `work` throws, nothing is changed. Under a shared lease
+   * the work may only read. The call takes a single lease, because S3 cannot replace two manifests atomically.
    *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): Promise<S3Outcome<S3Tenure>>;
-  /**
-   * Reads the manifest, checks the fence, runs `work` and replaces the manifest. All puts and deletes of the work
-   * become visible at once, or none does. If the lease is stale or rejected, `work` is not called. If `work` throws,
-   * nothing is changed and `run` rethrows the error. If another writer replaces the manifest first, the guard repeats
-   * the whole operation, including `work`. After five attempts, or one that put a stream, the outcome is `retry`.
-   *
-   * `run` takes a single lease, because S3 cannot replace two manifests atomically.
+   * It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the store has lost
+   * a raise. If another writer replaces the manifest first, the guard repeats the whole operation, including `work`.
+   * After five attempts, or one that put a stream, it throws a {@link NotAppliedError}.
    *
    * If a response is lost, the guard rereads the manifest, which records the ids of its last 16 writes. If that does
-   * not settle the result, for example because S3 is unreachable, `run` throws: read the data before you retry. `run`
+   * not settle the result, for example because S3 is unreachable, the call throws: read the data before you retry. It
    * also throws for other S3 errors and for a corrupt manifest. It throws a RangeError before it calls `work` if the
    * domain is too long for the store. MinIO allows 249 bytes.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
    */
-  run<T>(lease: LeaseInput, work: S3Work<T>): Promise<S3Outcome<T>>;
+  fenced<T>(lease: LeaseInput, work: S3Work<T>): Promise<T>;
   /**
    * Reads an object of the domain without a lease. The read is not fenced. Resolves to undefined if the object does not
    * exist. Throws if a writer replaces the object during each of five attempts to read it.
@@ -222,15 +188,13 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
     return again === undefined ? applied : overtaken(lease, objects, again.cause);
   };
 
-  const run = async <T>(given: LeaseInput, work: S3Work<T>, rules = RUN): Promise<S3Outcome<T>> => {
-    const [lease, ...others] = leasesOf(given);
+  const run = async <T>(call: FencedCall, work: S3Work<T>): Promise<Outcome<T>> => {
+    const [lease, ...others] = call.leases;
     if (lease === undefined || others.length > 0) {
       throw new TypeError('an operation on S3 takes one lease only: two manifests cannot be replaced at once');
     }
     let attempts = 0;
-    const outcome = await withRetries(() => attempt(lease, work, rules, attempts++ > 0));
-    if (outcome.status === 'missing') throw new Error('internal error: the S3 guard produced the outcome missing');
-    return observe([lease], outcome);
+    return observe([lease], await withRetries(() => attempt(lease, work, call, attempts++ > 0)));
   };
 
   /** Changes only the fence, for operator commands. Returns false if `to` returns undefined. */
@@ -267,9 +231,7 @@ export function s3Fence(client: S3Client, options: S3FenceOptions): S3Fence {
   };
 
   return {
-    fenced: (lease, work) => calls.call(lease, (call) => run(lease, work, call)),
-    run: (lease, work) => run(lease, work),
-    open: (lease) => openHandle<S3Tenure['run']>(lease, (opened, rules) => (work) => run(opened, work, rules)),
+    fenced: (lease, work) => calls.call(lease, (call) => run(call, work)),
     read: (domain, objectName) => read(domain, objectName, (key) => bucket.object(key)),
     readStream: (domain, objectName) => read(domain, objectName, (key) => bucket.stream(key)),
     sweep: (domain) => bucket.sweep(domain),

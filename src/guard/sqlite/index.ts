@@ -11,12 +11,11 @@
  *
  * @packageDocumentation
  */
-import { admitAll, checkLease, copyLease, type Fence, fenceOf, leasesOf, namedIssuer } from '../core/fence.js';
+import { admitAll, checkLease, type Fence, fenceOf, namedIssuer } from '../core/fence.js';
 import { finished } from '../core/finished.js';
-import { FencedCalls, type Rules, SharedLeaseError, valueOf } from '../core/fenced.js';
+import { type FencedCall, FencedCalls, type Rules, SharedLeaseError, valueOf } from '../core/fenced.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
-import { RUN, AFTER_OPEN, withHandle } from '../core/legacy/open.js';
-import type { Applied, FencedLease, LeaseInput, Rejected, Retry, Stale } from '../core/types.js';
+import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { confine } from './confine.js';
 import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
 
@@ -27,12 +26,6 @@ export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
-
-/**
- * The result of a guarded SQLite operation. `retry` means that another connection held a lock for longer than this
- * connection's busy timeout. There is no `missing` outcome: the work can return that information itself.
- */
-export type SqliteOutcome<T> = Applied<T> | Stale | Rejected | Retry;
 
 declare const fenced: unique symbol;
 
@@ -45,42 +38,20 @@ export type Fenced<D> = D & { readonly [fenced]: true };
 /** The work of a guarded operation. It must be synchronous. If it throws, the transaction is rolled back. */
 export type SqliteWork<D, T> = (db: Fenced<D>) => T;
 
-/** A lease whose fence has been raised. No holder of a lower token can change the data that this tenure reads. */
-export interface SqliteTenure<D> {
-  /** The domain whose fence was raised. */
-  readonly domain: string;
-  /** The lease's token. The fence is at least this high. */
-  readonly token: bigint;
-  /** Calls {@link SqliteFence.run} with the lease that opened this tenure. */
-  run<T>(work: SqliteWork<D, T>): SqliteOutcome<T>;
-}
-
 /** A guard for one SQLite connection, with one fence per domain. Create it with {@link sqliteFence}. */
 export interface SqliteFence<D> {
   /**
-   * Works like `run`, but returns the work's value or throws, and needs no `open`. Under a shared lease the work may
-   * only read. It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the
-   * store has lost a raise. A {@link NotAppliedError} stands for any other outcome.
+   * Checks and raises the fence, runs `work` and commits, all in one immediate transaction, and returns the work's value.
+   * With several leases, one per domain, either all fences are raised or none. Under a shared lease the work may only read.
+   *
+   * It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the store has lost
+   * a raise. It throws a {@link NotAppliedError} if another connection holds a lock beyond the busy timeout.
+   *
+   * If `work` throws or returns a promise, the call rolls back and throws. It also throws if a lease is invalid or the
+   * connection is already in a transaction. If an error that `work` catches has ended the transaction, every further
+   * statement throws, and so does the call.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): T;
-  /**
-   * Starts a tenure by raising the fence to the lease's token. Call it before reading any data. Otherwise the previous
-   * holder can still write between your first read and your first write.
-   *
-   * @deprecated Read inside `fenced`, which raises the fence itself.
-   */
-  open(lease: LeaseInput): SqliteOutcome<SqliteTenure<D>>;
-  /**
-   * Checks and raises the fence, runs `work` and commits, all in one immediate transaction. If the lease is stale or
-   * rejected, `work` is not called. With several leases, one per domain, either all fences are raised or none.
-   *
-   * If `work` throws or returns a promise, `run` rolls back and throws. It also throws if a lease is invalid or the
-   * connection is already in a transaction.
-   * If an error that `work` catches has ended the transaction, every further statement throws, and so does `run`.
-   *
-   * @deprecated Use `fenced`, which throws unless the work was applied, and lets no shared lease write.
-   */
-  run<T>(lease: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>): SqliteOutcome<T>;
   /** Returns the domain's fence, or undefined if it has none. Throws if the stored row is invalid. */
   fence(domain: string): Fence | undefined;
   /**
@@ -138,7 +109,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     }
   };
 
-  const transact = <T>(leases: readonly FencedLease[], work: SqliteWork<D, T>, rules: Rules): SqliteOutcome<T> => {
+  const transact = <T>(leases: readonly FencedLease[], work: SqliteWork<D, T>, rules: Rules): Outcome<T> => {
     try {
       // A reader's snapshot begins when it reads the fence, so it needs no write lock.
       db.exec(rules.readOnly ? 'begin' : 'begin immediate');
@@ -165,7 +136,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
         value.then(undefined, () => undefined);
         throw new TypeError(
           'the work of a guarded SQLite transaction must be synchronous, because code after an await would run outside ' +
-            'the transaction. Await first, then call run.',
+            'the transaction. Await first, then call fenced.',
         );
       }
     } catch (error) {
@@ -183,15 +154,13 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
     return { status: 'applied', value, earlierIncarnation };
   };
 
-  const run = <T>(given: LeaseInput | readonly LeaseInput[], work: SqliteWork<D, T>, rules = RUN): SqliteOutcome<T> => {
-    const leases = leasesOf(given);
-    return observe(leases, transact(leases, work, rules));
-  };
+  const run = <T>(call: FencedCall, work: SqliteWork<D, T>): T =>
+    valueOf(call, observe(call.leases, transact(call.leases, work, call)));
 
   return {
     fenced(given, work) {
       const call = calls.begin(given);
-      if (!call.readOnly) return valueOf(call, run(given, work, call));
+      if (!call.readOnly) return run(call, work);
       if (call.isFirst) {
         const raised = transact(call.leases, () => undefined, { reached: call.reached });
         if (raised.status !== 'applied') return valueOf(call, observe(call.leases, raised));
@@ -199,18 +168,12 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
       }
       db.exec('pragma query_only = on');
       try {
-        return valueOf(call, run(given, work, call));
+        return run(call, work);
       } catch (cause) {
         throw String(cause).includes('readonly database') ? new SharedLeaseError({ cause }) : cause;
       } finally {
         db.exec('pragma query_only = off');
       }
-    },
-    run: (lease, work) => run(lease, work),
-    open(lease) {
-      const raised = run(lease, () => undefined);
-      const opened = copyLease(lease);
-      return withHandle(raised, opened, <T>(work: SqliteWork<D, T>) => run(opened, work, AFTER_OPEN));
     },
     fence: read,
     allowIssuer: (domain, cluster) => Number(update.run(namedIssuer(cluster), domain).changes) > 0,

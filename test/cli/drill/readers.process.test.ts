@@ -8,22 +8,24 @@ import { scratchDatabase } from './database.js';
 /** Each pair of reads is recorded twice: as the guard accepted it, and as a reader without a guard would see it. */
 const WORKER = `import { setTimeout as sleep } from 'node:timers/promises';
   import { connect } from 'fencepost';
+  import { outcomeOf } from 'fencepost/guard/http';
   import { postgresFence } from 'fencepost/guard/postgres';
   import pg from 'pg';
   const [client, pool] = [connect(), new pg.Pool()];
   const fence = postgresFence(pool);
+  const guarded = (lease, work) => outcomeOf(fence.fenced(lease, work));
   const read = async (db) => (await db.query('select n from counter')).rows[0].n;
   const options = { ttlMs: 3000, waitMs: 60000 };
   for (;;) {
     await client.withLease('counter', { ...options, shared: true }, async (lease) => {
-      const first = await fence.run(lease, read);
+      const first = await guarded(lease, read);
       await sleep(1000);
-      const second = await fence.run(lease, read);
+      const second = await guarded(lease, read);
       await pool.query('insert into reads values ($1, $2, $3, $4)', [lease.token, first.value, second.value, await read(pool)]);
     });
     await client.withLease('counter', options, async (lease) => {
       await sleep(150);
-      await fence.run(lease, (tx) => tx.query('update counter set n = n + 1'));
+      await guarded(lease, (tx) => tx.query('update counter set n = n + 1'));
     });
   }`;
 const TABLES = `create table counter as select 0 as n;

@@ -12,6 +12,7 @@ import { startTestServer } from '../../../src/testing/index.js';
 import { SQLITE, type SqliteConnection } from '../../support/third-party/sqlite.js';
 import { HEADER, type Replies, run } from '../kit.js';
 import { doctor, fence, FOLDER } from './support.js';
+import { outcomeOfSync } from '../../guard/outcomes.js';
 
 const [driver] = SQLITE;
 
@@ -65,7 +66,9 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     incarnation: 'f',
   });
   const open = (domain: string, token: bigint, cluster?: string): void => {
-    expect(sqliteFence(db).open(lease(domain, token, cluster)).status).toBe('applied');
+    expect(outcomeOfSync(() => sqliteFence(db).fenced(lease(domain, token, cluster), () => null)).status).toBe(
+      'applied',
+    );
   };
   /** A cluster whose revision is `NOW`. */
   const listing: Replies = () => ({ type: 'list', domains: [], next: '' });
@@ -156,7 +159,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
     const client = connect({ endpoints: server.endpoints });
     try {
       const real = await client.acquire('orders/eu', { ttlMs: 60_000 });
-      expect(sqliteFence(db).open(real).status).toBe('applied');
+      expect(outcomeOfSync(() => sqliteFence(db).fenced(real, () => null)).status).toBe('applied');
       const line = `fence doctor --json --at ${at} --endpoints ${server.endpoints.join(',')}`;
       const more = { folder: FOLDER, connect: connectCommand };
       expect((await run(line, undefined, more)).code).toBe(0);
@@ -164,7 +167,7 @@ describe.skipIf(driver?.open === undefined)(`doctor with fences through ${driver
         ...lease('orders/us', real.token + 3_600_000_000n, real.cluster),
         incarnation: real.incarnation,
       };
-      expect(sqliteFence(db).open(forged).status).toBe('applied');
+      expect(outcomeOfSync(() => sqliteFence(db).fenced(forged, () => null)).status).toBe('applied');
       const found = await run(line, undefined, more);
       expect(found.code).toBe(1);
       expect(JSON.parse(found.out)).toMatchObject({

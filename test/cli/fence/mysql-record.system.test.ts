@@ -1,17 +1,13 @@
 /** Tests that a MariaDB or MySQL database keeps track of its protected tables through DDL, dumps and mixed releases. */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
-import { buildRelease, releasedFiles, requireRelease } from '../../suites/compat/history.js';
-import { RELEASES } from '../../suites/compat/releases.js';
 import { MIGRATION } from '../../guard/mysql/database.js';
+import { oldSchema } from '../../guard/mysql/old-schemas.js';
 import { MARIADB_AND_MYSQL, MariadbServer } from '../../support/third-party/mariadb.js';
 import { FULL_TAG } from '../../support/gate.js';
-import { doctor, fence, FOLDER } from './support.js';
+import { doctor, fence } from './support.js';
 import { describeEach } from '../../support/matrix.js';
 
-/** The last release without the record. */
-const VERSION_5 = RELEASES[4];
-const VERSION_6 = RELEASES[5];
 const NARROW = '--protect-column stock=domain --only-operations stock=insert,update --only-columns stock=qty';
 const NARROW_JSON = { table: 'stock', domain_column: 'domain', operations: ['insert', 'update'], columns: ['qty'] };
 const STOCK = 'create table stock (domain varchar(9), qty int)';
@@ -33,10 +29,9 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       const all = [...faults.map((each) => `fault ${each}`), ...notes.map((each) => `note ${each}`)];
       return all.filter((each) => /^\w+ (?:trigger|table|column|replace|version|procedure)-/.test(each));
     }
+    /** The last version without the record. */
     async function applyVersion5(context: TestContext, user = 'root'): Promise<void> {
-      await requireRelease(VERSION_5, context);
-      const files = await releasedFiles(VERSION_5, 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
-      server.apply([...files.values()].join(''), 'app', [server.client, `--user=${user}`]);
+      server.apply(await oldSchema(5, context), 'app', [server.client, `--user=${user}`]);
       runReturned(`fencing_protect_all_sql('${JSON.stringify([NARROW_JSON])}')`);
     }
 
@@ -124,9 +119,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
     });
 
     it('are upgraded from version 6, whose procedures then store no fence on a read-only server', async (context) => {
-      await requireRelease(VERSION_6, context);
-      const files = await releasedFiles(VERSION_6, 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
-      server.apply([...files.values()].join(''));
+      server.apply(await oldSchema(6, context));
       runReturned("fencing_protect_sql('stock', 'a')");
       const notes = async () => (await doctor(at())).notes.filter((each) => /^(trigger|read-only)-/.test(each));
       server.apply(MIGRATION);
@@ -154,20 +147,6 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
         await migrate('', user);
         expect(triggers()).toBe(before);
         expect(await findings()).toContain('note trigger-outdated stock');
-      },
-    );
-
-    it(
-      'get the current triggers from the migrate of 0.5.0',
-      { tags: [FULL_TAG], timeout: 600_000 },
-      async (context) => {
-        const released = await buildRelease(VERSION_5, context);
-        await migrate(NARROW);
-        const before = triggers();
-        for (const flags of [NARROW, '--protect stock=b', NARROW]) {
-          await released.command(['fence', 'migrate', '--at', at(), ...flags.split(' ')], FOLDER);
-          expect([triggers() === before, await findings()]).toEqual([flags === NARROW, []]);
-        }
       },
     );
 

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { issue } from '../../../src/cli/cert/authority.js';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { serverOf, versionProblem } from '../../../src/guard/mysql/admin/server.js';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
-import { releasedFiles, requireRelease } from '../../suites/compat/history.js';
-import { RELEASES } from '../../suites/compat/releases.js';
 import { D, lease } from '../../guard/lease.js';
 import { MIGRATION } from '../../guard/mysql/database.js';
+import { oldSchema } from '../../guard/mysql/old-schemas.js';
 import { MARIADB, MARIADB_AND_MYSQL, MariadbServer, MYSQL } from '../../support/third-party/mariadb.js';
 import { filesIn, SERVER, TEST_CA, UNTRUSTED_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
@@ -80,7 +80,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
         /cannot be reached: .*certificate/,
       );
       expect(await fence(`migrate --at ${trusting(TEST_CA.cert)}`)).toMatchObject({ code: 0 });
-      await guardOf('tls').open(lease(5));
+      await guardOf('tls').fenced(lease(5), () => undefined);
       const shown = await fence(
         `show --json --at ${trusting(TEST_CA.cert)}&nestTables=true&rowsAsArray=true&typeCast=false`,
       );
@@ -93,7 +93,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       await migrate('shop', `${user}@%`);
       expect(await fence(`migrate --at ${at('shop')}`)).toMatchObject({ code: 0 });
       const guard = guardOf('shop', user);
-      expect((await guard.open(lease(5))).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(lease(5), () => undefined))).status).toBe('applied');
       expect((await guard.fence(D))?.token).toBe(5n);
       expect((await fence(`show --at ${at('shop', user)}`)).out).toContain(D);
       await expect(guard.reset(lease(4), 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
@@ -102,24 +102,23 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
     });
 
     it('upgrades version 2, after which EXECUTE on the whole database allows no operator action', async (context) => {
-      await requireRelease(RELEASES[1], context);
-      const files = await releasedFiles(RELEASES[1], 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
       server.apply('create database wide; create user wide; grant select, execute on wide.* to wide');
-      server.apply([...files.values()].join(''), 'wide');
+      server.apply(await oldSchema(2, context), 'wide');
       const guard = guardOf('wide', 'wide');
-      await guard.open(lease(6));
+      server.apply(`start transaction; call fencing_advance('${D}', 6, null, null); commit`, 'wide');
       await guard.reset(lease(5), 'version 2 allows this');
       expect(await fence(`migrate --at ${at('wide')}`)).toMatchObject({ code: 0 });
       await expect(guard.reset(lease(4), 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
       await expect(guard.allowIssuer(D, 'other', 'no')).rejects.toMatchObject({ code: 'NOT_GRANTED' });
-      expect(await guard.open(lease(4))).toEqual({ status: 'stale', fence: 5n });
+      expect(await outcomeOf(guard.fenced(lease(4), () => undefined))).toEqual({ status: 'stale', fence: 5n });
 
       // The manual's steps for faster procedures on MySQL. Each step leaves another mix of old and new ones.
       for (const [step, name] of ['enter', 'leave', 'lock', 'prepare'].entries()) {
         server.apply(`drop procedure fencing_${name}`, 'wide');
         await migrate('wide', 'wide');
         const statuses = [];
-        for (const token of [4, 5, 6]) statuses.push((await guard.open(lease(token + step))).status);
+        for (const token of [4, 5, 6])
+          statuses.push((await outcomeOf(guard.fenced(lease(token + step), () => undefined))).status);
         expect(statuses).toEqual(['stale', 'applied', 'applied']);
       }
     });
@@ -146,7 +145,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
           .pool({ database: 'owned', user: 'worker', multipleStatements: true })
           .getConnection();
         await connection.query(`${advanced}; ${insert}`);
-        await guardOf('owned').open(lease(6));
+        await guardOf('owned').fenced(lease(6), () => undefined);
         await expect(connection.query(insert)).rejects.toMatchObject({ sqlState: 'FT001' });
         connection.destroy();
         await guardOf('owned').reset(lease(5), 'for the next check');
@@ -207,8 +206,10 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
         server.apply(`create database ${database}; create user ${database}`);
         for (const sql of [MIGRATION, String(mysql.grant?.(database)), MIGRATION]) server.apply(sql, database, client);
         const limit = kind.product === 'MySQL' ? 'wait_timeout' : 'idle_transaction_timeout';
-        const done = await guardOf(database, database).run(lease(5), (tx) => tx.query(`select @@${limit} as idle`));
-        expect(done).toMatchObject({ value: { rows: [{ idle: 20 }] } });
+        const done = await outcomeOf(
+          guardOf(database, database).fenced(lease(5), (tx) => tx.query(`select @@${limit} as idle`)),
+        );
+        expect(done).toMatchObject({ value: { rows: [{ idle: 60 }] } });
       },
     );
 
@@ -221,27 +222,24 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
 
     // Version 1 ran only on MariaDB.
     if (kind.product === 'MariaDB')
-      it('works with version 1, and an upgrade keeps fences, protected tables and grants', async () => {
+      it('asks for an upgrade of version 1, which keeps fences and protected tables', async () => {
         server.apply(readCompressed(RELEASED));
         server.apply(`create user app; grant insert on stock to app;
-          grant execute on procedure fencing_enter to app; grant execute on procedure fencing_leave to app;
           start transaction; call fencing_advance('bare', 5, 'prod', null); commit`);
         const guard = guardOf('app', 'app');
         const upgraded = lease(5, { domain: 'upgraded' });
         const bare = lease(6, { domain: 'bare' });
-        expect(await guard.open(bare)).toMatchObject({
-          reason: 'issuer',
-          message: expect.stringContaining('fence migrate') as string,
+        await expect(guard.fenced(bare, () => undefined)).rejects.toThrow('run fencepost fence migrate --grant');
+        expect((await fence(`migrate --json --grant app --at ${at('app')}`)).out).toMatch(/"before": ?1/);
+        await guard.fenced(upgraded, () => undefined);
+        expect(await outcomeOf(guard.fenced({ ...upgraded, token: 4n }, () => undefined))).toEqual({
+          status: 'stale',
+          fence: 5n,
         });
-        expect((await guard.open(upgraded)).status).toBe('applied');
-        // The upgrade happens while a transaction of version 1 is open. It would wait for one that raises a fence.
-        const during = await guard.run(upgraded, () => fence(`migrate --json --at ${at('app')}`));
-        expect(during).toMatchObject({ value: { out: expect.stringMatching(/"before": ?1/) as string } });
-        expect(await guard.open({ ...upgraded, token: 4n })).toEqual({ status: 'stale', fence: 5n });
-        expect((await guard.open(bare)).status).toBe('applied');
+        expect((await outcomeOf(guard.fenced(bare, () => undefined))).status).toBe('applied');
         const insert = "insert into stock values ('upgraded', '')";
         expect(() => server.apply(insert)).toThrow(/FT002/);
-        expect((await guard.run(upgraded, (tx) => tx.change(insert))).status).toBe('applied');
+        expect((await outcomeOf(guard.fenced(upgraded, (tx) => tx.change(insert)))).status).toBe('applied');
         expect((await doctor(at('app'))).faults.filter((each) => /^(?:version|procedure|trigger)-/.test(each))).toEqual(
           [],
         );

@@ -1,15 +1,11 @@
 /** Tests that a deploy's unchanged setup command keeps passing on MariaDB and MySQL when Fencepost is upgraded. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
-import { buildRelease, releasedFiles, requireRelease } from '../../suites/compat/history.js';
-import { type Release, RELEASES } from '../../suites/compat/releases.js';
+import { oldSchema, type OldVersion } from '../../guard/mysql/old-schemas.js';
 import { FULL_TAG } from '../../support/gate.js';
 import { describeEach } from '../../support/matrix.js';
 import { MARIADB_AND_MYSQL, MariadbServer } from '../../support/third-party/mariadb.js';
-import { doctor, fence, FOLDER } from './support.js';
+import { doctor, fence } from './support.js';
 
-const VERSION_5 = RELEASES[4];
-const VERSION_6 = RELEASES[5];
-const VERSION_7 = RELEASES[6];
 const FLAGS = '--grant app --protect books=a --protect-column stock=domain --only-columns stock=qty';
 const SETTINGS = [
   { table: 'books', domain: 'a' },
@@ -31,10 +27,8 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       expect({ code, err }).toEqual({ code: 0, err: '' });
       return out.match(/(?<=^not updated +)\S.*/gm) ?? [];
     }
-    async function install(release: Release, context: TestContext): Promise<void> {
-      await requireRelease(release, context);
-      const files = await releasedFiles(release, 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
-      asOwner([...files.values()].join(''));
+    async function install(version: OldVersion, context: TestContext): Promise<void> {
+      asOwner(await oldSchema(version, context));
       asOwner(asOwner(`call fencing_protect_all_sql('${JSON.stringify(SETTINGS)}')`));
     }
     function giveOwnerRole(privileges: string): void {
@@ -65,10 +59,10 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       expect(statements.filter((statement) => !/\bgrant (?:usage|execute|select) on/i.test(statement))).toEqual([]);
     });
 
-    it.for([VERSION_5, VERSION_6])(
-      'names the tables of $version that the owner may no longer update',
-      async (release, context) => {
-        await install(release, context);
+    it.for([5, 6] as const)(
+      'names the tables of version %i that the owner may no longer update',
+      async (version, context) => {
+        await install(version, context);
         distrustOwner();
         expect(await skippedByMigrate()).toEqual([
           expect.stringMatching(/^books: .*log_bin_trust_function_creators/),
@@ -82,16 +76,16 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
 
     it('needs no trigger after 0.7.0, and undoes what the files of that release bring back', async (context) => {
       const behind = async () => (await doctor(at('root'))).faults.filter((each) => each.startsWith('version-'));
-      await install(VERSION_7, context);
+      await install(7, context);
       distrustOwner();
       expect([await skippedByMigrate(), await behind()]).toEqual([[], []]);
-      await install(VERSION_7, context);
+      await install(7, context);
       expect(await behind()).toContain('version-behind fencing_plan_triggers');
       expect([await skippedByMigrate(), await behind()]).toEqual([[], []]);
     });
 
     it('fails as before if it must change settings or restore a lost trigger, and cannot', async (context) => {
-      await install(VERSION_6, context);
+      await install(6, context);
       distrustOwner();
       const changes = ['books=b', 'books=a --only-operations books=insert,update', 'books=a --only-columns books=id'];
       for (const change of changes) expect((await migrate(`--protect ${change}`)).code, change).toBe(3);
@@ -101,9 +95,8 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       expect((await migrate()).err).toContain('log_bin_trust_function_creators');
     });
 
-    it('passes beside a long read, as does that of 0.6.0', { tags: [FULL_TAG], timeout: 600_000 }, async (context) => {
-      const released = await buildRelease(VERSION_6, context);
-      await install(VERSION_6, context);
+    it('passes beside a long read', { tags: [FULL_TAG], timeout: 600_000 }, async (context) => {
+      await install(6, context);
       const reader = await server.pool().getConnection();
       onTestFinished(async () => {
         await reader.query('rollback');
@@ -112,13 +105,12 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       await reader.query('start transaction');
       await reader.query('select * from books');
       expect(await skippedByMigrate()).toEqual([expect.stringContaining('open transactions')]);
-      await released.command(['fence', 'migrate', '--at', at(), ...FLAGS.split(' ')], FOLDER);
       await reader.query('commit');
       expect([await skippedByMigrate(), await outdated()]).toEqual([[], []]);
     });
 
     it('updates the triggers for an owner who has SUPER through a role', async (context) => {
-      await install(VERSION_6, context);
+      await install(6, context);
       distrustOwner();
       giveOwnerRole('super, select');
       expect([await skippedByMigrate(), await outdated()]).toEqual([[], []]);
@@ -126,7 +118,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
 
     if (kind.product === 'MySQL')
       it('keeps fences off a read-only server if a role lets the owner write there', async (context) => {
-        await install(VERSION_6, context);
+        await install(6, context);
         giveOwnerRole('connection_admin');
         await skippedByMigrate();
         server.apply('set global read_only = on');

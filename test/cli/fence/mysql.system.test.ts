@@ -1,5 +1,6 @@
 /** `fencepost fence migrate | show | reset` on real MariaDB and MySQL servers. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence, type MysqlFence } from '../../../src/guard/mysql/index.js';
 import { D, lease } from '../../guard/lease.js';
@@ -36,17 +37,20 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
     let guard: MysqlFence;
     let at: string;
     const open = async (token: bigint, domain = D): Promise<void> => {
-      expect((await guard.open(lease(token, { domain }))).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(lease(token, { domain }), () => undefined))).status).toBe('applied');
     };
 
     beforeAll(async () => {
       db = await FencedDatabase.start(kind);
-      guard = mysqlFence(db.pool);
       at = `mysql://root@127.0.0.1:${db.server.connection.port}/app`;
       await db.pool.query("create user app identified by 'p@:/ss'");
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
-    beforeEach(() => db.clear());
+    beforeEach(async () => {
+      // A guard of an earlier test would notice that its fences are gone.
+      guard = mysqlFence(db.pool);
+      await db.clear();
+    });
 
     if (kind.product === 'MySQL')
       it('a first login without TLS names the parameters that allow it', async () => {
@@ -71,11 +75,11 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       );
       const pool = db.server.pool({ database: 'bare' });
       const bareGuard = mysqlFence(pool);
-      expect((await bareGuard.open(lease(TOKEN))).status).toBe('applied');
+      expect((await outcomeOf(bareGuard.fenced(lease(TOKEN), () => undefined))).status).toBe('applied');
       await pool.query('create table stock (id int primary key)');
       await db.protect('fencing_protect', ['stock', D], pool);
       await expect(pool.query('insert into stock values (1)')).rejects.toThrow(/protected/);
-      const written = bareGuard.run(lease(TOKEN), (tx) => tx.query('insert into stock values (1)'));
+      const written = outcomeOf(bareGuard.fenced(lease(TOKEN), (tx) => tx.query('insert into stock values (1)')));
       expect((await written).status).toBe('applied');
       await pool.query('update fencing_settings set version = 0');
       await pool.query('drop procedure fencing_show');
@@ -157,17 +161,21 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
 
     it('reset records the note, keeps issuer and incarnation by default, and lets the holder write again', async () => {
       await open(2n ** 62n + 1n);
-      expect((await guard.open(lease(TOKEN))).status).toBe('stale');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN), () => undefined))).status).toBe('stale');
       const done = await fence(`reset ${D} ${TOKEN} --note poison'd --at ${at}`);
       expect(done.code).toBe(0);
       expect(done.out).toContain(`before       4611686018427387905\nnow          ${TOKEN}`);
       const sql = 'select cast(token_before as char) as t, note from fencing_history';
       expect((await db.pool.query(sql))[0]).toEqual([{ t: '4611686018427387905', note: "poison'd" }]);
+      // The old guard remembers the high token, so the operator restarts the application.
+      guard = mysqlFence(db.pool);
       expect(await guard.fence(D)).toEqual({ token: TOKEN, issuer: ISSUER, incarnation: INCARNATION });
-      expect((await guard.open(lease(TOKEN - 1n))).status).toBe('stale');
-      expect((await guard.open(lease(TOKEN))).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN - 1n), () => undefined))).status).toBe('stale');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN), () => undefined))).status).toBe('applied');
       await fence(`reset ${D} ${TOKEN} --note restored --incarnation f01 --at ${at}`);
-      expect((await guard.open(lease(TOKEN, { incarnation: 'f01' }))).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN, { incarnation: 'f01' }), () => undefined))).status).toBe(
+        'applied',
+      );
     });
 
     it('reset shows the true previous token when the fence is raised while it waits', async () => {

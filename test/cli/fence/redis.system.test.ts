@@ -4,12 +4,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { redisFence, type RedisFence } from '../../../src/guard/redis/index.js';
 import { fenceKey } from '../../../src/guard/redis/script.js';
 import { freePort } from '../../../src/testing/processes/ports.js';
 import {
   IOVALKEY,
-  NODE_REDIS_4,
   REDIS_DRIVERS,
   REDIS_MISSING,
   type RedisConnection,
@@ -51,7 +51,7 @@ describe('without a Redis server', () => {
 
 if (REDIS_MISSING !== undefined) it.skip(`fence on Redis (${REDIS_MISSING})`);
 else
-  describe.each([...REDIS_DRIVERS, NODE_REDIS_4, IOVALKEY])('fence on Redis through $name', (driver) => {
+  describe.each([...REDIS_DRIVERS, IOVALKEY])('fence on Redis through $name', (driver) => {
     let server: RedisServer;
     let redis: RedisConnection;
     let guard: RedisFence;
@@ -61,17 +61,16 @@ else
     const fence = (line: string) => fenceIn(line, undefined, folder);
     const doctor = (address = at) => doctorIn(address, '', undefined, folder);
     const open = async (token: bigint, domain?: string): Promise<void> => {
-      expect((await guard.open(lease(token, domain))).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(lease(token, domain), []))).status).toBe('applied');
     };
 
     beforeAll(async () => {
       folder = await mkdtemp(join(tmpdir(), 'fencepost-driver-'));
       mkdirSync(join(folder, 'node_modules'));
-      symlinkSync(join(FOLDER, 'node_modules', driver.alias), join(folder, 'node_modules', driver.package));
+      symlinkSync(join(FOLDER, 'node_modules', driver.package), join(folder, 'node_modules', driver.package));
       // By default, a primary waits five seconds before it sends its data to a new replica.
       server = await RedisServer.start(['--repl-diskless-sync-delay', '0']);
       redis = await driver.connect(server.port);
-      guard = redisFence(redis.client);
       at = `redis://127.0.0.1:${server.port}`;
     });
     afterAll(async () => {
@@ -79,7 +78,11 @@ else
       await server[Symbol.asyncDispose]();
       await rm(folder, { recursive: true });
     });
-    beforeEach(() => redis.send('FLUSHALL'));
+    beforeEach(async () => {
+      // A guard of an earlier test would notice that its fences are gone.
+      guard = redisFence(redis.client);
+      await redis.send('FLUSHALL');
+    });
 
     it('migrate says that there is nothing to apply', async () => {
       const { code, out } = await fence(`migrate --at ${at}`);
@@ -123,15 +126,17 @@ else
 
     it('reset records the note, keeps issuer and incarnation by default, and lets the holder write again', async () => {
       await open(2n ** 62n + 1n);
-      expect((await guard.open(lease(TOKEN))).status).toBe('stale');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN), []))).status).toBe('stale');
       const done = await fence(`reset orders/eu ${TOKEN} --note poisoned --at ${at}`);
       expect(done.code).toBe(0);
       expect(done.out).toContain(`before       4611686018427387905\nnow          ${TOKEN}`);
+      // The old guard remembers the high token, so the operator restarts the application.
+      guard = redisFence(redis.client);
       expect(await guard.fence('orders/eu')).toEqual({ token: TOKEN, issuer: 'fencepost:prod', incarnation: 'f00' });
-      expect((await guard.open(lease(TOKEN - 1n))).status).toBe('stale');
-      expect((await guard.open(lease(TOKEN))).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN - 1n), []))).status).toBe('stale');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN), []))).status).toBe('applied');
       await fence(`reset orders/eu ${TOKEN} --note restored --incarnation f01 --at ${at}`);
-      expect((await guard.open(lease(TOKEN, 'orders/eu', 'f01'))).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(lease(TOKEN, 'orders/eu', 'f01'), []))).status).toBe('applied');
       const history = (await redis.send('LRANGE', 'fencepost:history:{orders/eu}', '0', '-1')) as string[];
       expect(history.map((text): unknown => JSON.parse(text))).toEqual([
         {
@@ -170,7 +175,7 @@ else
       expect(good).toMatchObject({ code: 0, faults: [], notes: [], report: { fences: 1 } });
       expect(good.report.floors).toMatchObject([{ issuer: 'fencepost:prod', floor: String(HEADER.revision) }]);
       const above = { ...lease(BigInt(HEADER.revision) + 1n, 'b'), cluster: HEADER.cluster };
-      expect((await guard.open(above)).status).toBe('applied');
+      expect((await outcomeOf(guard.fenced(above, []))).status).toBe('applied');
       expect(await compared()).toMatchObject({ code: 1, faults: ['fence-above-cluster b'] });
       await fence(`reset b ${HEADER.revision} --note undone --at ${at}`);
       expect(await compared()).toMatchObject({ code: 0, faults: [] });

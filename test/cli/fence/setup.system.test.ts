@@ -1,6 +1,7 @@
 /** Tests the setup of a PostgreSQL database as a team would do it: by `DATABASE_URL`, without a project, via a pooler. */
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
@@ -82,19 +83,21 @@ describe.skipIf(kind?.bin === undefined || !PGBOUNCER.isHere)(`on ${kind?.name} 
     const { code, err } = await fence('migrate --grant ap', pooler.url());
     expect(code).toBe(3);
     expect(err).toContain('role ap does not exist: create it first');
-    await expect(postgresFence(pooler.pool('app')).open(LEASE)).rejects.toMatchObject({ code: 'NOT_MIGRATED' });
+    await expect(postgresFence(pooler.pool('app')).fenced(LEASE, () => undefined)).rejects.toMatchObject({
+      code: 'NOT_MIGRATED',
+    });
   });
 
   it('migrate --grant lets the role use the guard and read the fences, but not lower one', async () => {
     const guard = postgresFence(pooler.pool('app'));
     await fence('migrate', pooler.url());
-    await expect(guard.open(LEASE)).rejects.toMatchObject({ code: 'NOT_GRANTED' });
+    await expect(guard.fenced(LEASE, () => undefined)).rejects.toMatchObject({ code: 'NOT_GRANTED' });
     const { out } = await fence(
       'migrate --grant app --json',
       pooler.url().replace('postgres:', 'postgresql+psycopg2:'),
     );
     expect(JSON.parse(out)).toMatchObject({ granted: 'app' });
-    expect((await guard.open(LEASE)).status).toBe('applied');
+    expect((await outcomeOf(guard.fenced(LEASE, () => undefined))).status).toBe('applied');
     expect(await fence('show', pooler.url('app'))).toMatchObject({
       code: 0,
       out: expect.stringContaining('orders/eu') as string,
@@ -105,7 +108,9 @@ describe.skipIf(kind?.bin === undefined || !PGBOUNCER.isHere)(`on ${kind?.name} 
 
   it("migrate --print --grant prints SQL that treats the role's name as text", async () => {
     await server.pool().query((await fence("migrate --print --grant Odd';role")).out);
-    expect((await postgresFence(server.pool({ user: "Odd';role" })).open(LEASE)).status).toBe('applied');
+    expect(
+      (await outcomeOf(postgresFence(server.pool({ user: "Odd';role" })).fenced(LEASE, () => undefined))).status,
+    ).toBe('applied');
   });
 
   it("no subcommand changes the settings of the pooler's connection", async () => {

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE } from '../../support/third-party/sqlite.js';
 import { doctor, fence } from './support.js';
+import { outcomeOfSync } from '../../guard/outcomes.js';
 
 /** The command also prefers the first driver that works. */
 const driver = SQLITE.find(({ open }) => open !== undefined) ?? SQLITE[0];
@@ -40,7 +41,7 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
   /** A guard that has accepted this token. */
   function raised(token: bigint) {
     const guard = sqliteFence(open());
-    expect(guard.open(lease(token)).status).toBe('applied');
+    expect(outcomeOfSync(() => guard.fenced(lease(token), () => null)).status).toBe('applied');
     return guard;
   }
 
@@ -64,22 +65,24 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
   });
 
   it('show and reset keep tokens exact; reset records the note and lets the holder write again', async () => {
-    const guard = raised(2n ** 62n + 1n);
+    raised(2n ** 62n + 1n);
+    // The guard that has raised the fence would report the reset as a loss.
+    const guard = sqliteFence(open());
     expect(JSON.parse((await fence(`show orders/eu --json --at ${at}`)).out)).toMatchObject({
       fences: [
         { domain: 'orders/eu', token: '4611686018427387905', date: null, issuer: 'fencepost:prod', incarnation: 'f00' },
       ],
       observed: [],
     });
-    expect(guard.open(lease(TOKEN)).status).toBe('stale');
+    expect(outcomeOfSync(() => guard.fenced(lease(TOKEN), () => null)).status).toBe('stale');
     const done = await fence(`reset orders/eu ${TOKEN} --note poisoned --at ${at}`);
     expect(done.code).toBe(0);
     expect(done.out).toContain('before       4611686018427387905\nnow          1796000000000041\n');
     expect(guard.fence('orders/eu')).toEqual({ token: TOKEN, issuer: 'fencepost:prod', incarnation: 'f00' });
-    expect(guard.open(lease(TOKEN - 1n)).status).toBe('stale');
-    expect(guard.open(lease(TOKEN)).status).toBe('applied');
+    expect(outcomeOfSync(() => guard.fenced(lease(TOKEN - 1n), () => null)).status).toBe('stale');
+    expect(outcomeOfSync(() => guard.fenced(lease(TOKEN), () => null)).status).toBe('applied');
     await fence(`reset orders/eu ${TOKEN} --note restored --incarnation f01 --at ${at}`);
-    expect(guard.open(lease(TOKEN, 'f01')).status).toBe('applied');
+    expect(outcomeOfSync(() => guard.fenced(lease(TOKEN, 'f01'), () => null)).status).toBe('applied');
     const notes = open().prepare(
       "select group_concat(note || ' ' || token_before) as notes from fencepost_fence_history",
     );

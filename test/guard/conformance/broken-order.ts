@@ -1,5 +1,4 @@
 /** Broken guards that compare tokens wrongly or use the wrong fence. */
-import type { SubjectTenure } from '../../../src/guard/conformance/index.js';
 import type { Fence } from '../../../src/guard/core/fence.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import { Reference, type Result, rowOf, type Verdict } from './reference.js';
@@ -89,8 +88,7 @@ export class RejectsNewIncarnation extends Reference {
 }
 
 export class FenceForEachItem extends Reference {
-  override open(lease: FencedLease): Promise<Outcome<SubjectTenure>> {
-    const value: SubjectTenure = { write: (item, text, between) => this.write(lease, item, text, between) };
+  override open(lease: FencedLease): Promise<Outcome<unknown>> {
     return this.transaction(() => {
       // Raise the fence of every existing item of the domain.
       for (const key of this.fences.keys()) {
@@ -98,8 +96,7 @@ export class FenceForEachItem extends Reference {
         const outcome = this.raise([lease], key.slice(lease.domain.length + 1));
         if (outcome.status !== 'applied') return Promise.resolve(outcome);
       }
-      const outcome = this.raise([lease], 'item');
-      return Promise.resolve(outcome.status === 'applied' ? { ...outcome, value } : outcome);
+      return Promise.resolve(this.raise([lease], 'item'));
     });
   }
   override async reset(lease: FencedLease): Promise<void> {

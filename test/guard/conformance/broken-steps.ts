@@ -1,5 +1,5 @@
 /** Broken guards that do not check, raise and write atomically, or that mishandle failures. */
-import type { Between, SubjectTenure } from '../../../src/guard/conformance/index.js';
+import type { Between } from '../../../src/guard/conformance/index.js';
 import type { Fence } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
@@ -45,13 +45,12 @@ export class NeverRaises extends Reference {
 }
 
 export class OpenDoesNotRaise extends Reference {
-  override open(lease: FencedLease): Promise<Outcome<SubjectTenure>> {
-    const value: SubjectTenure = { write: (item, text, between) => this.write(lease, item, text, between) };
+  override open(lease: FencedLease): Promise<Outcome<unknown>> {
     return this.transaction(() => {
       const fences = new Map(this.fences);
       const outcome = this.raise([lease], '');
       this.fences = fences;
-      return Promise.resolve(outcome.status === 'applied' ? { ...outcome, value } : outcome);
+      return Promise.resolve(outcome);
     });
   }
 }

@@ -1,5 +1,5 @@
 /** The correct guard from which the broken guards are derived. */
-import type { Between, GuardedStore, GuardSubject, SubjectTenure } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import { admit, type Fence, fenceOf, namedIssuer, MAX_JUMP } from '../../../src/guard/core/fence.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome, Rejected, Stale } from '../../../src/guard/core/types.js';
@@ -36,11 +36,8 @@ export class Reference implements GuardedStore {
   #commitsLeft = Infinity;
   readonly #mutex = new Mutex();
 
-  async open(lease: FencedLease): Promise<Outcome<SubjectTenure>> {
-    const raised = await this.transaction(() => Promise.resolve(this.raise([lease], '')));
-    if (raised.status !== 'applied') return raised;
-    const value: SubjectTenure = { write: (item, text, between) => this.write(lease, item, text, between) };
-    return { ...raised, value };
+  open(lease: FencedLease): Promise<Outcome<unknown>> {
+    return this.transaction(() => Promise.resolve(this.raise([lease], '')));
   }
 
   write(lease: FencedLease, item: string, value: string, between: Between): Promise<Outcome<undefined>> {

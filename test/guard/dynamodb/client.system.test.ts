@@ -2,6 +2,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { dynamoFence } from '../../../src/guard/dynamodb/index.js';
 import { DYNAMODB, type DynamoDB, openBareDynamo, openDynamo } from '../../support/third-party/dynamodb.js';
 
@@ -35,9 +36,11 @@ async function cancelling(count: number, codes: readonly string[]) {
   };
   const fence = dynamoFence(Object.assign(db, { getItem: () => Promise.resolve({ Item }) }), { table: 'fences' });
   const write = () =>
-    fence.run(LEASE, (data) => {
-      data.write({ Put: { TableName: 'stock', Item: { sku: { S: 'a' } } } });
-    });
+    outcomeOf(
+      fence.fenced(LEASE, (data) => {
+        data.write({ Put: { TableName: 'stock', Item: { sku: { S: 'a' } } } });
+      }),
+    );
   return { url, fence, write, requests };
 }
 

@@ -1,6 +1,6 @@
 /** Runs the conformance kit on DynamoDB Local, through the real client. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import type { DynamoFence, FencedLease, FencedWrites } from '../../../src/guard/dynamodb/index.js';
 import {
   DYNAMODB,
@@ -9,17 +9,17 @@ import {
   openDynamo,
   type TransactWriteItem,
 } from '../../support/third-party/dynamodb.js';
-import { type Call, OBSERVED, through } from '../calls.js';
+import { OBSERVED, observed } from '../outcomes.js';
 import { builtModule, killMidOperation } from '../killed.js';
-import { describeConformance, type Subject } from '../suite.js';
+import { describeConformance } from '../suite.js';
 import { FencedTables } from './tables.js';
 
 /** A round takes about twenty requests and DynamoDB Local is slow, so only CI runs all of the kit's rounds. */
 const OPTIONS = process.env['CI'] === 'true' ? {} : { rounds: 200 };
 
-async function create(server: DynamoServer, call: Call): Promise<GuardedStore> {
+async function create(server: DynamoServer): Promise<GuardedStore> {
   const tables = await FencedTables.create(server.url);
-  const guardOn = (client: Parameters<FencedTables['fence']>[0]) => through(call, tables.fence(client, OBSERVED));
+  const guardOn = (client: Parameters<FencedTables['fence']>[0]) => tables.fence(client, OBSERVED);
   let { db } = tables;
   let fence = guardOn(db);
   type Work = (data: FencedWrites<TransactWriteItem>) => Promise<void>;
@@ -38,22 +38,20 @@ async function create(server: DynamoServer, call: Call): Promise<GuardedStore> {
     return guardOn({ getItem: db.getItem.bind(db), transactWriteItems });
   };
   return {
-    async open(lease) {
-      const opened = await fence.open(lease);
-      if (opened.status !== 'applied') return opened;
-      return { ...opened, value: { write: (...args) => opened.value.run(put([lease], ...args)) } };
-    },
-    write: (lease, item, value, between) => fence.run(lease, put([lease], item, value, between)),
+    open: (lease) => observed(() => fence.fenced(lease, () => undefined)),
+    write: (lease, item, value, between) => observed(() => fence.fenced(lease, put([lease], item, value, between))),
     read: (domain, item) => tables.read(domain, item),
     close() {
       db.destroy();
       return Promise.resolve();
     },
     remove: (lease, item) =>
-      fence.run(lease, (data) => {
-        data.write(tables.remove(lease.domain, item));
-      }),
-    writeAll: (leases, item, value) => fence.run(leases, put(leases, item, value)),
+      observed(() =>
+        fence.fenced(lease, (data) => {
+          data.write(tables.remove(lease.domain, item));
+        }),
+      ),
+    writeAll: (leases, item, value) => observed(() => fence.fenced(leases, put(leases, item, value))),
     async writeAndCrash(lease, item, value) {
       const script = `
         import { writeSync } from 'node:fs';
@@ -64,7 +62,7 @@ async function create(server: DynamoServer, call: Call): Promise<GuardedStore> {
         const { DynamoDB } = createRequire(resolve('test/support/third-party/package.json'))('@aws-sdk/client-dynamodb');
         const client = new DynamoDB({ endpoint, region: 'local', credentials: { accessKeyId: 'a', secretAccessKey: 'a' } });
         const { token, ...rest } = JSON.parse(lease);
-        await dynamoFence(client, { table }).${call}({ ...rest, token: BigInt(token) }, (data) => {
+        await dynamoFence(client, { table }).fenced({ ...rest, token: BigInt(token) }, (data) => {
           data.write(JSON.parse(write));
           writeSync(1, 'checked');
           Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
@@ -75,8 +73,8 @@ async function create(server: DynamoServer, call: Call): Promise<GuardedStore> {
     },
     // The fence is raised first, so that the lost response is that of the write.
     async writeLosingResponse(lease, item, value) {
-      await fence.open(lease);
-      return losing().run(lease, put([lease], item, value));
+      await fence.fenced(lease, () => undefined);
+      return observed(() => losing().fenced(lease, put([lease], item, value)));
     },
     restart() {
       db.destroy();
@@ -98,9 +96,9 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     server = await DynamoServer.start();
   }, 120_000);
   afterAll(() => server[Symbol.asyncDispose]());
-  const subject: Subject = {
+  const subject: GuardSubject = {
     name: 'DynamoDB',
-    create: (call) => create(server, call),
+    create: () => create(server),
     skips: {
       'passage of time': 'TTL is a per-table setting, and the fence table has none',
       'write without a lease': 'a table cannot require a condition, so any writer can bypass the guard',

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   dynamoFence,
   type DynamoFence,
@@ -28,9 +29,11 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
   let fence: DynamoFence<TransactWriteItem>;
   let domains = 0;
   const put = (lease: FencedLease, item: string, value: string, by = fence) =>
-    by.run(lease, (data) => {
-      data.write(tables.put(lease.domain, item, value));
-    });
+    outcomeOf(
+      by.fenced(lease, (data) => {
+        data.write(tables.put(lease.domain, item, value));
+      }),
+    );
   /** Builds an update of the domain's item `one`. */
   const update = ({ domain }: FencedLease, expression: string, condition?: string): TransactWriteItem => ({
     Update: {
@@ -77,11 +80,13 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
 
   it('reports a read as stale if a later writer got in during the work', async () => {
     const reader = fresh(5);
-    await fence.open(reader);
-    const read = await fence.run(reader, async () => {
-      await put({ ...reader, token: 6n }, 'one', 'later');
-      return tables.read(reader.domain, 'one');
-    });
+    await fence.fenced(reader, () => undefined);
+    const read = await outcomeOf(
+      fence.fenced(reader, async () => {
+        await put({ ...reader, token: 6n }, 'one', 'later');
+        return tables.read(reader.domain, 'one');
+      }),
+    );
     expect(read).toEqual({ status: 'stale', fence: 6n });
   });
 
@@ -97,28 +102,29 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
 
   it("locks an earlier holder out before a token's first work", async () => {
     const former = fresh(5);
-    const overtaken = await fence.run({ ...former, token: 6n }, () => put(former, 'one', 'late', tables.fence()));
+    const overtaken = await outcomeOf(
+      fence.fenced({ ...former, token: 6n }, () => put(former, 'one', 'late', tables.fence())),
+    );
     expect(overtaken).toMatchObject({ value: { status: 'stale' } });
   });
 
   it('returns missing when a condition of the work fails, and writes nothing', async () => {
     const lease = fresh(5);
     const both = (by: FencedLease) =>
-      fence.run(by, (data) => {
-        data.write(update(by, 'ADD #v :one', '#v >= :one'));
-        data.write(tables.put(by.domain, 'two', 'there'));
-      });
+      outcomeOf(
+        fence.fenced(by, (data) => {
+          data.write(update(by, 'ADD #v :one', '#v >= :one'));
+          data.write(tables.put(by.domain, 'two', 'there'));
+        }),
+      );
     expect(await both(lease)).toEqual({ status: 'missing' });
     expect(await tables.read(lease.domain, 'two')).toBeUndefined();
-    await fence.open(lease);
-    expect(viaJson([await fence.open(lease), await fence.fence(lease.domain)])).toMatchObject([
-      { value: { token: '5' } },
-      { token: '5' },
-    ]);
+    await fence.fenced(lease, () => undefined);
+    expect(viaJson(await fence.fence(lease.domain))).toMatchObject({ token: '5' });
     expect(await both(lease)).toEqual({ status: 'missing' });
     // `stale` takes precedence over `missing`.
     expect(await both({ ...lease, token: 4n })).toEqual({ status: 'stale', fence: 5n });
-    await fence.run(lease, (data) => {
+    await fence.fenced(lease, (data) => {
       data.write(update(lease, 'SET #v = :one'));
     });
     expect(await both(lease)).toMatchObject({ status: 'applied' });
@@ -132,16 +138,18 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       return tables.db.transactWriteItems(input);
     });
     const add = () =>
-      twice.run(lease, (data) => {
-        data.write(update(lease, 'ADD #v :one'));
-      });
+      outcomeOf(
+        twice.fenced(lease, (data) => {
+          data.write(update(lease, 'ADD #v :one'));
+        }),
+      );
     expect([(await add()).status, (await add()).status]).toEqual(['applied', 'applied']);
     expect(await numberOf(lease)).toBe('2');
   });
 
   it('retries a transaction conflict for at most five attempts, and throws other errors', async () => {
     const lease = fresh(5);
-    await fence.open(lease);
+    await fence.fenced(lease, () => undefined);
     const cancelled = (...codes: string[]) =>
       Object.assign(new Error(codes.join()), {
         name: 'TransactionCanceledException',
@@ -175,11 +183,11 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
 
   it.each([undefined, 4n])('does not overwrite a fence that was raised after it saw %s', async (before) => {
     const lease = fresh(5);
-    if (before !== undefined) await fence.open({ ...lease, token: before });
+    if (before !== undefined) await fence.fenced({ ...lease, token: before }, () => undefined);
     let sent = 0;
     const overtaken = sending(async (input) => {
       // The first transaction reveals the fence. The second would raise it.
-      if (++sent === 2) await fence.open({ ...lease, token: 6n });
+      if (++sent === 2) await fence.fenced({ ...lease, token: 6n }, () => undefined);
       return tables.db.transactWriteItems(input);
     });
     expect(await put(lease, 'one', 'late', overtaken)).toEqual({ status: 'stale', fence: 6n });
@@ -188,11 +196,13 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
 
   it('raises no fence when one of several leases is stale, and all fences otherwise', async () => {
     const [a, b] = [fresh(5), fresh(7)];
-    await fence.open(b);
+    await fence.fenced(b, () => undefined);
     const both = (...leases: FencedLease[]) =>
-      fence.run(leases, (data) => {
-        for (const { domain } of leases) data.write(tables.put(domain, 'one', 'moved'));
-      });
+      outcomeOf(
+        fence.fenced(leases, (data) => {
+          for (const { domain } of leases) data.write(tables.put(domain, 'one', 'moved'));
+        }),
+      );
     expect(await both(a, { ...b, token: 6n })).toEqual({ status: 'stale', fence: 7n });
     expect(await fence.fence(a.domain)).toBeUndefined();
     expect(await both(b, a)).toMatchObject({ status: 'applied' });
@@ -211,21 +221,25 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
   it('rejects writes to the fence table, writes after the run, and invalid arguments', async () => {
     const lease = fresh(5);
     for (const name of [tables.fences, `arn:aws:dynamodb:local:000000000000:table/${tables.fences}`]) {
-      const attempt = fence.run(lease, (data) => {
-        data.write({ Delete: { TableName: name, Key: { domain: { S: lease.domain } } } });
-      });
+      const attempt = outcomeOf(
+        fence.fenced(lease, (data) => {
+          data.write({ Delete: { TableName: name, Key: { domain: { S: lease.domain } } } });
+        }),
+      );
       await expect(attempt).rejects.toThrow('is the fence table: only the guard may write to it');
     }
-    const out = await fence.run(lease, (data) => ({ data }));
+    const out = await outcomeOf(fence.fenced(lease, (data) => ({ data })));
     if (out.status !== 'applied') throw new Error(out.status);
     const { data } = out.value;
     expect(() => {
       data.write(tables.put('a', 'b', 'c'));
     }).toThrow('has ended');
     expect(() => dynamoFence(tables.db, { table: '' })).toThrow('table must be the name of a table');
-    await expect(fence.open({ ...lease, token: 0n })).rejects.toThrow('token must be a bigint from 1');
+    await expect(fence.fenced({ ...lease, token: 0n }, () => undefined)).rejects.toThrow(
+      'token must be a bigint from 1',
+    );
     const nowhere = dynamoFence(tables.db, { table: 'nowhere' });
-    await expect(nowhere.open(lease)).rejects.toMatchObject({ name: 'ResourceNotFoundException' });
+    await expect(nowhere.fenced(lease, () => undefined)).rejects.toMatchObject({ name: 'ResourceNotFoundException' });
   });
 
   it('recognizes the fence table by name when it was configured as an ARN', async () => {
@@ -234,9 +248,11 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     const arn = dynamoFence<TransactWriteItem>(client, {
       table: `arn:aws:dynamodb:local:000000000000:table/${tables.fences}`,
     });
-    const attempt = arn.run(fresh(5), (data) => {
-      data.write({ Delete: { TableName: tables.fences, Key: { domain: { S: 'other' } } } });
-    });
+    const attempt = outcomeOf(
+      arn.fenced(fresh(5), (data) => {
+        data.write({ Delete: { TableName: tables.fences, Key: { domain: { S: 'other' } } } });
+      }),
+    );
     await expect(attempt).rejects.toThrow('is the fence table');
   });
 
@@ -273,7 +289,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     const lease = fresh(5);
     const { domain } = lease;
     expect([await fence.fence(domain), await fence.allowIssuer(domain, 'other')]).toEqual([undefined, false]);
-    await fence.open(lease);
+    await fence.fenced(lease, () => undefined);
     expect(await fence.allowIssuer(domain, 'other')).toBe(true);
     expect(await fence.fence(domain)).toEqual({ token: 5n, issuer: 'fencepost:other', incarnation: INCARNATION });
     await fence.reset({ ...lease, token: 4n });
@@ -310,7 +326,7 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
     const observed = dynamoFence(tables.db, { table: tables.fences, observer: (event) => events.push(event) });
     const lease = fresh(5);
     const next = { ...lease, token: 6n };
-    await observed.open(lease);
+    await observed.fenced(lease, () => undefined);
     for (const each of [next, lease]) await put(each, 'one', 'x', observed);
     expect(events).toEqual([
       { leases: [lease], outcome: { status: 'applied' } },
@@ -372,9 +388,11 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       {
         await using first = await DynamoServer.start(folder);
         made = await FencedTables.create(first.url);
-        const raised = made.fence().run(lease, (data) => {
-          data.write(made.put('a', 'one', 'kept'));
-        });
+        const raised = outcomeOf(
+          made.fence().fenced(lease, (data) => {
+            data.write(made.put('a', 'one', 'kept'));
+          }),
+        );
         expect(await raised).toMatchObject({ status: 'applied' });
         // DynamoDB Local replies while its commit is still queued, so a stop could lose it. A read waits in that queue.
         expect(await made.read('a', 'one')).toBe('kept');
@@ -382,9 +400,11 @@ describe.skipIf(!DYNAMODB.isHere)(DYNAMODB.name, () => {
       }
       await using second = await DynamoServer.start(folder);
       const again = made.at(second.url);
-      const late = await again.fence().run(leaseOf(5), (data) => {
-        data.write(again.put('a', 'one', 'late'));
-      });
+      const late = await outcomeOf(
+        again.fence().fenced(leaseOf(5), (data) => {
+          data.write(again.put('a', 'one', 'late'));
+        }),
+      );
       expect(late).toEqual({ status: 'stale', fence: 6n });
       expect(await again.read('a', 'one')).toBe('kept');
       again.db.destroy();

@@ -9,6 +9,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   type FencedLease,
   fencingInterceptor,
@@ -37,7 +38,7 @@ beforeEach(async () => {
     received = call.metadata;
     const leases = await fencing.admit(call);
     for await (const { text } of call.iterator({ destroyOnReturn: false }) as AsyncIterable<Message>) {
-      const outcome = await guard.run(leases, (act) => act((owned) => owned.push(text)));
+      const outcome = await outcomeOf(guard.fenced(leases, (act) => act((owned) => owned.push(text))));
       call.write({ text: String(fencing.valueOf(outcome, leases)) });
     }
     call.end();
@@ -87,7 +88,7 @@ describe('a stream', () => {
     const { stream, failure, ask } = open(fencingMetadata(LEASE));
     expect(await ask('first')).toBe('1');
     expect(await ask('second')).toBe('2');
-    await guard.open({ ...LEASE, token: 6n });
+    await guard.fenced({ ...LEASE, token: 6n }, () => undefined);
     stream.write({ text: 'late' });
     stream.write({ text: 'later' });
     const error = await failure;

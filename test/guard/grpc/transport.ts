@@ -17,7 +17,7 @@ const CRASH = `
   };
   const server = new Server();
   server.addService({ Do }, {
-    Do: fencing.unary((call, leases) => guard[guardCall](leases, async (data) => {
+    Do: fencing.unary((call, leases) => guard.fenced(leases, async (data) => {
       data.put(lease.domain + ' ' + item, value);
       process.stdout.write('checked');
       await new Promise(() => setInterval(() => {}, 1000));

@@ -10,7 +10,7 @@ const CALLS = 30;
 const INTRUDERS = ['unfenced', 'maintenance', 'other domain', 'shared', 'other issuer'] as const;
 /** Writers that must never commit. */
 export const FORBIDDEN = [...INTRUDERS, 'evasion'] as const;
-const HOLDERS = ['fenced', 'fenced', 'two leases', 'read', 'throw', 'disconnect', 'write', 'run', 'advance'] as const;
+const HOLDERS = ['fenced', 'fenced', 'two leases', 'read', 'throw', 'disconnect', 'write', 'advance'] as const;
 const KINDS = [...HOLDERS, ...HOLDERS, ...INTRUDERS, 'prune', 'overtaken'] as const;
 const KINDS_WITH_EVASIONS = [...KINDS, 'evasion', 'evasion', 'evasion', 'evasion'] as const;
 /** Autocommit programs whose connection carries the lease. Nobody has raised the fence for the second. */
@@ -204,8 +204,6 @@ async function perform(subject: Subject, random: Random, call: Call, means: Mean
       return guard.fenced([{ ...lease, token: BigInt(call.began), cluster: 'staging' }], write);
     case 'write':
       return guard.write(lease, insert);
-    case 'run':
-      return guard.run(lease, (query) => pause().then(() => write(query)));
     case 'advance':
       return statements(...subject.begin(level), subject.advance(lease), insert, 'commit');
     case 'program':

@@ -2,7 +2,7 @@ import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import type { MariadbServer } from '../../support/third-party/mariadb.js';
 import { advance, attemptFunction, evasions } from './mysql-evasions.js';
-import { COLUMNS, INDEX, LIMIT_MS, prune, requireApplied, type Rows, rowsOf, type Subject } from './subjects.js';
+import { COLUMNS, INDEX, LIMIT_MS, prune, type Rows, rowsOf, type Subject } from './subjects.js';
 
 const RESET = 'set @fencing_maintenance = null, @fencing_maintained_event = null, timestamp = default';
 
@@ -22,7 +22,6 @@ export function onMysql(server: MariadbServer, schema: string): Promise<Subject>
       return {
         fenced: (leases, work) => guard.fenced(leases, (tx) => work(rowsOf(tx))),
         write: (lease, sql) => guard.fenced(lease, (tx) => tx.query(sql)),
-        run: (lease, work) => guard.run(lease, (tx) => work(rowsOf(tx))).then(requireApplied),
       };
     },
     async session(work) {

@@ -5,7 +5,7 @@ import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { FOLDER } from '../../cli/fence/support.js';
 import { newPool, type PostgresServer } from '../../support/third-party/postgres.js';
-import { COLUMNS, INDEX, LIMIT_MS, prune, requireApplied, rowsOf, type Subject } from './subjects.js';
+import { COLUMNS, INDEX, LIMIT_MS, prune, rowsOf, type Subject } from './subjects.js';
 
 let databases = 0;
 
@@ -30,7 +30,6 @@ export async function onPostgres(server: PostgresServer, schema: string): Promis
           if (lease.token % 2n === 0n) await guard.write(lease, [{ text: 'select' }]);
           await guard.write(lease, [{ text }]);
         },
-        run: (lease, work) => guard.run(lease, (tx) => work(rowsOf(tx))).then(requireApplied),
       };
     },
     async session(work) {

@@ -1,8 +1,5 @@
 /** What the databases of the histories share. Each has the protected table `ledger`, and a role for the application. */
 import type { FenceStore, ResourceKind } from '../../../src/guard/admin/store.js';
-import { NotAppliedError } from '../../../src/guard/core/fenced.js';
-import { FenceError } from '../../../src/guard/core/sql-errors.js';
-import type { Outcome } from '../../../src/guard/core/types.js';
 import { FOLDER } from '../../cli/fence/support.js';
 
 export const LEVELS = ['read committed', 'repeatable read', 'serializable'] as const;
@@ -22,7 +19,6 @@ export interface Lease {
 export interface Guard {
   fenced(leases: readonly Lease[], work: Work): Promise<unknown>;
   write(lease: Lease, sql: string): Promise<unknown>;
-  run(lease: Lease, work: Work): Promise<unknown>;
 }
 
 export interface Subject extends AsyncDisposable {
@@ -54,9 +50,4 @@ export function rowsOf(tx: { query(sql: string): Promise<{ readonly rows: Rows }
 export async function prune(kind: ResourceKind, address: string, prefix: string): Promise<void> {
   const store = (await kind.open(address, { folder: FOLDER, timeoutMs: LIMIT_MS })) as Required<FenceStore>;
   await store.prune({ prefix, olderThanMs: 0, note: 'a history' }).finally(() => store.close());
-}
-
-export function requireApplied(outcome: Outcome<unknown>): void {
-  if (outcome.status === 'retry' || outcome.status === 'missing') throw new NotAppliedError(outcome);
-  if (outcome.status !== 'applied') throw new FenceError(outcome);
 }

@@ -2,6 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   expressFencing,
   fencedFetch,
@@ -189,11 +190,13 @@ describe.each(HTTP)('a service on $name', ({ start }) => {
       guard,
       handle: async (url, leases) => {
         const key = url.searchParams.get('key');
-        return guard.run(leases, (act) =>
-          act((owned) => {
-            owned.value++;
-            answers.set(key, `stored ${owned.value}`);
-          }),
+        return outcomeOf(
+          guard.fenced(leases, (act) =>
+            act((owned) => {
+              owned.value++;
+              answers.set(key, `stored ${owned.value}`);
+            }),
+          ),
         );
       },
       replay: (headers) => answers.get(headers['idempotency-key']),

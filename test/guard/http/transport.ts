@@ -12,7 +12,7 @@ const CRASH = `
   const fencing = nodeFencing({ domains: () => lease.domain });
   const server = createServer(async (request, response) => {
     const leases = await fencing.admit(request, response);
-    await guard[guardCall](leases, async (data) => {
+    await guard.fenced(leases, async (data) => {
       data.put(lease.domain + ' ' + item, value);
       process.stdout.write('checked');
       await new Promise(() => setInterval(() => {}, 1000));

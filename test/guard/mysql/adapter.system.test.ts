@@ -1,5 +1,6 @@
 /** Tests `mysqlTransactions` with an adapter for plain `mysql2`. `orms.full.system.test.ts` runs the recipes for real libraries. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   mysqlFence,
   mysqlTransactions,
@@ -8,7 +9,6 @@ import {
 } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
-import { describeCalls, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { describeAdapterGuard } from '../sql/adapter-suite.js';
 import { APPLIED, mysqlDialect, PATIENT, put, set } from '../sql/dialect.js';
@@ -58,8 +58,8 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       mysqlTransactions,
     );
 
-    describeCalls('%s', (call) => {
-      const guardOf = (on: Adapter) => through(call, mysqlTransactions(on, PATIENT));
+    describe('fenced', () => {
+      const guardOf = (on: Adapter) => mysqlTransactions(on, PATIENT);
       let fence: TransactionFence<PoolConnection>;
       beforeEach(() => {
         fence = guardOf(adapter);
@@ -73,7 +73,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         for (const [count, before] of ['set @tenant = 1', 'select * from stock'].entries()) {
           const transaction: Adapter['transaction'] = (work) =>
             adapter.transaction((tx) => tx.query(before).then(() => work(tx)));
-          expect(await through(call, create({ ...adapter, transaction }, PATIENT)).run(lease(5), put(5))).toEqual(
+          expect(await outcomeOf(create({ ...adapter, transaction }, PATIENT).fenced(lease(5), put(5)))).toEqual(
             APPLIED,
           );
           expect(warning).toHaveBeenCalledTimes(count);
@@ -84,13 +84,13 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         /** Returns both guards on one connection, with the fence raised. */
         const opened = async () => {
           const one = db.server.pool({ connectionLimit: 1 });
-          const outcome = await guardOf(adapterOf(one)).open(lease(5, { incarnation: 'a' }));
-          if (outcome.status !== 'applied') throw new Error(outcome.status);
-          const pooled = through(call, mysqlFence(one, PATIENT));
+          const guard = guardOf(adapterOf(one));
+          await guard.fenced(lease(5, { incarnation: 'a' }), () => undefined);
+          const pooled = mysqlFence(one, PATIENT);
           return {
             one,
-            adapted: () => outcome.value.run(put(5)),
-            pooled: () => pooled.run(lease(5, { incarnation: 'a' }), (tx) => tx.query(set(5))),
+            adapted: () => outcomeOf(guard.fenced(lease(5, { incarnation: 'a' }), put(5))),
+            pooled: () => outcomeOf(pooled.fenced(lease(5, { incarnation: 'a' }), (tx) => tx.query(set(5)))),
           };
         };
 
@@ -106,8 +106,8 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
           };
           expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([6, 3]);
           // This counter includes the statements of procedures.
-          expect(await costOf('Queries', adapted)).toBeLessThan(call === 'fenced' ? 130 : 80);
-          expect(await costOf('Queries', pooled)).toBeLessThan(call === 'fenced' ? 130 : 70);
+          expect(await costOf('Queries', adapted)).toBeLessThan(130);
+          expect(await costOf('Queries', pooled)).toBeLessThan(130);
         });
 
         it('may write to a protected table', async () => {
@@ -134,9 +134,9 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         const before = await state();
         const guard = guardOf(adapterOf(one));
         const operations = [
-          () => guard.run(lease(5), put(5)),
-          () => guard.run(lease(4), put(4)),
-          () => expect(guard.run(lease(5), (tx) => tx.query('select nothing'))).rejects.toThrow(/nothing/),
+          () => outcomeOf(guard.fenced(lease(5), put(5))),
+          () => outcomeOf(guard.fenced(lease(4), put(4))),
+          () => expect(guard.fenced(lease(5), (tx) => tx.query('select nothing'))).rejects.toThrow(/nothing/),
           () => adapterOf(one).transaction((tx) => guard.advance(tx, lease(5)).then(() => put(55)(tx))),
         ];
         for (const operation of operations) {
@@ -149,11 +149,13 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
 
       it('closes the connection if the library rolls back without the guard', async () => {
         let id: unknown;
-        const done = fence.run(lease(5), async (tx) => {
-          id = tx.threadId;
-          await tx.query(set(5));
-          await tx.query('rollback');
-        });
+        const done = outcomeOf(
+          fence.fenced(lease(5), async (tx) => {
+            id = tx.threadId;
+            await tx.query(set(5));
+            await tx.query('rollback');
+          }),
+        );
         await expect(done).rejects.toThrow();
         const connected = 'select count(*) from information_schema.processlist where id = ?';
         await until('the end of the connection', async () => (await db.one(connected, [id])) === 0);
@@ -166,40 +168,42 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         // This makes the transaction heavier, so the server picks the guarded one as the deadlock victim.
         await other.query(`insert into stock select seq, null, 0 from ${series(100, 400)}`);
         await other.query(set(0, 2));
-        const done = fence.run(lease(5), async (tx) => {
-          await tx.query(set(5));
-          const crossed = expect(tx.query(set(5, 2))).rejects.toMatchObject({ errno: 1213 });
-          await until('the wait', async () => (await db.waiting()) === 1);
-          await other.query(set(0));
-          await crossed;
-          await other.query('rollback');
-          await tx.query(set(99));
-        });
+        const done = outcomeOf(
+          fence.fenced(lease(5), async (tx) => {
+            await tx.query(set(5));
+            const crossed = expect(tx.query(set(5, 2))).rejects.toMatchObject({ errno: 1213 });
+            await until('the wait', async () => (await db.waiting()) === 1);
+            await other.query(set(0));
+            await crossed;
+            await other.query('rollback');
+            await tx.query(set(99));
+          }),
+        );
         await expect(done).rejects.toThrow(/the transaction ended during the guarded work/);
         other.release();
-        expect([await qty(), await highest()]).toEqual([10, call === 'fenced' ? 5 : undefined]);
+        expect([await qty(), await highest()]).toEqual([10, 5]);
       });
 
       it("does not lock the fence while a holder pauses before its library's commit", async () => {
-        await fence.open(lease(5));
+        await fence.fenced(lease(5), () => undefined);
         const pausing = guardOf({
           ...adapter,
           transaction: (work) =>
             adapter.transaction(async (tx) => {
               await work(tx);
-              expect(await fence.run(lease(6), put(6))).toEqual(APPLIED);
+              expect(await outcomeOf(fence.fenced(lease(6), put(6)))).toEqual(APPLIED);
             }),
         });
-        expect([await pausing.run(lease(5), put(5)), await qty()]).toEqual([APPLIED, 6]);
+        expect([await outcomeOf(pausing.fenced(lease(5), put(5))), await qty()]).toEqual([APPLIED, 6]);
       });
 
       it('rolls back a statement that failed work sends late', async () => {
-        await fence.open(lease(5));
+        await fence.fenced(lease(5), () => undefined);
         const late = guardOf({
           ...adapter,
           transaction: (work) => adapter.transaction((tx) => work(tx).finally(() => put(1)(tx))),
         });
-        await expect(late.run(lease(5), () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
+        await expect(late.fenced(lease(5), () => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
         expect(await qty()).toBe(10);
       });
 
@@ -210,17 +214,19 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         });
         await reader.query('start transaction');
         await reader.query('select * from stock');
-        const run = guardOf(adapterOf(db.server.pool())).run(lease(5), async (tx) => {
-          await tx.query('set lock_wait_timeout = 1');
-          await tx.query('update stock set qty = qty + 1');
-          await tx.query('truncate stock');
-        });
-        await expect(run).rejects.toThrow(call === 'fenced' ? /Lock wait timeout/ : /ended during the guarded work/);
+        const run = outcomeOf(
+          guardOf(adapterOf(db.server.pool())).fenced(lease(5), async (tx) => {
+            await tx.query('set lock_wait_timeout = 1');
+            await tx.query('update stock set qty = qty + 1');
+            await tx.query('truncate stock');
+          }),
+        );
+        await expect(run).rejects.toThrow(/Lock wait timeout/);
         expect(await qty()).toBe(11);
       });
 
       it('keeps the full spelling of an issuer when an SQL client gives the bare name', async () => {
-        await fence.open(lease(5));
+        await fence.fenced(lease(5), () => undefined);
         await adapter.transaction(async (tx) => {
           await tx.query("call fencing_advance(?, 6, 'prod', null)", [D]);
         });
@@ -230,10 +236,10 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       it('returns retry when a predecessor locks the fence for too long', { tags: ['full'] }, async () => {
         const hasty = db.server.pool({ connectionLimit: 1 });
         await hasty.query('set innodb_lock_wait_timeout = 1');
-        await mysqlFence(db.pool, PATIENT).run(lease(5), async () => {
-          expect(await guardOf(adapterOf(hasty)).open(lease(6))).toMatchObject({
+        await mysqlFence(db.pool, PATIENT).fenced(lease(5), async () => {
+          expect(await outcomeOf(guardOf(adapterOf(hasty)).fenced(lease(6), () => undefined))).toMatchObject({
             status: 'retry',
-            attempts: call === 'fenced' ? 5 : 1,
+            attempts: 5,
             cause: { errno: 1205 },
           });
         });
@@ -250,29 +256,10 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
           [{ transaction: () => Promise.resolve() }, /await the work/],
         ];
         for (const [part, message] of wrong)
-          await expect(guardOf({ ...adapter, ...part }).run(lease(5), put(5))).rejects.toThrow(message);
+          await expect(guardOf({ ...adapter, ...part }).fenced(lease(5), put(5))).rejects.toThrow(message);
         await expect(fence.advance(db.pool as unknown as PoolConnection, lease(5))).rejects.toThrow(TypeError);
         expect(() => guardOf(db.pool as unknown as Adapter)).toThrow(/takes an adapter/);
         expect([await qty(), await highest()]).toEqual([10, undefined]);
-      });
-    });
-
-    describe('only run', { tags: ['full'] }, () => {
-      it('retries if the pool hands out the connection that such a rollback has closed', async () => {
-        let begun = 0;
-        const slowToNotice = mysqlTransactions<PoolConnection>(
-          {
-            ...adapter,
-            transaction: (work) => (++begun === 2 ? Promise.reject(new Error('closed')) : adapter.transaction(work)),
-          },
-          PATIENT,
-        );
-        const done = await slowToNotice.run(lease(5), async (tx) => {
-          if (begun > 1) return put(5)(tx);
-          await tx.query('rollback');
-          throw Object.assign(new Error('Deadlock found'), { errno: 1213 });
-        });
-        expect([done, begun, await qty()]).toEqual([APPLIED, 3, 5]);
       });
     });
   });

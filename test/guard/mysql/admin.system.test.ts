@@ -1,11 +1,10 @@
 /** Tests what an operator does beside running guards: migrations, partial protection, maintenance and pruning. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, type TestContext } from 'vitest';
 import type { FenceStore, Protection } from '../../../src/guard/admin/store.js';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { mysql } from '../../../src/guard/mysql/admin/store.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { FOLDER } from '../../cli/fence/support.js';
-import { releasedFiles, requireRelease } from '../../suites/compat/history.js';
-import { RELEASES } from '../../suites/compat/releases.js';
 import {
   MARIADB_AND_MYSQL,
   MariadbServer,
@@ -17,6 +16,7 @@ import { FULL_TAG, runOf } from '../../support/gate.js';
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
 import { series, states } from './database.js';
+import { oldSchema, type OldVersion } from './old-schemas.js';
 import { describeEach } from '../../support/matrix.js';
 
 // The table's name sorts before fencing_fence, which matters for the order of locks.
@@ -58,10 +58,8 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         .map(({ code }) => code)
         .filter((code) => /^(?:trigger|column|floor|cascade|procedure)-/.test(code));
     }
-    async function install(release: (typeof RELEASES)[number], context: TestContext): Promise<void> {
-      await requireRelease(release, context);
-      const files = await releasedFiles(release, 'src/guard/mysql/fencing.sql', 'src/guard/mysql/protect.sql');
-      asOwner([...files.values()].join(''));
+    async function install(version: OldVersion, context: TestContext): Promise<void> {
+      asOwner(await oldSchema(version, context));
       asOwner(asOwner(`call fencing_protect${kind.product === 'MySQL' ? '_sql' : ''}('account', '${D}')`));
       for (const name of ['enter', 'leave']) asOwner(`grant execute on procedure fencing_${name} to app`);
     }
@@ -126,31 +124,47 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     });
 
     // Version 1 ran only on MariaDB.
-    for (const release of RELEASES.slice(kind.product === 'MySQL' ? 1 : 0, 4))
+    for (const version of ([1, 2, 3] as const).slice(kind.product === 'MySQL' ? 1 : 0))
       it(
-        `upgrades ${release.version} and prunes beside running guards`,
-        runOf({ full: release !== RELEASES[3] }),
+        `upgrades version ${version}, which the guard rejects, and prunes its fences`,
+        runOf({ full: true }),
         async (context) => {
-          await install(release, context);
-          await guard().open(lease(5, { domain: 'old/1' }));
-          await expect(prune('old/')).rejects.toThrow(/run fencepost fence migrate/);
-          expect(await findings()).toContain('trigger-outdated');
-          const state = { running: true };
-          const work = async () => {
-            for (let count = 2; state.running; count++) {
-              const { status } = await guard().run(lease(count >> 1), async (tx) => {
-                await tx.query('select * from account');
-                await tx.change(UPDATE);
-              });
-              expect(status).toBe('applied');
-            }
-          };
-          const upgrade = store.migrate().then(() => prune('old/'));
-          await Promise.all([work(), upgrade.finally(() => (state.running = false))]);
-          expect(await guard().open(lease(5, { domain: 'old/1' }))).toEqual({ status: 'stale', fence: 6n });
+          await install(version, context);
+          asOwner("start transaction; call fencing_advance('old/1', 5, null, null); commit");
+          const write = () => outcomeOf(guard().fenced(lease(5, { domain: 'old/1' }), () => undefined));
+          await expect(write()).rejects.toThrow(/run fencepost fence migrate/);
+          await store.migrate();
+          await prune('old/');
+          expect(await write()).toEqual({ status: 'stale', fence: 6n });
           expect([await states(owner, UPDATE, MAINTENANCE, UPDATE), await findings()]).toEqual(['FT002 ok ok', []]);
         },
       );
+
+    it('upgrades version 4 and prunes beside running guards', async (context) => {
+      await install(4, context);
+      await guard().fenced(lease(5, { domain: 'old/1' }), () => undefined);
+      await expect(prune('old/')).rejects.toThrow(/run fencepost fence migrate/);
+      expect(await findings()).toContain('trigger-outdated');
+      const state = { running: true };
+      const work = async () => {
+        for (let count = 2; state.running; count++) {
+          const { status } = await outcomeOf(
+            guard().fenced(lease(count >> 1), async (tx) => {
+              await tx.query('select * from account');
+              await tx.change(UPDATE);
+            }),
+          );
+          expect(status).toBe('applied');
+        }
+      };
+      const upgrade = store.migrate().then(() => prune('old/'));
+      await Promise.all([work(), upgrade.finally(() => (state.running = false))]);
+      expect(await outcomeOf(guard().fenced(lease(5, { domain: 'old/1' }), () => undefined))).toEqual({
+        status: 'stale',
+        fence: 6n,
+      });
+      expect([await states(owner, UPDATE, MAINTENANCE, UPDATE), await findings()]).toEqual(['FT002 ok ok', []]);
+    });
 
     it('finds the triggers of a renamed table, and lets a new table take its name', async () => {
       await store.migrate('app', [BY_DOMAIN]);
@@ -254,7 +268,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
           'FT001 FT003 FT005 ok ok',
         );
         await expect(guard().fenced(lease(5), () => 1)).rejects.toThrow(/stale/);
-        expect(await guard().open(lease(5))).toEqual({ status: 'stale', fence: 6n });
+        expect(await outcomeOf(guard().fenced(lease(5), () => undefined))).toEqual({ status: 'stale', fence: 6n });
         expect(await guard().fenced(lease(6, { domain: 'orders/new' }), () => 1)).toBe(1);
       });
 

@@ -3,7 +3,7 @@
  * A restart kills the server and starts it again with the same data.
  */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import {
   type FencedLease,
   type MysqlConnection,
@@ -12,8 +12,8 @@ import {
   type MysqlWork,
 } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
-import { type Call, OBSERVED, through } from '../calls.js';
-import { describeConformance, type Subject } from '../suite.js';
+import { OBSERVED, observed } from '../outcomes.js';
+import { describeConformance } from '../suite.js';
 import { FencedDatabase } from './database.js';
 import { describeEach } from '../../support/matrix.js';
 
@@ -61,37 +61,37 @@ function put(leases: readonly FencedLease[], item: string, value: string, betwee
   };
 }
 
-async function create(db: FencedDatabase, call: Call): Promise<GuardedStore> {
+async function create(db: FencedDatabase): Promise<GuardedStore> {
   await db.clear();
   await db.pool.query('drop table if exists item');
   await db.pool.query(
     'create table item (domain varbinary(255), name varchar(64), value text, primary key (domain, name))',
   );
   await db.protect('fencing_protect_by_column', ['item', 'domain']);
-  const guardOn = (pool: MysqlPool) => through(call, mysqlFence(pool, { ...OBSERVED, limitMs: LIMIT_MS }));
+  const guardOn = (pool: MysqlPool) => mysqlFence(pool, { ...OBSERVED, limitMs: LIMIT_MS });
   let pool = db.server.pool();
   let fence = guardOn(pool);
   return {
-    async open(lease) {
-      const opened = await fence.open(lease);
-      if (opened.status !== 'applied') return opened;
-      return { ...opened, value: { write: (...args) => opened.value.run(put([lease], ...args)) } };
-    },
-    write: (lease, item, value, between) => fence.run(lease, put([lease], item, value, between)),
+    open: (lease) => observed(() => fence.fenced(lease, () => undefined)),
+    write: (lease, item, value, between) => observed(() => fence.fenced(lease, put([lease], item, value, between))),
     async read(domain, item) {
       const value = await db.one('select value from item where domain = ? and name = ?', [domain, item]);
       return value as string | undefined;
     },
     close: () => pool.end(),
     remove: (lease, item) =>
-      fence.run(lease, (tx) => tx.query('delete from item where domain = ? and name = ?', [lease.domain, item])),
-    writeAll: (leases, item, value) => fence.run(leases, put(leases, item, value)),
+      observed(() =>
+        fence.fenced(lease, (tx) => tx.query('delete from item where domain = ? and name = ?', [lease.domain, item])),
+      ),
+    writeAll: (leases, item, value) => observed(() => fence.fenced(leases, put(leases, item, value))),
     async writeAndCrash(lease, item, value) {
-      const killed = fence.run(lease, async (tx) => {
-        await put([lease], item, value)(tx);
-        const { rows } = await tx.query('select connection_id() as id');
-        await db.pool.query(`kill connection ${String(rows[0]?.['id'])}`);
-      });
+      const killed = observed(() =>
+        fence.fenced(lease, async (tx) => {
+          await put([lease], item, value)(tx);
+          const { rows } = await tx.query('select connection_id() as id');
+          await db.pool.query(`kill connection ${String(rows[0]?.['id'])}`);
+        }),
+      );
       await killed.then(
         () => {
           throw new Error('the operation came through without its connection');
@@ -99,7 +99,8 @@ async function create(db: FencedDatabase, call: Call): Promise<GuardedStore> {
         () => undefined,
       );
     },
-    writeLosingResponse: (lease, item, value) => guardOn(new LosingPool(pool)).run(lease, put([lease], item, value)),
+    writeLosingResponse: (lease, item, value) =>
+      observed(() => guardOn(new LosingPool(pool)).fenced(lease, put([lease], item, value))),
     async restart() {
       await pool.end();
       await db.server.kill();
@@ -128,7 +129,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       db = await FencedDatabase.start(kind);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
-    const subject: Subject = { name: kind.product, create: (call) => create(db, call) };
+    const subject: GuardSubject = { name: kind.product, create: () => create(db) };
     describeConformance(subject);
   });
 });

@@ -1,6 +1,7 @@
 /** Tests the MariaDB guard on Galera, where other servers may also accept writes. */
 import { existsSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { freePorts } from '../../../src/testing/processes/ports.js';
 import { MARIADB } from '../../support/third-party/mariadb.js';
@@ -36,13 +37,13 @@ describe.each(MARIADB)(`$name with Galera${here ? '' : ' (missing: apt-get insta
       ).toBe('ON');
       const fence = mysqlFence(db.pool, { limitMs: 60_000 });
       const writes = async () => Number(await db.one('select writes from fencing_fence where domain = ?', [D]));
-      await fence.open(lease(5));
+      await fence.fenced(lease(5), () => undefined);
       const before = await writes();
       for (let times = 0; times < 3; times++)
-        expect((await fence.run(lease(5), (tx) => tx.query('select 1'))).status).toBe('applied');
+        expect((await outcomeOf(fence.fenced(lease(5), (tx) => tx.query('select 1')))).status).toBe('applied');
       await fence.fenced(lease(5), (tx) => tx.query('select 1'));
       expect(await writes()).toBe(before + 4);
-      expect(await fence.run(lease(4), () => undefined)).toEqual({ status: 'stale', fence: 5n });
+      expect(await outcomeOf(fence.fenced(lease(4), () => undefined))).toEqual({ status: 'stale', fence: 5n });
       for (const shared of [false, true])
         expect(await fence.fenced(lease(shared ? 7 : 6, { shared }), () => 1)).toBe(1);
     });
@@ -53,9 +54,9 @@ describe.each(MARIADB)(`$name with Galera${here ? '' : ' (missing: apt-get insta
       await using db = await FencedDatabase.start(kind);
       const fence = mysqlFence(db.pool, { limitMs: 60_000 });
       const writes = () => db.one('select writes from fencing_fence where domain = ?', [D]);
-      await fence.open(lease(5));
+      await fence.fenced(lease(5), () => undefined);
       const before = await writes();
-      await fence.run(lease(5), (tx) => tx.query('select 1'));
+      await fence.fenced(lease(5), (tx) => tx.query('select 1'));
       expect(await writes()).toBe(before);
     });
   });

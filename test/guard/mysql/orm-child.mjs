@@ -9,8 +9,6 @@ const { begin, db, guard, raw, write } = await import(recipe);
 process.on('disconnect', () => process.exit());
 
 const steps = {
-  open: (lease) => guard.open(lease),
-  run: (lease, qty) => guard.run(lease, (tx) => write(tx, qty)),
   fenced: (lease, qty) => guard.fenced(lease, async (tx) => void (await write(tx, qty))),
   advance: (lease, qty) =>
     begin(async (tx) => {
@@ -19,7 +17,7 @@ const steps = {
     }),
   callSql: (lease) => begin((tx) => raw(tx, `call fencing_advance('${lease.domain}', ${lease.token}, null, null)`)),
   pauseInside: (lease, qty) =>
-    guard.run(lease, async (tx) => {
+    guard.fenced(lease, async (tx) => {
       await write(tx, qty);
       await new Promise((resume) => {
         process.once('SIGCONT', resume);
@@ -46,12 +44,9 @@ const steps = {
     );
     await Promise.allSettled(calls);
   },
-  conflictOnce(lease, qty) {
-    let attempts = 0;
-    return guard.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'call deadlock()') : write(tx, qty)));
-  },
+  conflict: (lease) => guard.fenced(lease, (tx) => raw(tx, 'call deadlock()')),
   swallowConflict: (lease, qty) =>
-    guard.run(lease, async (tx) => {
+    guard.fenced(lease, async (tx) => {
       await Promise.resolve(raw(tx, 'call deadlock()')).catch(() => undefined);
       await write(tx, qty);
     }),
@@ -65,7 +60,8 @@ const steps = {
 async function perform({ step, token, qty }) {
   try {
     const lease = { domain: 'orders/eu', token: BigInt(token), cluster: 'prod', incarnation: 'a' };
-    return { status: (await steps[step](lease, qty))?.status ?? 'returned' };
+    await steps[step](lease, qty);
+    return { status: 'returned' };
   } catch (error) {
     return { status: 'threw', stale: isStale(error), message: error.message };
   }

@@ -10,18 +10,12 @@ import { IpcChild } from '../../support/processes/ipc-child.js';
 import { MARIADB_AND_MYSQL } from '../../support/third-party/mariadb.js';
 import { blocksIn, UserProject } from '../../support/snippets.js';
 import { lease } from '../lease.js';
-import { editionsOf, TODAY } from '../../suites/compat/editions.js';
-import { declareTx, recipesOf } from '../orm-recipes.js';
+import { declareTx } from '../orm-recipes.js';
 import { FencedDatabase } from './database.js';
 
 const NPM = resolve('test/support/third-party/node_modules');
 const PACKAGES = ['mysql2', 'drizzle-orm', 'kysely', 'knex', 'typeorm', 'sequelize', '@prisma'];
 const PAGE = await readFile('docs/guards/orms.md', 'utf8');
-/** The released recipes are adapters. Earlier releases had them on a page of their own. */
-const RELEASED = [
-  ...(await editionsOf('docs/guards/orms.md', 'ts')),
-  ...(await editionsOf('docs/guards/mysql-orms.md', 'ts')),
-].filter(({ version }) => version !== TODAY);
 
 const PRISMA_SCHEMA = `generator client {
   provider = "prisma-client-js"
@@ -63,7 +57,7 @@ const LIBRARIES = [
   {
     name: 'Drizzle',
     type: 'Parameters<Parameters<typeof db.transaction>[0]>[0]',
-    today: EXAMPLE,
+    recipe: EXAMPLE,
     given:
       "import { int, mysqlTable } from 'drizzle-orm/mysql-core';\nconst stock = mysqlTable('stock', { qty: int() });\n",
     begin: 'db.transaction(work)',
@@ -73,7 +67,7 @@ const LIBRARIES = [
   {
     name: 'Kysely',
     type: "import('kysely').Transaction<Database>",
-    today: withDb(`import { Kysely, MysqlDialect } from 'kysely';
+    recipe: withDb(`import { Kysely, MysqlDialect } from 'kysely';
 import { createPool } from 'mysql2';
 const db = new Kysely<Database>({ dialect: new MysqlDialect({ pool: createPool(${URL}) }) });`),
     given: "import { sql as rawSql } from 'kysely';\ninterface Database { stock: { qty: number } }\n",
@@ -84,7 +78,7 @@ const db = new Kysely<Database>({ dialect: new MysqlDialect({ pool: createPool($
   {
     name: 'Knex',
     type: "import('knex').Knex.Transaction",
-    today: withDb(`import knex from 'knex';
+    recipe: withDb(`import knex from 'knex';
 const db = knex({ client: 'mysql2', connection: ${URL} });`),
     given: '',
     begin: 'db.transaction(work)',
@@ -94,7 +88,7 @@ const db = knex({ client: 'mysql2', connection: ${URL} });`),
   {
     name: 'TypeORM',
     type: "import('typeorm').EntityManager",
-    today: withDb(`import { DataSource } from 'typeorm';
+    recipe: withDb(`import { DataSource } from 'typeorm';
 const db = await new DataSource({ type: 'mysql', url: ${URL} }).initialize();`),
     given: '',
     begin: 'db.transaction(work)',
@@ -104,7 +98,7 @@ const db = await new DataSource({ type: 'mysql', url: ${URL} }).initialize();`),
   {
     name: 'Sequelize',
     type: "import('sequelize').Transaction",
-    today: withDb(`import { Sequelize } from 'sequelize';
+    recipe: withDb(`import { Sequelize } from 'sequelize';
 const db = new Sequelize(${URL}, { logging: false });`),
     given: '',
     begin: 'db.transaction(work)',
@@ -114,7 +108,7 @@ const db = new Sequelize(${URL}, { logging: false });`),
   {
     name: 'Prisma',
     type: "import('./generated/client.js').Prisma.TransactionClient",
-    today: withDb(`import { PrismaMariaDb } from '@prisma/adapter-mariadb';
+    recipe: withDb(`import { PrismaMariaDb } from '@prisma/adapter-mariadb';
 import { PrismaClient } from './generated/client.js';
 const db = new PrismaClient({ adapter: new PrismaMariaDb(${URL}) });`),
     given: '',
@@ -123,16 +117,14 @@ const db = new PrismaClient({ adapter: new PrismaMariaDb(${URL}) });`),
     raw: 'tx.$queryRawUnsafe(text)',
   },
 ];
-const RECIPES = LIBRARIES.flatMap(({ name, type, today, given, begin, write, raw }) =>
-  [{ version: TODAY, recipe: today }, ...recipesOf(RELEASED, name, 'mysql')].map(({ version, recipe }) => {
-    const code = `${given}${recipe}${declareTx(type)}
+const RECIPES = LIBRARIES.map(({ name, type, recipe, given, begin, write, raw }) => {
+  const code = `${given}${recipe}${declareTx(type)}
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
 export const raw = (tx: Tx, text: string) => ${raw};\n`;
-    return { name, version, code };
-  }),
-);
+  return { name, code };
+});
 
 type Report =
   | { type: 'ready' }
@@ -150,12 +142,9 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
     // Generating a client needs no schema engine. Naming an existing program keeps Prisma from downloading one.
     const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' };
     await execute(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
-    const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
-    for (const { name, version, code } of RECIPES)
-      await writeFile(
-        join(project.home, `${name}-${version}.mjs`),
-        ts.transpileModule(code, { compilerOptions }).outputText,
-      );
+    const compilerOptions = { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext };
+    for (const { name, code } of RECIPES)
+      await writeFile(join(project.home, `${name}.mjs`), ts.transpileModule(code, { compilerOptions }).outputText);
   }, 180_000);
   afterAll(() => project[Symbol.asyncDispose]());
 
@@ -176,45 +165,47 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
       afterAll(() => db[Symbol.asyncDispose]());
       beforeEach(() => db.clear());
 
+      /** Each test has a higher token. A holder's guard would otherwise notice that the earlier test's fence is gone. */
+      let token = 0;
+      beforeEach(() => {
+        token += 2;
+      });
+
       const stored = () => db.one('select qty from stock where id = 1');
 
-      /** Writes as the next holder, with token 6. It waits long enough for the server to end a paused transaction. */
+      /** Writes as the next holder. It waits long enough for the server to end a paused transaction. */
       async function succeed(): Promise<void> {
         const successor = mysqlFence(db.pool, { limitMs: 60_000 });
-        const done = await successor.run(lease(6, { incarnation: 'a' }), (tx) => tx.query('update stock set qty = 6'));
-        expect(done.status).toBe('applied');
+        await successor.fenced(lease(token + 1, { incarnation: 'a' }), (tx) => tx.query('update stock set qty = 6'));
       }
 
-      describe.each(RECIPES)('$name of $version', ({ name, version }) => {
+      describe.each(RECIPES)('$name', ({ name }) => {
         let holder: IpcChild<Report, { step: string; token: number; qty: number }>;
 
         beforeAll(async () => {
           const environment = { DATABASE_URL: `mysql://app@127.0.0.1:${db.server.connection.port}/app` };
           holder = new IpcChild(
             join(project.home, 'child.mjs'),
-            { recipe: join(project.home, `${name}-${version}.mjs`) },
+            { recipe: join(project.home, `${name}.mjs`) },
             environment,
           );
           await holder.next('ready');
         });
         afterAll(() => holder.kill());
 
-        /** Runs a step of the holder under token 5. */
+        /** Runs a step of the holder under this test's token. */
         function step(which: string, qty = 0) {
-          holder.tell({ step: which, token: 5, qty });
+          holder.tell({ step: which, token, qty });
           return holder.next('done');
         }
 
         it('rejects the writes of a holder that was paused between two transactions', async () => {
           await db.protect('fencing_protect', ['stock', 'orders/eu']);
-          expect(await step('open')).toEqual({ type: 'done', status: 'applied' });
-          expect([(await step('run', 1)).status, await stored()]).toEqual(['applied', 1]);
           expect([(await step('fenced', 7)).status, await stored()]).toEqual(['returned', 7]);
           expect([(await step('advance', 2)).status, await stored()]).toEqual(['returned', 2]);
           holder.signal('SIGSTOP');
           await succeed();
           holder.signal('SIGCONT');
-          expect(await step('run', 3)).toMatchObject({ status: 'stale' });
           expect(await step('fenced', 4)).toMatchObject({ status: 'threw', stale: true });
           expect(await step('advance', 4)).toMatchObject({ status: 'threw', stale: true });
           expect(await step('callSql')).toMatchObject({ status: 'threw', stale: true });
@@ -228,28 +219,25 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
           await succeed();
           holder.signal('SIGCONT');
           expect(await paused).toMatchObject({ status: 'threw', stale: false });
-          expect(await step('run', 3)).toEqual({ type: 'done', status: 'stale' });
+          expect(await step('fenced', 3)).toMatchObject({ status: 'threw', stale: true });
           expect(await stored()).toBe(6);
         });
 
-        it('retries a deadlock, throws if the work swallows one, and leaves no changed setting', async () => {
-          expect(await step('conflictOnce', 1)).toEqual({ type: 'done', status: 'applied' });
+        it('throws after a deadlock, also if the work swallows it, and leaves no changed setting', async () => {
+          expect(await step('conflict')).toMatchObject({ status: 'threw', stale: false });
           expect(await step('swallowConflict', 2)).toMatchObject({ status: 'threw', stale: false });
-          expect(await stored()).toBe(1);
+          expect(await stored()).toBe(10);
           expect(await step('checkSettings')).toEqual({ type: 'done', status: 'returned' });
         });
 
-        if (version === TODAY) {
-          it('lets no write through a transaction that has ended', async () => {
-            await step('open');
-            const before = await stored();
-            expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });
-            expect(await stored()).toBe(before);
-          });
-        }
+        it('lets no write through a transaction that has ended', async () => {
+          const before = await stored();
+          expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });
+          expect(await stored()).toBe(before);
+        });
 
         // The pools of the other libraries limit the wait for a connection.
-        if (version === TODAY && ['Drizzle', 'Kysely', 'Prisma'].includes(name)) {
+        if (['Drizzle', 'Kysely', 'Prisma'].includes(name)) {
           it('ends the calls whose work waits for a connection of the pool that they have used up', async () => {
             expect(await step('exhaustPool')).toMatchObject({ status: 'returned' });
           });

@@ -1,5 +1,6 @@
 /** Tests the procedures and protected tables through plain SQL, as a client in any language uses them. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { mysqlFence } from '../../../src/guard/mysql/index.js';
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { D, lease } from '../lease.js';
@@ -85,7 +86,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       await pool.query('update fencing_settings set version = 5');
       db.server.apply(`use plain\n${first}`);
       const plain = db.server.pool({ database: 'plain' });
-      expect((await mysqlFence(plain).open(lease(5))).status).toBe('applied');
+      expect((await outcomeOf(mysqlFence(plain).fenced(lease(5), () => undefined))).status).toBe('applied');
     });
 
     it('accepts a first, equal or higher token, and fails with a distinct code for each rejection', async () => {
@@ -105,8 +106,9 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       const { incarnation } = lease(5);
       const fence = mysqlFence(pool, { limitMs: 60_000 });
       await advanced(5, D, 'prod', incarnation);
-      expect(await fence.open(lease(4))).toEqual({ status: 'stale', fence: 5n });
-      for (const token of [5, 6]) expect((await fence.open(lease(token))).status).toBe('applied');
+      expect(await outcomeOf(fence.fenced(lease(4), () => undefined))).toEqual({ status: 'stale', fence: 5n });
+      for (const token of [5, 6])
+        expect((await outcomeOf(fence.fenced(lease(token), () => undefined))).status).toBe('applied');
       expect(await stateOf(advanced(5, D, 'prod', incarnation))).toBe('FT001');
       expect(await stateOf(advanced(7, D, 'prod', incarnation))).toBe('passed');
       for (const other of ['dev', 'Prod', 'etcd:prod']) expect(await stateOf(advanced(8, D, other))).toBe('FT003');
@@ -248,7 +250,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         // Only MySQL notices that.
         const isMysql = kind.product === 'MySQL';
         expect(await write()).toBe(isMysql ? 'FT002' : 'passed');
-        await mysqlFence(pool).open(lease(6));
+        await mysqlFence(pool).fenced(lease(6), () => undefined);
         expect(await write()).toBe(isMysql ? 'FT002' : 'FT001');
         expect(await qty()).toBe(isMysql ? 10 : 11);
       });
@@ -257,9 +259,9 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         const one = db.server.pool({ connectionLimit: 1 });
         const sql = 'update stock set qty = qty + 1 where id = 1';
         for (let times = 0; times < 2; times++)
-          expect((await mysqlFence(one).run(lease(5), (tx) => tx.change(sql))).status).toBe('applied');
+          expect((await outcomeOf(mysqlFence(one).fenced(lease(5), (tx) => tx.change(sql)))).status).toBe('applied');
         expect(await stateOf(one.query(sql))).toBe('FT002');
-        expect((await mysqlFence(one).run(lease(4), () => undefined)).status).toBe('stale');
+        expect((await outcomeOf(mysqlFence(one).fenced(lease(4), () => undefined))).status).toBe('stale');
         expect(await stateOf(one.query(sql))).toBe('FT002');
         expect(await qty()).toBe(12);
       });
@@ -334,7 +336,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         await advance(5);
         expect(await write()).toBe('passed');
         await connection.query('commit');
-        await mysqlFence(pool).open(lease(6));
+        await mysqlFence(pool).fenced(lease(6), () => undefined);
         expect(await write()).toBe('FT001');
         expect(await qty()).toBe(11);
       });

@@ -80,7 +80,7 @@ export async function startRoute(context: TestContext, nodes: number, { config =
     url,
     receiverUrl,
     secret,
-    migrate: (build = CURRENT) => build.command(['fence', 'migrate', '--grant', 'app', '--at', url('postgres')], ROOT),
+    migrate: () => CURRENT.command(['fence', 'migrate', '--grant', 'app', '--at', url('postgres')], ROOT),
     startReceiver: async () => endWithTest(await startDaemon(receiver, /listening/, { env })),
     startDispatcher: (): Child => endWithTest(fencepost(run, { env: { ...env, ...variables } })),
     /** The bodies that the receiver has accepted, oldest first. */

@@ -1,15 +1,14 @@
 /** Tests `postgresTransactions` with an adapter for `pg`. `orms.full.system.test.ts` runs it with each documented library. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   FenceError,
   type PostgresConnection,
-  postgresFence,
   postgresTransactions,
   type TransactionAdapter,
   type TransactionFence,
 } from '../../../src/guard/postgres/index.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
-import { describeCalls, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { describeAdapterGuard } from '../sql/adapter-suite.js';
 import { PATIENT, postgresDialect, put } from '../sql/dialect.js';
@@ -24,10 +23,12 @@ describeEach(POSTGRES)('$name', (kind) => {
 
     beforeAll(async () => {
       db = await FencedDatabase.start(kind);
-      fence = postgresTransactions(pgAdapter(db.pool), PATIENT);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
-    beforeEach(() => db.clear());
+    beforeEach(async () => {
+      fence = postgresTransactions(pgAdapter(db.pool), PATIENT);
+      await db.clear();
+    });
 
     const qty = () => db.one('select qty from stock where id = 1');
 
@@ -37,21 +38,21 @@ describeEach(POSTGRES)('$name', (kind) => {
       postgresTransactions,
     );
 
-    it('advance at a stricter level needs an opened lease', async () => {
+    it('advance at a stricter level needs an earlier call of fenced', async () => {
       const adapter = pgAdapter(db.pool, 'repeatable read');
       const write = () =>
         adapter.transaction(async (tx) => {
           await fence.advance(tx, lease(5));
           await put(5)(tx);
         });
-      await expect(write()).rejects.toThrow(/call open with the lease before the transaction begins/);
-      await fence.open(lease(5));
+      await expect(write()).rejects.toThrow(/call fenced with the lease and empty work before the transaction begins/);
+      await fence.fenced(lease(5), () => undefined);
       await write();
       expect(await qty()).toBe(5);
     });
 
     it('advance aborts the transaction of a stale lease, even if the caller catches the error', async () => {
-      await fence.open(lease(6));
+      await fence.fenced(lease(6), () => undefined);
       let caught: unknown;
       const careless = pgAdapter(db.pool).transaction(async (tx) => {
         caught = await fence.advance(tx, lease(5)).catch((error: unknown) => error);
@@ -69,9 +70,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       connection.release();
     });
 
-    describeCalls('%s', (call) => {
+    describe('fenced', () => {
       const guardOn = (adapter: TransactionAdapter<PostgresConnection> = pgAdapter(db.pool), options = PATIENT) =>
-        through(call, postgresTransactions(adapter, options));
+        postgresTransactions(adapter, options);
 
       it('runs no work through an adapter that is wrong', async () => {
         const right = pgAdapter(db.pool);
@@ -85,7 +86,7 @@ describeEach(POSTGRES)('$name', (kind) => {
           ],
           [{ transaction: () => Promise.resolve() }, /must .*await the work/],
         ] as const) {
-          await expect(guardOn({ ...right, ...wrong }).run(lease(5), put(5))).rejects.toThrow(message);
+          await expect(guardOn({ ...right, ...wrong }).fenced(lease(5), put(5))).rejects.toThrow(message);
         }
         connection.release();
         expect(await qty()).toBe(10);
@@ -98,13 +99,13 @@ describeEach(POSTGRES)('$name', (kind) => {
         create constraint trigger fail_once after update on stock initially deferred
           for each row execute function fail_once()`);
         let attempts = 0;
-        expect((await guardOn().run(lease(5), (tx) => put(++attempts)(tx))).status).toBe('applied');
+        expect((await outcomeOf(guardOn().fenced(lease(5), (tx) => put(++attempts)(tx)))).status).toBe('applied');
         expect(await qty()).toBe(2);
       });
 
       it('takes more leases than a PostgreSQL function takes arguments', async () => {
         const leases = (token: number) => Array.from({ length: 150 }, (_, at) => lease(token, { domain: `d/${at}` }));
-        expect((await guardOn().run(leases(6), put(6))).status).toBe('applied');
+        expect((await outcomeOf(guardOn().fenced(leases(6), put(6)))).status).toBe('applied');
         const careless = pgAdapter(db.pool).transaction(async (tx) => {
           await expect(fence.advance(tx, leases(5))).rejects.toMatchObject({ code: 'FT001' });
           await put(5)(tx);
@@ -114,7 +115,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       });
 
       it('throws if the work ends its own transaction', async () => {
-        await expect(guardOn().run(lease(5), (tx) => tx.query('rollback'))).rejects.toThrow(
+        await expect(guardOn().fenced(lease(5), (tx) => tx.query('rollback'))).rejects.toThrow(
           /(ended its|left its fenced) transaction/,
         );
       });
@@ -122,12 +123,14 @@ describeEach(POSTGRES)('$name', (kind) => {
       it('returns retry when a predecessor locks the fence beyond the limit', async () => {
         const earlier = await db.pool.connect();
         await earlier.query(`begin; select fencing.advance('${D}', 5)`);
-        const outcome = await guardOn(pgAdapter(db.pool), { limitMs: 200 }).open(lease(6));
+        const outcome = await outcomeOf(
+          guardOn(pgAdapter(db.pool), { limitMs: 200 }).fenced(lease(6), () => undefined),
+        );
         await earlier.query('rollback');
         earlier.release();
         expect(outcome).toMatchObject({
           status: 'retry',
-          attempts: call === 'fenced' ? 5 : 1,
+          attempts: 5,
           cause: { code: '55P03' },
         });
       });
@@ -139,26 +142,9 @@ describeEach(POSTGRES)('$name', (kind) => {
           ...pgAdapter(db.pool),
           execute: (tx, sql) => (sent.push(sql), tx.query(sql)),
         });
-        await recording.open(lease(5, { incarnation }));
+        await recording.fenced(lease(5, { incarnation }), () => undefined);
         expect(await db.one('select incarnation from fencing.fence')).toBe(incarnation);
         expect(sent.join().replaceAll('::', '')).not.toMatch(/[?$:]/);
-      });
-    });
-
-    describe('only run', { tags: ['full'] }, () => {
-      it('takes five round trips for one write, where postgresFence takes three', async () => {
-        const one = db.server.pool({ max: 1 });
-        const connection = await one.connect();
-        const query = vi.spyOn(connection, 'query');
-        connection.release();
-        const adapted = postgresTransactions(pgAdapter(one), PATIENT);
-        await adapted.open(lease(5));
-        query.mockClear();
-        await adapted.run(lease(5), put(5));
-        expect(query).toHaveBeenCalledTimes(5);
-        query.mockClear();
-        await postgresFence(one, PATIENT).run(lease(5), (tx) => tx.query('update stock set qty = 6'));
-        expect(query).toHaveBeenCalledTimes(3);
       });
     });
   });

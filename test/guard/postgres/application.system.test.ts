@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { outboxDispatcher } from '../../../src/guard/postgres/outbox.js';
 import {
   type FencedLease,
@@ -61,12 +62,14 @@ describeEach(POSTGRES)('$name', (kind) => {
       let removed = false;
       pool.on('error', (error) => errors.push(error)).on('remove', () => (removed = true));
       // Timers fire before sockets are read, so the guard times out while the server's error waits in the socket.
-      const slow = postgresFence(pool, { limitMs: 300 }).run(
-        lease(5),
-        () =>
-          new Promise(() => {
-            setImmediate(block, 1_000);
-          }),
+      const slow = outcomeOf(
+        postgresFence(pool, { limitMs: 300 }).fenced(
+          lease(5),
+          () =>
+            new Promise(() => {
+              setImmediate(block, 1_000);
+            }),
+        ),
       );
       await expect(slow).rejects.toMatchObject({ code: 'WORK_TIMEOUT' });
       await until('the end of the connection', () => removed);
@@ -74,19 +77,23 @@ describeEach(POSTGRES)('$name', (kind) => {
     });
 
     it("throws the same error when the server's timeout arrives first", async () => {
-      const slow = postgresFence(db.pool, { limitMs: 300 }).run(lease(5), () => {
-        // Which timer wins on a real statement is a race, so the work throws the server's error itself.
-        block(400);
-        throw Object.assign(new Error('canceling statement'), { code: '57014' });
-      });
+      const slow = outcomeOf(
+        postgresFence(db.pool, { limitMs: 300 }).fenced(lease(5), () => {
+          // Which timer wins on a real statement is a race, so the work throws the server's error itself.
+          block(400);
+          throw Object.assign(new Error('canceling statement'), { code: '57014' });
+        }),
+      );
       await expect(slow).rejects.toMatchObject({ code: 'WORK_TIMEOUT', cause: { code: '57014' } });
     });
 
     it('throws the same error when work that blocked the event loop returns', async () => {
-      const slow = postgresFence(db.pool, { limitMs: 300 }).run(lease(5), async (tx) => {
-        await tx.query('update stock set qty = 0');
-        block(600);
-      });
+      const slow = outcomeOf(
+        postgresFence(db.pool, { limitMs: 300 }).fenced(lease(5), async (tx) => {
+          await tx.query('update stock set qty = 0');
+          block(600);
+        }),
+      );
       await expect(slow).rejects.toMatchObject({ code: 'WORK_TIMEOUT' });
       expect(await qty()).toBe(10);
     });
@@ -100,7 +107,7 @@ describeEach(POSTGRES)('$name', (kind) => {
           Object.assign(client, { query: (text: string) => query(text).finally(() => ended) });
         });
         const fence = postgresFence(pool, { limitMs: 600, isolation });
-        await expect(fence.open(lease(5))).rejects.toMatchObject({ code: 'WORK_TIMEOUT' });
+        await expect(fence.fenced(lease(5), () => undefined)).rejects.toMatchObject({ code: 'WORK_TIMEOUT' });
       },
     );
 
@@ -109,7 +116,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       const paused = await db.server.pool({ options: `-c ${setting}=1h` }).connect();
       paused.on('error', () => undefined);
       await paused.query(`begin; select fencing.enter(300, '${D}', 5, null, null)`);
-      expect((await postgresFence(db.pool, { limitMs: 30_000 }).open(lease(6))).status).toBe('applied');
+      expect(
+        (await outcomeOf(postgresFence(db.pool, { limitMs: 30_000 }).fenced(lease(6), () => undefined))).status,
+      ).toBe('applied');
       paused.release(true);
     });
 
@@ -117,13 +126,17 @@ describeEach(POSTGRES)('$name', (kind) => {
       const paused = await db.pool.connect();
       paused.on('error', () => undefined);
       await paused.query(`begin; select fencing.enter(900, '${D}', 5, null, null), fencing.limit_transaction(3600000)`);
-      expect((await postgresFence(db.pool, { limitMs: 30_000 }).open(lease(6))).status).toBe('applied');
+      expect(
+        (await outcomeOf(postgresFence(db.pool, { limitMs: 30_000 }).fenced(lease(6), () => undefined))).status,
+      ).toBe('applied');
       paused.release(true);
     });
 
     it('keeps a lower lock_timeout', async () => {
       const fence = postgresFence(db.server.pool({ options: '-c lock_timeout=200ms' }), { limitMs });
-      const shown = await fence.run([lease(5), lease(5, { domain: 'b' })], (tx) => tx.query('show lock_timeout'));
+      const shown = await outcomeOf(
+        fence.fenced([lease(5), lease(5, { domain: 'b' })], (tx) => tx.query('show lock_timeout')),
+      );
       expect(shown).toMatchObject({ value: { rows: [{ lock_timeout: '200ms' }] } });
     });
 
@@ -131,35 +144,41 @@ describeEach(POSTGRES)('$name', (kind) => {
       ['after an error that a savepoint recovered', 'select 1; commit'],
       ['before a statement that fails', 'select 1; commit; select 1 / 0'],
     ])('stops work that commits in a multi-statement query %s', async (_, committing) => {
-      const careless = postgresFence(db.pool, { limitMs }).run(lease(5), async (tx) => {
-        for (const sql of ['savepoint a', 'select 1 / 0', 'rollback to a', committing, 'update stock set qty = 0'])
-          await tx.query(sql).catch(() => undefined);
-      });
+      const careless = outcomeOf(
+        postgresFence(db.pool, { limitMs }).fenced(lease(5), async (tx) => {
+          for (const sql of ['savepoint a', 'select 1 / 0', 'rollback to a', committing, 'update stock set qty = 0'])
+            await tx.query(sql).catch(() => undefined);
+        }),
+      );
       await expect(careless).rejects.toThrow(/in a multi-statement query/);
       expect(await qty()).toBe(10);
     });
 
     it('returns missing for a change that matches no row after an error that a savepoint recovered', async () => {
-      const outcome = await postgresFence(db.pool, { limitMs }).run(lease(5), async (tx) => {
-        for (const sql of ['update stock set qty = 0', 'savepoint a', 'select 1 / 0', 'rollback to a'])
-          await tx.query(sql).catch(() => undefined);
-        await tx.change('delete from stock where id = 99').catch(() => undefined);
-      });
+      const outcome = await outcomeOf(
+        postgresFence(db.pool, { limitMs }).fenced(lease(5), async (tx) => {
+          for (const sql of ['update stock set qty = 0', 'savepoint a', 'select 1 / 0', 'rollback to a'])
+            await tx.query(sql).catch(() => undefined);
+          await tx.change('delete from stock where id = 99').catch(() => undefined);
+        }),
+      );
       expect(outcome).toEqual({ status: 'missing' });
       expect(await qty()).toBe(10);
     });
 
     it('names the recipes when an ORM passes its query object to tx', async () => {
-      const run = postgresFence(db.pool).run(lease(5), (tx) => tx.query({ text: 'select 1' } as unknown as string));
+      const run = outcomeOf(
+        postgresFence(db.pool).fenced(lease(5), (tx) => tx.query({ text: 'select 1' } as unknown as string)),
+      );
       await expect(run).rejects.toThrow(/use postgresTransactions: see docs\/guards\/orms.md/);
     });
 
     it('shares a fence with SQL clients that spell the issuer as the bare cluster name', async () => {
       const fence = postgresFence(db.pool, { limitMs });
       await db.tryAdvance(5, 'prod', 'a');
-      expect((await fence.open(lease(5))).status).toBe('applied');
-      expect((await fence.open(lease(4))).status).toBe('stale');
-      expect((await fence.open(lease(6))).status).toBe('applied');
+      expect((await outcomeOf(fence.fenced(lease(5), () => undefined))).status).toBe('applied');
+      expect((await outcomeOf(fence.fenced(lease(4), () => undefined))).status).toBe('stale');
+      expect((await outcomeOf(fence.fenced(lease(6), () => undefined))).status).toBe('applied');
       expect(await db.tryAdvance(7, 'prod', 'a')).toMatchObject({ status: 'applied' });
       expect((await fence.fence(D))?.issuer).toBe('fencepost:prod');
       for (const other of ['staging', 'etcd:prod'])
@@ -182,10 +201,10 @@ describeEach(POSTGRES)('$name', (kind) => {
     it('moves a fence to another kind of issuer, and reports outcomes to the observer', async () => {
       const seen: string[] = [];
       const fence = postgresFence(db.pool, { limitMs, observer: ({ outcome }) => seen.push(outcome.status) });
-      await fence.open(lease(5));
-      await fence.open(lease(6, { issuer: 'etcd:prod' }));
+      await fence.fenced(lease(5), () => undefined);
+      await expect(fence.fenced(lease(6, { issuer: 'etcd:prod' }), () => undefined)).rejects.toThrow('belongs to');
       await fence.allowIssuer(D, 'etcd:prod', 'moved');
-      await fence.open(lease(6, { issuer: 'etcd:prod' }));
+      await fence.fenced(lease(6, { issuer: 'etcd:prod' }), () => undefined);
       expect(seen).toEqual(['applied', 'rejected', 'applied']);
     });
 

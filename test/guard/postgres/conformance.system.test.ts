@@ -1,6 +1,6 @@
 /** Runs the conformance kit on a table that the database also protects. Each operation has its own connection. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import {
   type FencedLease,
   type PostgresConnection,
@@ -11,8 +11,8 @@ import {
 } from '../../../src/guard/postgres/index.js';
 import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
-import { type Call, OBSERVED, through } from '../calls.js';
-import { describeConformance, type Subject } from '../suite.js';
+import { OBSERVED, observed } from '../outcomes.js';
+import { describeConformance } from '../suite.js';
 import { FencedDatabase } from './database.js';
 import { pgAdapter } from './pg-adapter.js';
 import { describeEach } from '../../support/matrix.js';
@@ -22,7 +22,7 @@ const OPTIONS = { ...OBSERVED, limitMs: 30_000 };
 
 /** The part of a transaction, and of a guard, that both PostgreSQL guards have. */
 type Tx = Pick<PostgresConnection, 'query'>;
-type Guard = Pick<TransactionFence<Tx>, 'fenced' | 'open' | 'run'>;
+type Guard = Pick<TransactionFence<Tx>, 'fenced'>;
 
 const onPool = (pool: PostgresPool): Guard => postgresFence(pool, OPTIONS);
 const onAdapter = (pool: PostgresPool): Guard => postgresTransactions(pgAdapter(pool), OPTIONS);
@@ -71,7 +71,6 @@ function put(leases: readonly FencedLease[], item: string, value: string, betwee
 
 async function create(
   db: FencedDatabase,
-  call: Call,
   newGuard = onPool,
   newPool: () => PostgresPool = () => db.server.pool(),
 ): Promise<GuardedStore> {
@@ -80,17 +79,13 @@ async function create(
     drop table if exists item;
     create table item (domain text, name text, value text, primary key (domain, name));
     select fencing.protect('item', domain_column => 'domain', mode => 'enforce')`);
-  const guardOn = (pool: PostgresPool): Guard => through(call, newGuard(pool));
+  const guardOn = (pool: PostgresPool): Guard => newGuard(pool);
   let pool = newPool();
   let fence = guardOn(pool);
   const operator = postgresFence(db.pool);
   return {
-    async open(lease) {
-      const opened = await fence.open(lease);
-      if (opened.status !== 'applied') return opened;
-      return { ...opened, value: { write: (...args) => opened.value.run(put([lease], ...args)) } };
-    },
-    write: (lease, item, value, between) => fence.run(lease, put([lease], item, value, between)),
+    open: (lease) => observed(() => fence.fenced(lease, () => undefined)),
+    write: (lease, item, value, between) => observed(() => fence.fenced(lease, put([lease], item, value, between))),
     async read(domain, item) {
       const { rows } = await db.pool.query<{ value: string }>(
         'select value from item where domain = $1 and name = $2',
@@ -101,14 +96,18 @@ async function create(
     // The pool's connections close when the server stops.
     close: () => Promise.resolve(),
     remove: (lease, item) =>
-      fence.run(lease, (tx) => tx.query('delete from item where domain = $1 and name = $2', [lease.domain, item])),
-    writeAll: (leases, item, value) => fence.run(leases, put(leases, item, value)),
+      observed(() =>
+        fence.fenced(lease, (tx) => tx.query('delete from item where domain = $1 and name = $2', [lease.domain, item])),
+      ),
+    writeAll: (leases, item, value) => observed(() => fence.fenced(leases, put(leases, item, value))),
     async writeAndCrash(lease, item, value) {
-      const killed = fence.run(lease, async (tx) => {
-        await put([lease], item, value)(tx);
-        const { rows } = await tx.query('select pg_backend_pid() as pid');
-        await db.pool.query('select pg_terminate_backend($1)', [rows[0]?.['pid']]);
-      });
+      const killed = observed(() =>
+        fence.fenced(lease, async (tx) => {
+          await put([lease], item, value)(tx);
+          const { rows } = await tx.query('select pg_backend_pid() as pid');
+          await db.pool.query('select pg_terminate_backend($1)', [rows[0]?.['pid']]);
+        }),
+      );
       await killed.then(
         () => {
           throw new Error('the operation came through without its connection');
@@ -116,7 +115,8 @@ async function create(
         () => undefined,
       );
     },
-    writeLosingResponse: (lease, item, value) => guardOn(new LosingPool(pool)).run(lease, put([lease], item, value)),
+    writeLosingResponse: (lease, item, value) =>
+      observed(() => guardOn(new LosingPool(pool)).fenced(lease, put([lease], item, value))),
     restart() {
       pool = newPool();
       fence = guardOn(pool);
@@ -147,7 +147,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       db = await FencedDatabase.start(kind);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
-    const subject: Subject = { name: 'PostgreSQL', create: (call) => create(db, call) };
+    const subject: GuardSubject = { name: 'PostgreSQL', create: () => create(db) };
     describeConformance(subject);
   });
 });
@@ -173,7 +173,7 @@ describe.skipIf(debian?.bin === undefined || !PGBOUNCER.isHere)(
       ['postgresFence', onPool],
       ['postgresTransactions', onAdapter],
     ])('%s', (_, guardOn) => {
-      describeConformance({ name: 'PostgreSQL', create: (call) => create(db, call, guardOn, () => pooler.pool()) });
+      describeConformance({ name: 'PostgreSQL', create: () => create(db, guardOn, () => pooler.pool()) });
     });
   },
 );

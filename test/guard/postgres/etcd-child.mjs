@@ -1,6 +1,7 @@
-/** A holder of an etcd lock. It renews its etcd lease, opens the fence, and writes when the test tells it to. */
+/** A holder of an etcd lock. It renews its etcd lease, raises the fence, and writes when the test tells it to. */
 import process from 'node:process';
 import { setInterval } from 'node:timers';
+import { outcomeOf } from 'fencepost/guard/http';
 import { postgresFence } from 'fencepost/guard/postgres';
 import pg from 'pg';
 
@@ -17,7 +18,9 @@ setInterval(() => void call('lease/keepalive', { ID }).catch(() => undefined), 5
 
 const lease = await lockInEtcd(url, 'orders/eu', ID);
 process.on('message', async () => {
-  const { status } = await fence.run(lease, (tx) => tx.query('update stock set qty = $1 where id = 1', [qty]));
+  const { status } = await outcomeOf(
+    fence.fenced(lease, (tx) => tx.query('update stock set qty = $1 where id = 1', [qty])),
+  );
   process.send({ type: 'wrote', status });
 });
-process.send({ type: 'opened', status: (await fence.open(lease)).status });
+process.send({ type: 'opened', status: (await outcomeOf(fence.fenced(lease, () => undefined))).status });

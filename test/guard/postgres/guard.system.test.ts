@@ -1,5 +1,6 @@
 /** Runs the shared suite on `postgresFence`, and tests what is specific to PostgreSQL. */
 import { afterAll, beforeAll, beforeEach, describe, expect, expectTypeOf, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { borrow } from '../../../src/guard/postgres/borrow.js';
 import {
   type FencedTransaction,
@@ -9,7 +10,6 @@ import {
 } from '../../../src/guard/postgres/index.js';
 import { type Pool, POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
-import { describeCalls, through } from '../calls.js';
 import { D, lease } from '../lease.js';
 import { type Options, PATIENT, postgresDialect, put, set } from '../sql/dialect.js';
 import { describePoolGuard, describeValidation } from '../sql/pool-suite.js';
@@ -22,8 +22,6 @@ describeValidation((options) => postgresFence({ connect: unreachable, query: unr
 it('does not accept a pool as the handle of a fenced transaction', () => {
   expectTypeOf<Pool>().not.toExtend<FencedTransaction>();
 });
-
-const WAITS = "select count(*) from pg_locks where locktype = 'advisory' and not granted";
 
 describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('postgresFence', () => {
@@ -52,9 +50,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       connection.release(true);
     });
 
-    describeCalls('%s', (call) => {
+    describe('fenced', () => {
       const guardWith = (options: Options = {}, on: PostgresPool = pool) =>
-        through(call, postgresFence(on, { ...PATIENT, ...options }));
+        postgresFence(on, { ...PATIENT, ...options });
       let fence: PostgresFence;
       beforeEach(() => {
         fence = guardWith();
@@ -70,53 +68,59 @@ describeEach(POSTGRES)('$name', (kind) => {
         };
         const recording = guardWith({}, { connect: () => Promise.resolve(connection), query: connection.query });
         const leases = ['d/b', 'd/a', 'd/c'].map((domain) => lease(5, { domain }));
-        await expect(recording.run(leases, () => 1)).rejects.toThrow();
-        await expect(recording.run([...leases].reverse(), () => 1)).rejects.toThrow();
+        await expect(recording.fenced(leases, () => 1)).rejects.toThrow();
+        await expect(recording.fenced([...leases].reverse(), () => 1)).rejects.toThrow();
         const begins = asked.filter((text) => text.startsWith('begin'));
         expect(begins[0]).toMatch(/d\/a.*d\/b.*d\/c/);
         expect(begins[1]).toBe(begins[0]);
       });
 
       it('writes nothing if the work catches the error of a statement', async () => {
-        const swallowed = fence.run(lease(6), async (tx) => {
-          await tx.query(set(6));
-          await tx.query('select 1/0').catch(() => undefined);
-        });
+        const swallowed = outcomeOf(
+          fence.fenced(lease(6), async (tx) => {
+            await tx.query(set(6));
+            await tx.query('select 1/0').catch(() => undefined);
+          }),
+        );
         await expect(swallowed).rejects.toThrow(/the work continued: nothing was written/);
-        expect([await qty(), (await fence.fence(D))?.token]).toEqual([10, call === 'fenced' ? 6n : undefined]);
+        expect([await qty(), (await fence.fence(D))?.token]).toEqual([10, 6n]);
       });
 
       it('the work may use savepoints, but may not end the transaction', async () => {
-        const done = await fence.run(lease(5), async (tx) => {
-          await tx.query('savepoint s');
-          await tx.query('select 1/0').catch(() => undefined);
-          await tx.query('rollback to savepoint s');
-          await tx.query(set(5));
-          const words = [
-            'commit',
-            ' COMMIT',
-            'begin',
-            'rollback',
-            'end',
-            'abort',
-            'start transaction',
-            "prepare transaction 'x'",
-            '/* so /* nested */ much */ commit',
-            '-- done\ncommit',
-            ' ; commit',
-          ];
-          for (const word of words)
-            await expect(tx.query(word)).rejects.toThrow(/only the guard may begin or end this transaction/);
-        });
+        const done = await outcomeOf(
+          fence.fenced(lease(5), async (tx) => {
+            await tx.query('savepoint s');
+            await tx.query('select 1/0').catch(() => undefined);
+            await tx.query('rollback to savepoint s');
+            await tx.query(set(5));
+            const words = [
+              'commit',
+              ' COMMIT',
+              'begin',
+              'rollback',
+              'end',
+              'abort',
+              'start transaction',
+              "prepare transaction 'x'",
+              '/* so /* nested */ much */ commit',
+              '-- done\ncommit',
+              ' ; commit',
+            ];
+            for (const word of words)
+              await expect(tx.query(word)).rejects.toThrow(/only the guard may begin or end this transaction/);
+          }),
+        );
         expect([done.status, await qty()]).toEqual(['applied', 5]);
       });
 
       it('a multi-statement query that ends the transaction throws, and no later write is kept', async () => {
         for (const words of ['commit', 'rollback']) {
-          const done = fence.run(lease(5), async (tx) => {
-            await tx.query(`select 1; ${words}`).catch(() => undefined);
-            await tx.query(set(99)).catch(() => undefined);
-          });
+          const done = outcomeOf(
+            fence.fenced(lease(5), async (tx) => {
+              await tx.query(`select 1; ${words}`).catch(() => undefined);
+              await tx.query(set(99)).catch(() => undefined);
+            }),
+          );
           await expect(done).rejects.toThrow(/in a multi-statement query/);
         }
         expect(await qty()).toBe(10);
@@ -126,10 +130,10 @@ describeEach(POSTGRES)('$name', (kind) => {
         const holder = await pool.connect();
         await holder.query('begin');
         await holder.query('select fencing.advance($1, 5)', [D]);
-        const outcome = await guardWith({ limitMs: 200 }).open(lease(6));
+        const outcome = await outcomeOf(guardWith({ limitMs: 200 }).fenced(lease(6), () => undefined));
         expect(outcome).toMatchObject({
           status: 'retry',
-          attempts: call === 'fenced' ? 5 : 1,
+          attempts: 5,
           cause: { code: '55P03' },
         });
         await holder.query('rollback');
@@ -147,12 +151,15 @@ describeEach(POSTGRES)('$name', (kind) => {
           await until('the other', () => arrived >= 2);
           await tx.query(`update stock set qty = qty + 1 where id = ${second}`);
         };
-        return Promise.all([guard.run(lease(5), both(1, 2)), guard.run(lease(5), both(2, 1))]);
+        return Promise.all([
+          outcomeOf(guard.fenced(lease(5), both(1, 2))),
+          outcomeOf(guard.fenced(lease(5), both(2, 1))),
+        ]);
       };
 
       it('both transactions of a deadlock are applied, once each', async () => {
-        // The first run of a token raises the fence and locks it exclusively.
-        await fence.open(lease(5));
+        // The first call of a token raises the fence and locks it exclusively.
+        await fence.fenced(lease(5), () => undefined);
         let calls = 0;
         const done = await crossing(fence, (times) => (calls = times));
         expect(done.map(({ status }) => status)).toEqual(['applied', 'applied']);
@@ -162,30 +169,34 @@ describeEach(POSTGRES)('$name', (kind) => {
 
       it('a retry after a serialization failure checks the fence again, and returns stale', async () => {
         const strict = guardWith({ isolation: 'repeatable read' });
-        await fence.run(lease(5), put(5));
+        await fence.fenced(lease(5), put(5));
         let calls = 0;
-        const outcome = await strict.run(lease(5), async (tx) => {
-          calls++;
-          if (calls === 1) await db.pool.query('update stock set qty = 77 where id = 1');
-          if (calls === 2) throw new Error('must not be called: the lease is stale');
-          const failed = tx.query(set(1));
-          // Another transaction raises the fence without waiting for its lock, to stand in for a newer holder.
-          await failed.catch(() =>
-            db.pool.query("update fencing.fence set token = 6 where domain = 'orders/eu'").catch(() => 0),
-          );
-          await failed;
-        });
+        const outcome = await outcomeOf(
+          strict.fenced(lease(5), async (tx) => {
+            calls++;
+            if (calls === 1) await db.pool.query('update stock set qty = 77 where id = 1');
+            if (calls === 2) throw new Error('must not be called: the lease is stale');
+            const failed = tx.query(set(1));
+            // Another transaction raises the fence without waiting for its lock, to stand in for a newer holder.
+            await failed.catch(() =>
+              db.pool.query("update fencing.fence set token = 6 where domain = 'orders/eu'").catch(() => 0),
+            );
+            await failed;
+          }),
+        );
         expect([outcome, calls, await qty()]).toEqual([{ status: 'stale', fence: 6n }, 1, 77]);
       });
 
       it('returns retry after five failed attempts', async () => {
         const strict = guardWith({ isolation: 'repeatable read' });
         let calls = 0;
-        const outcome = await strict.run(lease(5), async (tx) => {
-          calls++;
-          await db.pool.query('update stock set qty = qty + 1 where id = 1');
-          await tx.query(set(1));
-        });
+        const outcome = await outcomeOf(
+          strict.fenced(lease(5), async (tx) => {
+            calls++;
+            await db.pool.query('update stock set qty = qty + 1 where id = 1');
+            await tx.query(set(1));
+          }),
+        );
         expect(outcome).toMatchObject({ status: 'retry', attempts: 5, cause: { code: '40001' } });
         expect([calls, await qty()]).toEqual([5, 15]);
       });
@@ -193,7 +204,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       it('never writes a lower token after a higher one when holders race', async () => {
         await db.pool.query('create table if not exists parts (at serial, token int)');
         const append = (token: number) =>
-          fence.run(lease(token), (tx) => tx.query('insert into parts (token) values ($1)', [token]));
+          outcomeOf(fence.fenced(lease(token), (tx) => tx.query('insert into parts (token) values ($1)', [token])));
         for (let round = 0; round < 30; round++) {
           const [low, high] = [100 + 2 * round, 101 + 2 * round];
           const outcomes = await Promise.all([append(low), append(low), append(high), append(low), append(high)]);
@@ -210,51 +221,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       it('says what to do when the grants are missing', async () => {
         await db.pool.query('drop role if exists nobody_yet; create role nobody_yet login');
         const stranger = guardWith({}, db.server.pool({ user: 'nobody_yet' }));
-        await expect(stranger.open(lease(5))).rejects.toThrow(/may not use the fencing schema: run .* --grant ROLE/);
-      });
-    });
-
-    describe('only run', { tags: ['full'] }, () => {
-      it('counts the wait for a second fence against the time limit of the first', async () => {
-        const leases = [lease(6), lease(6, { domain: 'orders/us' })];
-        const holder = await pool.connect();
-        await holder.query('begin');
-        await holder.query("select fencing.advance('orders/us', 5)");
-        const short = await postgresFence(pool, { limitMs: 400 }).run(leases, () => undefined);
-        expect(short).toMatchObject({ status: 'retry', attempts: 5, cause: { code: '55P03' } });
-        // Another call returns the time that is left for the work.
-        const sql = "select (fencing.enter(60000, 'orders/us', 6, null, null) ->> 'work_ms')::int as limited";
-        const outcome = postgresFence(pool, { limitMs: 60_000 }).run(
-          leases,
-          async (tx) => (await tx.query(sql)).rows[0]?.['limited'],
+        await expect(stranger.fenced(lease(5), () => undefined)).rejects.toThrow(
+          /may not use the fencing schema: run .* --grant ROLE/,
         );
-        await until('it waits', async () => Number(await db.one(WAITS)) > 0);
-        await holder.query('select pg_sleep(0.2)');
-        await holder.query('commit');
-        holder.release();
-        const done = await outcome;
-        if (done.status !== 'applied') throw new Error(done.status);
-        const { rows } = await pool.query<{ whole: boolean }>(
-          "select current_setting('server_version_num')::int >= 170000 as whole",
-        );
-        expect(done.value).toBeLessThan(rows[0]?.whole === true ? 59_900 : 19_967);
-      });
-
-      it('lower session limits are kept, and the limits of a run do not leak into the pool', async () => {
-        const one = db.server.pool({ max: 1, options: '-c statement_timeout=250ms' });
-        const shown =
-          "select current_setting('statement_timeout') as s, current_setting('idle_in_transaction_session_timeout') as i, " +
-          "current_setting('transaction_timeout', true) as t";
-        const inside = await postgresFence(one, { limitMs: 900 }).run(
-          lease(5),
-          async (tx) => (await tx.query(shown)).rows[0],
-        );
-        const { rows } = await one.query<{ readonly t: string | null }>(shown);
-        const whole = rows[0]?.t !== null;
-        expect(inside).toMatchObject({
-          value: whole ? { s: '250ms', i: '0', t: '900ms' } : { s: '250ms', i: '300ms', t: null },
-        });
-        expect((await one.query(shown)).rows[0]).toEqual({ s: '250ms', i: '0', t: whole ? '0' : null });
       });
     });
   });

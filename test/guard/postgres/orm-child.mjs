@@ -11,8 +11,6 @@ process.on('disconnect', () => process.exit());
 let working = false;
 
 const steps = {
-  open: (lease) => guard.open(lease),
-  run: (lease, qty) => guard.run(lease, (tx) => write(tx, qty)),
   fenced: (lease, qty) => guard.fenced(lease, async (tx) => void (await write(tx, qty))),
   advance: (lease, qty) =>
     begin(async (tx) => {
@@ -21,7 +19,7 @@ const steps = {
     }),
   callSql: (lease) => begin((tx) => raw(tx, `select fencing.advance('${lease.domain}', ${lease.token})::text`)),
   pauseInside: (lease, qty) =>
-    guard.run(lease, async (tx) => {
+    guard.fenced(lease, async (tx) => {
       working = true;
       try {
         await write(tx, qty);
@@ -73,14 +71,14 @@ const steps = {
   },
   conflictOnce(lease, qty) {
     let attempts = 0;
-    return guard.run(lease, (tx) => (++attempts === 1 ? raw(tx, 'select conflict()') : write(tx, qty)));
+    return guard.fenced(lease, (tx) => (++attempts === 1 ? raw(tx, 'select conflict()') : write(tx, qty)));
   },
   swallowError: (lease, qty) =>
-    guard.run(lease, async (tx) => {
+    guard.fenced(lease, async (tx) => {
       await write(tx, qty);
       await Promise.resolve(raw(tx, 'select 1 / 0')).catch(() => undefined);
     }),
-  forgetExecute: (lease, qty) => guard.run(lease, (tx) => tx.updateTable('stock').set({ qty })),
+  forgetExecute: (lease, qty) => guard.fenced(lease, (tx) => tx.updateTable('stock').set({ qty })),
   nested: (lease, qty) => guard.fenced(lease, () => postgresOrm(db).fenced(lease, (tx) => write(tx, qty))),
   misusePool: () => postgresFence(db),
   misuseTransaction: () => begin(async (tx) => void postgresOrm(tx)),

@@ -6,8 +6,6 @@ import ts from 'typescript';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { fence as command } from '../../cli/fence/support.js';
-import { releasedFiles, withGuardRenamed } from '../../suites/compat/history.js';
-import { isBefore, RELEASES } from '../../suites/compat/releases.js';
 import { execute } from '../../support/processes/child.js';
 import { IpcChild } from '../../support/processes/ipc-child.js';
 import { PGBOUNCER, PgBouncer } from '../../support/third-party/pgbouncer.js';
@@ -29,11 +27,6 @@ function blockAfter(marker: string, language = 'ts'): string {
   return code;
 }
 
-/** The pool that the released recipes for Drizzle, Kysely and Prisma assume. */
-const RELEASED_POOL = `import pg from 'pg';
-const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
-pool.on('error', () => {});
-pool.on('connect', (client) => client.on('error', () => {}));\n`;
 const DRIZZLE_TABLE = `import { integer, pgTable, text } from 'drizzle-orm/pg-core';
 const stock = pgTable('stock', { sku: text(), qty: integer() });\n`;
 const PRISMA_SCHEMA = `generator client {
@@ -132,9 +125,8 @@ const MORE_DRIZZLE = [
 ];
 
 const RECIPES = LIBRARIES.flatMap(({ name, type, given, begin, write, raw }) =>
-  [...recipesOf(EDITIONS, name, 'postgres'), ...(name === 'Drizzle' ? MORE_DRIZZLE : [])].map(({ version, recipe }) => {
-    const pool = /\bpool\b/.test(recipe) && !recipe.includes('const pool') ? RELEASED_POOL : '';
-    const code = `${pool}${given}${recipe}${declareTx(type)}
+  [...recipesOf(EDITIONS, name), ...(name === 'Drizzle' ? MORE_DRIZZLE : [])].map(({ version, recipe }) => {
+    const code = `${given}${recipe}${declareTx(type)}
 export { db, guard };
 export const begin = (work: (tx: Tx) => Promise<void>) => ${begin};
 export const write = (tx: Tx, qty: number) => ${write};
@@ -190,13 +182,19 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       admin.query("select fencing.unprotect('stock'); truncate fencing.fence; update stock set qty = 10"),
     );
 
+    /** Each test has a higher token. A holder's guard would otherwise notice that the earlier test's fence is gone. */
+    let token = 0;
+    beforeEach(() => {
+      token += 2;
+    });
+
     const stored = async () => (await admin.query<{ qty: number }>('select qty from stock')).rows[0]?.qty;
 
-    /** Writes as the next holder, with token 6. It waits long enough for the server to end a paused transaction. */
+    /** Writes as the next holder. It waits long enough for the server to end a paused transaction. */
     async function succeed(): Promise<void> {
-      const lease = { domain: 'orders/eu', token: 6n, cluster: 'prod', incarnation: 'a' };
+      const lease = { domain: 'orders/eu', token: BigInt(token + 1), cluster: 'prod', incarnation: 'a' };
       const successor = postgresFence(pooler.pool('app'), { limitMs: 60_000 });
-      expect((await successor.run(lease, (tx) => tx.query('update stock set qty = 6'))).status).toBe('applied');
+      await successor.fenced(lease, (tx) => tx.query('update stock set qty = 6'));
     }
 
     it('cover every PostgreSQL block of the page, and compile', { timeout: 300_000 }, async () => {
@@ -216,13 +214,6 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         });
       expect(await command(`${/migrate --grant .*/.exec(PAGE)?.[0]} --at ${pooler.url()}`)).toMatchObject({ code: 0 });
       expect(await run(WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe('');
-      for (const release of RELEASES.slice(1)) {
-        const [page = ''] = [...(await releasedFiles(release, 'docs/guards/orms.md')).values()].map(withGuardRenamed);
-        const step = blocksIn(page, 'ts').find((code) => code.includes('withLease')) ?? '';
-        // `fenced` throws instead of returning an outcome to print.
-        const prints = isBefore(release.version, '0.4.0') ? 'applied\n' : '';
-        expect(await run(DRIZZLE + step.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)))).toBe(prints);
-      }
       expect(await run(WITH_ADVANCE)).toBe('stale\n');
       const outside = WITH_LEASE.replace(/\['127.*?\]/, JSON.stringify(cluster.endpoints)).replace(
         'tx.update(stock).set({ qty: 9 })',
@@ -306,27 +297,12 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       ['under Drizzle', drizzleOn('postgres-js', postgresJs('postgres3')), 'client'],
     ] as const;
 
-    it.each(ON_VERSION_3)('fence postgres.js 3 %s with allowPostgresJs3', async (_, recipe, driver) => {
-      const update = "'update stock set qty = ' + token";
-      const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
-        ${recipe.replace('Orm(db)', 'Orm(db, { allowPostgresJs3: true })')}
-        for (const token of [2n, 1n]) {
-          const lease = { domain: 'orders/eu', token, cluster: 'prod', incarnation: 'a' };
-          console.log((await guard.run(lease, (tx) => tx.${driver === 'db' ? 'unsafe' : 'execute'}(${update}))).status);
-        }
-        await ${driver}.end();`;
-      expect(await project.run({ language: 'ts', code })).toBe('applied\nstale\n');
-      expect(await stored()).toBe(2);
-    });
-
     it.each(ON_VERSION_3)('reject postgres.js 3 %s, before the work runs', async (_, recipe, driver) => {
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';\n${recipe}
         const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
-        await guard.run(lease, () => console.log('ran')).catch((error) => console.log(error.message));
+        await guard.fenced(lease, () => console.log('ran')).catch((error) => console.log(error.message));
         await ${driver}.end();`;
-      expect(await project.run({ language: 'ts', code })).toMatch(
-        /^postgres.js 3 .*allowPostgresJs3.*npm install postgres@4\n$/,
-      );
+      expect(await project.run({ language: 'ts', code })).toMatch(/^postgres.js 3 .*npm install postgres@4\n$/);
     });
 
     describe.each(RECIPES)('$name of $version', ({ name, version, code }) => {
@@ -335,7 +311,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
 
       beforeAll(async () => {
         recipe = join(project.home, `recipe-${name}-${version}.mjs`);
-        const compilerOptions = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext };
+        const compilerOptions = { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext };
         await writeFile(recipe, ts.transpileModule(code, { compilerOptions }).outputText);
         // With one connection, postgres.js reconnects the very object that an ended transaction still refers to.
         const environment = { DATABASE_URL: pooler.url('app'), PGMAX: '1' };
@@ -344,16 +320,13 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       });
       afterAll(() => holder.kill());
 
-      /** Runs a step of the holder under token 5. */
+      /** Runs a step of the holder under this test's token. */
       function step(name: string, qty = 0) {
-        holder.tell({ step: name, token: 5, qty });
+        holder.tell({ step: name, token, qty });
         return holder.next('done');
       }
 
       it('rejects the writes of a holder that was paused between two transactions', async () => {
-        expect(await step('open')).toMatchObject({ status: 'applied' });
-        expect(await step('run', 1)).toMatchObject({ status: 'applied' });
-        expect(await stored()).toBe(1);
         expect(await step('fenced', 7)).toMatchObject({ status: 'returned' });
         expect(await stored()).toBe(7);
         expect(await step('advance', 2)).toMatchObject({ status: 'returned' });
@@ -361,7 +334,6 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         holder.signal('SIGSTOP');
         await succeed();
         holder.signal('SIGCONT');
-        expect(await step('run', 3)).toMatchObject({ status: 'stale' });
         expect(await step('fenced', 4)).toMatchObject({ status: 'threw', stale: true });
         expect(await step('advance', 4)).toMatchObject({ status: 'threw', stale: true });
         expect(await step('callSql')).toMatchObject({ status: 'threw', stale: true });
@@ -376,12 +348,12 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         holder.signal('SIGCONT');
         expect(await paused).toMatchObject({ status: 'threw', stale: false });
         await until('the end of the work', async () => (await step('settled')).status === 'settled');
-        expect(await step('run', 3)).toMatchObject({ status: 'stale' });
+        expect(await step('fenced', 3)).toMatchObject({ status: 'threw', stale: true });
         expect(await stored()).toBe(6);
       });
 
       it('retries a serialization failure, and never reports a failed transaction as applied', async () => {
-        expect(await step('conflictOnce', 1)).toMatchObject({ status: 'applied' });
+        expect(await step('conflictOnce', 1)).toMatchObject({ status: 'returned' });
         expect(await step('swallowError', 2)).toMatchObject({ status: 'threw', stale: false });
         expect(await stored()).toBe(1);
       });
@@ -393,7 +365,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
           const environment = { DATABASE_URL: `postgres://app@${host}:${port}/${database}`, PGAPPNAME: 'direct' };
           const direct = new IpcChild<Report, Task>(join(project.home, 'child.mjs'), { recipe }, environment);
           const perform = (which: string, qty: number) => {
-            direct.tell({ step: which, token: 5, qty });
+            direct.tell({ step: which, token, qty });
             return direct.next('done');
           };
           const terminate = async (): Promise<void> => {
@@ -423,8 +395,6 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
 
       if (name === 'Prisma' && version === TODAY) {
         it("lets the work outlast Prisma's default timeout", async () => {
-          // The guard remembers the fence of an earlier test, which has been deleted since.
-          await step('open');
           expect(await step('slowWork', 1)).toMatchObject({ status: 'returned' });
           expect(await stored()).toBe(1);
         });
@@ -432,8 +402,6 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
 
       if (name === 'Drizzle' && version === TODAY) {
         it('rejects a call inside the work of another guard of the same object', async () => {
-          // The guard remembers the fence of an earlier test, which has been deleted since.
-          await step('open');
           expect((await step('nested', 1)).message).toContain('inside the work of another fenced');
         });
       }
@@ -446,7 +414,6 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
 
       if (version === TODAY) {
         it('lets no write through a transaction that has ended', async () => {
-          await step('open');
           const before = await stored();
           expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });
           expect(await stored()).toBe(before);

@@ -1,6 +1,7 @@
 /** Tests the outbox: messages that are written in the same transaction as their data, and their dispatcher. */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   type FencedLease,
   type FencedTransaction,
@@ -96,22 +97,25 @@ describeEach(POSTGRES)('$name', (kind) => {
 
     beforeAll(async () => {
       db = await FencedDatabase.start(kind);
-      fence = postgresFence(db.pool);
       await db.pool.query(OUTBOX);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
     beforeEach(async () => {
+      // A guard of an earlier test would notice that its fences are gone.
+      fence = postgresFence(db.pool);
       await db.clear();
       await db.pool.query('truncate fencing.outbox, fencing.outbox_turn');
     });
 
-    /** Changes the data and enqueues a message in one run, as a producer does. */
+    /** Changes the data and enqueues a message in one transaction, as a producer does. */
     const put = (token: number, payload: unknown, more: Partial<OutboxEntry> = {}) => {
       const { domain = D } = more;
-      return fence.run(lease(token, domain), async (tx) => {
-        await tx.change('update stock set qty = qty - 1 where domain = $1', [domain]);
-        return enqueue(tx, { queue: 'mail', domain, payload, ...more });
-      });
+      return outcomeOf(
+        fence.fenced(lease(token, domain), async (tx) => {
+          await tx.change('update stock set qty = qty - 1 where domain = $1', [domain]);
+          return enqueue(tx, { queue: 'mail', domain, payload, ...more });
+        }),
+      );
     };
     const dispatcher = (deliver: (message: OutboxMessage, signal: AbortSignal) => Promise<void>, maxAttempts = 10) =>
       outboxDispatcher(db.pool, { queue: 'mail', deliver, maxAttempts });
@@ -156,16 +160,20 @@ describeEach(POSTGRES)('$name', (kind) => {
     describe('the producer', () => {
       it('writes neither data nor message if the work throws or the lease is stale or of another domain', async () => {
         expect(await put(6, 'first')).toMatchObject({ status: 'applied' });
-        const failed = fence.run(lease(6, D), async (tx) => {
-          await enqueue(tx, { queue: 'mail', domain: D, payload: 'never' });
-          throw new Error('no stock');
-        });
+        const failed = outcomeOf(
+          fence.fenced(lease(6, D), async (tx) => {
+            await enqueue(tx, { queue: 'mail', domain: D, payload: 'never' });
+            throw new Error('no stock');
+          }),
+        );
         await expect(failed).rejects.toThrow('no stock');
         expect(await put(5, 'late')).toEqual({ status: 'stale', fence: 6n });
-        const foreign = fence.run(lease(6, D), async (tx) => {
-          await tx.query('update stock set qty = 0');
-          return enqueue(tx, { queue: 'mail', domain: US, payload: 'foreign' });
-        });
+        const foreign = outcomeOf(
+          fence.fenced(lease(6, D), async (tx) => {
+            await tx.query('update stock set qty = 0');
+            return enqueue(tx, { queue: 'mail', domain: US, payload: 'foreign' });
+          }),
+        );
         await refused(foreign, 'FT002');
         expect(await db.one('select json_agg(payload) from fencing.outbox')).toEqual(['first']);
         expect(await db.one('select sum(qty)::int from stock')).toBe(29);
@@ -174,7 +182,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       it('has its message delivered even after its tenure has ended', async () => {
         const receiver = new Receiver();
         const done = await put(5, { to: 'ann', cents: 2 ** 53 - 1 });
-        await fence.open(lease(6, D));
+        await fence.fenced(lease(6, D), () => undefined);
         expect(await dispatcher(receiver.deliver).deliverDue(mailer(1))).toEqual(applied(1));
         const id = done.status === 'applied' ? done.value : '';
         expect(receiver.arrived).toEqual([
@@ -187,7 +195,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         const receiver = new Receiver();
         await put(5, 'too late', { cancelIfSuperseded: true });
         await put(5, 'in time', { cancelIfSuperseded: true, domain: US });
-        await fence.open(lease(6, D));
+        await fence.fenced(lease(6, D), () => undefined);
         const mail = dispatcher(receiver.deliver);
         await mail.deliverDue(mailer(1));
         expect(receiver.payloads).toEqual(['in time']);
@@ -224,7 +232,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       await put(5, 'tried', { cancelIfSuperseded: true });
       const mail = dispatcher(() => Promise.reject(new Error('timed out')));
       await mail.deliverDue(mailer(1));
-      await fence.open(lease(6, D));
+      await fence.fenced(lease(6, D), () => undefined);
       await mail.deliverDue(mailer(1));
       const error = 'superseded by token 6 before it was claimed again, after 1 attempts: Error: timed out';
       expect(await setAside()).toEqual([{ payload: 'tried', state: 'cancelled', error }]);
@@ -466,26 +474,32 @@ describeEach(POSTGRES)('$name', (kind) => {
         expect((await pool.query('select attempts from fencing.outbox')).rows).toEqual([{ attempts: 0 }]);
       });
 
-      it('runs on the schema of 0.4.0 and through its migration, but rejects the new options there', async () => {
+      it('asks for fence migrate on an old schema, and then delivers its messages at the first attempt', async () => {
         await db.pool.query('create database old');
         const pool = db.server.pool({ database: 'old' });
-        await pool.query(readCompressed('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql.gz'));
+        // The dump changes the settings of its session.
+        const loader = db.server.pool({ database: 'old' });
+        await loader.query(readCompressed('test/suites/compat/fixtures/format-8/fences/postgres/dump.sql.gz'));
         await pool.query("delete from fencing.fence where domain = 'outbox/mail'");
         const receiver = new Receiver();
-        const strict = mailWith({ deliver: receiver.deliver, keepOrder: true }, pool);
-        await expect(strict.deliverDue(mailer(1))).rejects.toMatchObject({ code: 'NOT_MIGRATED' });
-        const deliver = async (message: OutboxMessage) => {
-          if (receiver.arrived.length === 0) {
-            const tool = db.server.pool({ database: 'old', max: 1 });
-            await tool.query('begin isolation level repeatable read; select');
-            await pool.query(`select fencing.advance('late', 1), fencing.outbox_put('mail', 'late', '{"order": 3}')`);
-            await tool.query(`${postgres.migration().sql}; commit`);
-          }
-          await receiver.deliver(message);
-        };
-        running({ deliver, workTimeoutMs: 600_000 }, pool);
-        await until('all', () => receiver.arrived.length === 3);
-        expect(receiver.arrived).toMatchObject([1, 3, 2].map((order) => ({ payload: { order }, attempt: 1 })));
+        const mail = mailWith({ deliver: receiver.deliver }, pool);
+        const early = mail.deliverDue(mailer(1));
+        await expect(early).rejects.toMatchObject({ code: 'NOT_MIGRATED' });
+        await expect(early).rejects.toThrow('run fencepost fence migrate');
+        await pool.query(postgres.migration().sql);
+        for (const order of [1, 2]) {
+          expect(await mail.deliverDue(mailer(1))).toEqual(applied(1));
+          expect(receiver.arrived.at(-1)).toMatchObject({ payload: { order }, attempt: 1 });
+        }
+      });
+
+      it('raises its fence again after a failover has lost it', async () => {
+        const mail = dispatcher(new Receiver().deliver);
+        expect(await mail.deliverDue(mailer(2))).toEqual(applied(0));
+        await db.pool.query("delete from fencing.fence where domain = 'outbox/mail'");
+        await put(5, 'after the failover');
+        expect(await mail.deliverDue(mailer(2))).toEqual(applied(1));
+        expect(await mail.deliverDue(mailer(1))).toEqual({ status: 'stale', fence: 2n });
       });
 
       it('resends under the same id if its predecessor died between sending and marking', async () => {
@@ -534,9 +548,11 @@ describeEach(POSTGRES)('$name', (kind) => {
       it('may mark only what it has claimed itself', async () => {
         await put(5, 'mine');
         const { rows } = await db.pool.query<{ id: string }>('select id from fencing.outbox');
-        const marked = await fence.run(mailer(3), async (tx) => {
-          return (await tx.query("select fencing.outbox_mark('mail', $1) as done", [rows[0]?.id])).rows;
-        });
+        const marked = await outcomeOf(
+          fence.fenced(mailer(3), async (tx) => {
+            return (await tx.query("select fencing.outbox_mark('mail', $1) as done", [rows[0]?.id])).rows;
+          }),
+        );
         expect(marked).toMatchObject({ status: 'applied', value: [{ done: false }] });
         expect(await waiting()).toBe(1);
         for (const sql of [
@@ -545,7 +561,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         ]) {
           await refused(db.pool.query(`select ${sql}`), 'FT002');
           // A lease of another queue is rejected too.
-          const other = fence.run(lease(9, 'outbox/sms'), (tx) => tx.query(`select ${sql}`));
+          const other = outcomeOf(fence.fenced(lease(9, 'outbox/sms'), (tx) => tx.query(`select ${sql}`)));
           await refused(other, 'FT002');
         }
       });
@@ -580,21 +596,20 @@ describeEach(POSTGRES)('$name', (kind) => {
         const second = mail.run(mailer(2), new AbortController().signal);
         await put(5, 'two');
         await until('the second', () => receiver.payloads.length === 2);
-        await fence.open(mailer(3));
+        await fence.fenced(mailer(3), () => undefined);
         expect(await second).toEqual({ status: 'stale', fence: 3n });
       });
 
       it('needs only the documented grants, which allow no other access', async () => {
         await db.pool.query(`
           drop role if exists producer, dispatcher; create role producer login; create role dispatcher login;
-          grant usage on schema fencing to producer, dispatcher;
-          grant execute on function fencing.advance, fencing.try_advance, fencing.enter, fencing.limit_transaction,
-            fencing.highest, fencing.show to producer, dispatcher;
-          grant execute on function fencing.outbox_put to producer;
-          grant execute on function fencing.outbox_claim, fencing.outbox_mark to dispatcher`);
+          select fencing.grant_access('producer'), fencing.grant_access('dispatcher');
+          revoke execute on function fencing.outbox_claim, fencing.outbox_mark from producer`);
         const [producer, dispatching] = ['producer', 'dispatcher'].map((user) => db.server.pool({ user }));
         if (producer === undefined || dispatching === undefined) throw new Error('no pool');
-        await postgresFence(producer).run(lease(5, D), (tx) => enqueue(tx, { queue: 'mail', domain: D, payload: 1 }));
+        await postgresFence(producer).fenced(lease(5, D), (tx) =>
+          enqueue(tx, { queue: 'mail', domain: D, payload: 1 }),
+        );
         const receiver = new Receiver();
         const options = { queue: 'mail', deliver: receiver.deliver };
         await expect(outboxDispatcher(producer, options).deliverDue(mailer(1))).rejects.toThrow(/may not use/);

@@ -80,7 +80,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       await fence.write(lease(1), [take(1)]);
       await pool.query('begin; delete from stock');
       await expect(fence.write(lease(1), [take(1)])).rejects.toThrow('open transaction');
-      await expect(fence.open(lease(1))).rejects.toThrow('open transaction');
+      await expect(fence.fenced(lease(1), () => undefined)).rejects.toThrow('open transaction');
       await pool.query('rollback');
       expect(await db.one('select qty from stock where id = 1')).toBe(9);
     });

@@ -34,16 +34,17 @@ describe('the client check of the Redis guard', () => {
   });
 
   it.skipIf(REDIS_MISSING !== undefined)('rejects pipelines, transactions and legacy clients', () => {
-    const client = loadNodeRedis('redis').createClient();
+    const client = loadNodeRedis().createClient();
     for (const batch of [newIoredis(1).pipeline(), newIoredis(1).multi(), client.multi()])
       expectRejected(batch, /it is a pipeline or a transaction/);
-    const legacyMode: object = { legacyMode: true };
-    for (const legacy of [client.legacy(), loadNodeRedis('redis4').createClient(legacyMode)])
+    // In node-redis 4, the legacy mode is an option of the ordinary client.
+    const ofVersion4 = { evalSha: () => undefined, options: { legacyMode: true } };
+    for (const legacy of [client.legacy(), ofVersion4])
       expectRejected(legacy, /it is in the legacy mode of node-redis/);
   });
 
   it.skipIf(REDIS_MISSING !== undefined)("accepts node-redis's pool, but not its Sentinel client", () => {
-    const { createClientPool, createSentinel } = loadNodeRedis('redis');
+    const { createClientPool, createSentinel } = loadNodeRedis();
     expect(() => redisFence(createClientPool())).not.toThrow();
     const sentinel = createSentinel({ name: 'main', sentinelRootNodes: [{ host: '127.0.0.1', port: 1 }] });
     expectRejected(sentinel, /Sentinel client of node-redis: the client would resend .* Use ioredis/);

@@ -1,10 +1,11 @@
 /** Tests the guard on clusters of three masters, also while a hash slot moves between them. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   type FencedLease,
   fencedScript,
   type GuardEvent,
-  type RedisClusterFence,
+  type RedisFence,
   redisClusterFence,
   type RedisCommand,
   RedisCommandError,
@@ -15,10 +16,8 @@ import { fence as fenceCommand } from '../../cli/fence/support.js';
 import { RedisCluster, type SlotMove } from '../../support/third-party/redis-cluster.js';
 import {
   IOREDIS,
-  IOREDIS_5,
   IOVALKEY,
   NODE_REDIS,
-  NODE_REDIS_4,
   REDIS,
   type RedisConnection,
   type RedisDriver,
@@ -55,8 +54,8 @@ const STATES = [
 ] as const;
 
 for (const [kind, drivers] of [
-  [REDIS, [IOREDIS, NODE_REDIS_4]],
-  [VALKEY, [NODE_REDIS, IOREDIS_5, IOVALKEY]],
+  [REDIS, [IOREDIS]],
+  [VALKEY, [NODE_REDIS, IOVALKEY]],
 ] as const) {
   const run = runOf({ full: kind === VALKEY });
   if (kind.missing !== undefined) {
@@ -75,7 +74,7 @@ for (const [kind, drivers] of [
       const { admin } = await cluster.ownerOf(D);
       await admin.set(STOCK, 100);
       await admin.rpush(LOG, 'filled');
-      await redisFence(admin).open(lease(6));
+      await redisFence(admin).fenced(lease(6), []);
     });
     const beginMove = async (...moved: readonly string[]): Promise<SlotMove> => {
       move = await cluster.beginMove(D);
@@ -96,60 +95,60 @@ for (const [kind, drivers] of [
 
     describe.each(drivers)('through $name', (driver) => {
       let redis: RedisConnection;
-      let fence: RedisClusterFence;
+      let fence: RedisFence;
       beforeAll(async () => {
         redis = await driver.connectCluster(cluster.port);
+      });
+      beforeEach(() => {
         fence = redisClusterFence(redis.client);
       });
       afterAll(() => redis[Symbol.asyncDispose]());
       const data = async () => [await redis.send('GET', STOCK), await redis.send('LLEN', LOG)];
 
       it('keeps the fence in the slot of keys that have the domain as their hash tag', async () => {
-        const opened = await fence.open(lease(7));
-        if (opened.status !== 'applied') throw new Error(opened.status);
-        expect(await opened.value.run([['RENAME', STOCK, `{${D}}:b`]])).toMatchObject({ value: ['OK'] });
-        expect(await opened.value.run(SET([`{${D}}:c`], ['y']))).toMatchObject({ value: ['OK', 1] });
-        expect(await fence.run(lease(6), TAKE)).toEqual({ status: 'stale', fence: 7n });
+        expect(await fence.fenced(lease(7), [['RENAME', STOCK, `{${D}}:b`]])).toEqual(['OK']);
+        expect(await fence.fenced(lease(7), SET([`{${D}}:c`], ['y']))).toEqual(['OK', 1]);
+        expect(await outcomeOf(fence.fenced(lease(6), TAKE))).toEqual({ status: 'stale', fence: 7n });
         expect((await fence.fence(D))?.token).toBe(7n);
-        expect((await fence.run(lease(3, 'gpu#0'), [['SET', '{gpu#0}:job', 1]])).status).toBe('applied');
+        expect((await outcomeOf(fence.fenced(lease(3, 'gpu#0'), [['SET', '{gpu#0}:job', 1]]))).status).toBe('applied');
       });
 
       it('sends a script straight to the node that has its fence', async () => {
         // The first run lets the driver learn of earlier moves.
-        await fence.run(lease(6), TAKE);
+        await fence.fenced(lease(6), TAKE);
         const before = await errorCount('MOVED');
-        for (let runs = 0; runs < 10; runs++) await fence.run(lease(6), TAKE);
+        for (let runs = 0; runs < 10; runs++) await fence.fenced(lease(6), TAKE);
         expect(await errorCount('MOVED')).toBe(before);
       });
 
       it('throws for a key in another slot: up front if it is declared, otherwise at its command', async () => {
-        await expect(fence.run(lease(7), SET(['elsewhere'], ['x']))).rejects.toThrow(/CROSSSLOT|same slot/i);
-        await expect(fence.run([lease(7), lease(7, 'parts')], [])).rejects.toThrow(/CROSSSLOT|same slot/i);
+        await expect(fence.fenced(lease(7), SET(['elsewhere'], ['x']))).rejects.toThrow(/CROSSSLOT|same slot/i);
+        await expect(fence.fenced([lease(7), lease(7, 'parts')], [])).rejects.toThrow(/CROSSSLOT|same slot/i);
         expect((await fence.fence(D))?.token).toBe(6n);
-        await expect(fence.run(lease(7), [['SET', 'elsewhere', 'x']])).rejects.toThrow(RedisCommandError);
+        await expect(fence.fenced(lease(7), [['SET', 'elsewhere', 'x']])).rejects.toThrow(RedisCommandError);
       });
 
       it.each(STATES)('runs no command while %s moved, and all of them after the move', async (_, moved) => {
         await beginMove(...moved);
-        expect(await fence.run(lease(7), TAKE)).toMatchObject({ status: 'retry', attempts: 5 });
+        expect(await outcomeOf(fence.fenced(lease(7), TAKE))).toMatchObject({ status: 'retry', attempts: 5 });
         expect([await data(), (await fence.fence(D))?.token]).toEqual([['100', 1], 6n]);
         // A successor can still lock its predecessor out.
-        expect((await fence.open(lease(8))).status).toBe('applied');
+        expect((await outcomeOf(fence.fenced(lease(8), []))).status).toBe('applied');
         await finishMove();
-        expect(await fence.run(lease(7), TAKE)).toEqual({ status: 'stale', fence: 8n });
-        expect(await fence.run(lease(8), TAKE)).toMatchObject({ status: 'applied', value: [2, 99] });
+        expect(await outcomeOf(fence.fenced(lease(7), TAKE))).toEqual({ status: 'stale', fence: 8n });
+        expect(await outcomeOf(fence.fenced(lease(8), TAKE))).toMatchObject({ status: 'applied', value: [2, 99] });
       });
 
       it('makes redisFence throw in place of retry', async () => {
         await beginMove(FENCE);
-        await expect(redisFence(redis.client).run(lease(6), TAKE)).rejects.toThrow(/TRYAGAIN|redirections/);
+        await expect(redisFence(redis.client).fenced(lease(6), TAKE)).rejects.toThrow(/TRYAGAIN|redirections/);
         expect(await data()).toEqual(['100', 1]);
       });
 
       it('does not start a script or a reset that would delete a key and write it again', async () => {
         const replace = fencedScript("redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], 5)");
         const { source } = await beginMove();
-        expect((await fence.run(lease(6), replace([STOCK]))).status).toBe('retry');
+        expect((await outcomeOf(fence.fenced(lease(6), replace([STOCK])))).status).toBe('retry');
         await source.admin.expire(FENCE, 1_000);
         await expect(fence.reset(lease(7))).rejects.toThrow(/TRYAGAIN|redirections/);
         expect([await data(), await redis.send('HGET', FENCE, 'token')]).toEqual([['100', 1], '6']);
@@ -161,7 +160,7 @@ for (const [kind, drivers] of [
         const events: GuardEvent[] = [];
         const observed = redisClusterFence(limited.client, { observer: (event) => events.push(event) });
         await beginMove(FENCE);
-        expect((await observed.open(lease(7))).status).toBe('retry');
+        expect((await outcomeOf(observed.fenced(lease(7), []))).status).toBe('retry');
         expect(events).toMatchObject([{ leases: [lease(7)], outcome: { status: 'retry', attempts: 5 } }]);
         expect((await fence.fence(D))?.token).toBe(6n);
       });
@@ -179,9 +178,9 @@ for (const [kind, drivers] of [
       const addresses = { [`127.0.0.1:${server.port}`]: { host: '127.0.0.1', port: proxy.port } };
       await using lossy = await driver.connectCluster(proxy.port, addresses, options);
       const fence = redisClusterFence(lossy.client);
-      await fence.open(lease(6));
+      await fence.fenced(lease(6), []);
       proxy.block('toClient');
-      const lost = expect(fence.run(lease(6), [['INCR', STOCK]])).rejects.toThrow(/retries|closed|reset/i);
+      const lost = expect(fence.fenced(lease(6), [['INCR', STOCK]])).rejects.toThrow(/retries|closed|reset/i);
       await until('the increment', async () => (await admin.get(STOCK)) === '101');
       proxy.reset();
       proxy.heal();
@@ -193,7 +192,7 @@ for (const [kind, drivers] of [
       expect(await admin.get(STOCK)).toBe('101');
     }
 
-    it.each([IOREDIS, IOREDIS_5])('$name may reconnect to a node only if it does not resend', async (driver) => {
+    it.each([IOREDIS])('$name may reconnect to a node only if it does not resend', async (driver) => {
       const reconnects = { clusterNodeRetryStrategy: () => 1 };
       await using resending = await driver.connectCluster(cluster.port, {}, reconnects);
       expect(() => redisFence(resending.client)).toThrow(
@@ -206,14 +205,14 @@ for (const [kind, drivers] of [
     it('does not repeat a script that returns a TRYAGAIN error of its own', async () => {
       await using redis = await NODE_REDIS.connectCluster(cluster.port);
       const busy = fencedScript("redis.call('INCR', KEYS[1]) return redis.error_reply('TRYAGAIN later')");
-      await expect(redisClusterFence(redis.client).run(lease(6), busy([STOCK]))).rejects.toThrow('TRYAGAIN later');
+      await expect(redisClusterFence(redis.client).fenced(lease(6), busy([STOCK]))).rejects.toThrow('TRYAGAIN later');
       expect(await redis.send('GET', STOCK)).toBe('101');
     });
 
     it('is safe through a connection to one node, which throws when it is redirected', async () => {
       const { source, target } = await beginMove(STOCK);
-      expect((await redisClusterFence(source.admin).run(lease(6), TAKE)).status).toBe('retry');
-      await expect(redisClusterFence(target.admin).run(lease(6), TAKE)).rejects.toThrow(/^MOVED/);
+      expect((await outcomeOf(redisClusterFence(source.admin).fenced(lease(6), TAKE))).status).toBe('retry');
+      await expect(redisClusterFence(target.admin).fenced(lease(6), TAKE)).rejects.toThrow(/^MOVED/);
       await redisFence(source.admin).reset(lease(7));
       expect([await source.admin.llen(LOG), await source.admin.hget(FENCE, 'token')]).toEqual([1, '7']);
     });
@@ -235,7 +234,7 @@ for (const [kind, drivers] of [
       const increments = counters.map((key): RedisCommand => ['INCR', key]);
       let applied = 0;
       const write = async (): Promise<void> => {
-        const outcome = await fence.run(lease(6), increments);
+        const outcome = await outcomeOf(fence.fenced(lease(6), increments));
         if (outcome.status === 'retry') return;
         applied++;
         expect(outcome).toMatchObject({ status: 'applied', value: counters.map(() => applied) });

@@ -1,12 +1,12 @@
 /** Runs the conformance kit on Redis and Valkey with every write synced: on one server, and on a resharding cluster. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DOMAIN, retryUntilSettled } from '../../../src/guard/conformance/check.js';
-import type { GuardedStore } from '../../../src/guard/conformance/index.js';
+import type { GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import {
   type FencedLease,
   fencedScript,
   type RedisClient,
-  type RedisClusterFence,
+  type RedisFence,
   redisClusterFence,
   type RedisCommand,
   redisFence,
@@ -26,8 +26,8 @@ import {
 import { runOf } from '../../support/gate.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
-import { type Call, OBSERVED, through } from '../calls.js';
-import { describeConformance, type Subject } from '../suite.js';
+import { OBSERVED, observed } from '../outcomes.js';
+import { describeConformance } from '../suite.js';
 
 const NO_WORK = 'an operation is one server-side script, so the kit cannot interrupt it';
 
@@ -45,7 +45,7 @@ const SETTINGS = ['--busy-reply-threshold', '50'];
 /** One server or a cluster, as the kit's store uses it. */
 interface Deployment extends AsyncDisposable {
   readonly servers: readonly RedisServer[];
-  guard(client: RedisClient, options: typeof OBSERVED): RedisClusterFence;
+  guard(client: RedisClient, options: typeof OBSERVED): RedisFence;
   /** Connects to the deployment. With `detour`, the client reaches that server through that proxy. */
   connect(detour?: { readonly server: RedisServer; readonly proxy: TcpProxy }): Promise<RedisConnection>;
   /** Runs `work` on the server that has the kit's main domain. No slot moves meanwhile. */
@@ -88,8 +88,8 @@ async function startCluster(kind: RedisKind, driver: RedisDriver): Promise<Deplo
   };
 }
 
-async function create(deployment: Deployment, driver: RedisDriver, call: Call): Promise<GuardedStore> {
-  const guardOn = (client: RedisClient) => through(call, deployment.guard(client, OBSERVED), []);
+async function create(deployment: Deployment, driver: RedisDriver): Promise<GuardedStore> {
+  const guardOn = (client: RedisClient) => deployment.guard(client, OBSERVED);
   let connection = await deployment.withOwner(async () => {
     for (const { port } of deployment.servers) {
       await using direct = await driver.connect(port);
@@ -109,34 +109,23 @@ async function create(deployment: Deployment, driver: RedisDriver, call: Call): 
     fence = guardOn(connection.client);
   };
   return {
-    async open(lease) {
-      const opened = await fence.open(lease);
-      if (opened.status !== 'applied') return opened;
-      return {
-        ...opened,
-        value: {
-          async write(item, value, between) {
-            await between();
-            return opened.value.run(put([lease], item, value));
-          },
-        },
-      };
-    },
+    open: (lease) => observed(() => fence.fenced(lease, [])),
     async write(lease, item, value, between) {
       await between();
-      return fence.run(lease, put([lease], item, value));
+      return observed(() => fence.fenced(lease, put([lease], item, value)));
     },
     read,
     async close() {
       await connection[Symbol.asyncDispose]();
     },
-    remove: (lease, item) => retryUntilSettled(() => fence.run(lease, [['DEL', keyOf(lease.domain, item)]])),
-    writeAll: (leases, item, value) => fence.run(leases, put(leases, item, value)),
+    remove: (lease, item) =>
+      retryUntilSettled(() => observed(() => fence.fenced(lease, [['DEL', keyOf(lease.domain, item)]]))),
+    writeAll: (leases, item, value) => observed(() => fence.fenced(leases, put(leases, item, value))),
     writeAndCrash: (lease, item, value) =>
       deployment.withOwner(async (server) => {
         // This connection is opened first, because a busy server accepts no new ones.
         await using other = await driver.connect(server.port);
-        const hanging = fence.run(lease, HANG([keyOf(lease.domain, item)], [value])).then(
+        const hanging = observed(() => fence.fenced(lease, HANG([keyOf(lease.domain, item)], [value]))).then(
           () => 'came through',
           () => 'failed',
         );
@@ -152,9 +141,9 @@ async function create(deployment: Deployment, driver: RedisDriver, call: Call): 
         try {
           const losing = guardOn(lossy.client);
           // This run loads the script into the server.
-          await losing.run(lease, []);
+          await losing.fenced(lease, []);
           proxy.block('toClient');
-          const writing = losing.run(lease, put([lease], item, value));
+          const writing = observed(() => losing.fenced(lease, put([lease], item, value)));
           writing.catch(() => undefined);
           await until('the write to be carried out', async () => (await read(lease.domain, item)) === value);
           proxy.reset();
@@ -204,7 +193,7 @@ async function evictWhatMayGo(connection: RedisConnection): Promise<void> {
   await connection.send('CONFIG', 'SET', 'maxmemory', '0');
 }
 
-const SKIPS: Subject['skips'] = {
+const SKIPS: GuardSubject['skips'] = {
   'stale behind a raise': NO_WORK,
   'raise during a stale write': NO_WORK,
   'raise during the first write': NO_WORK,
@@ -234,6 +223,6 @@ for (const [kind, driver, { name, skips, start }, rounds] of [
         deployment = await start(kind, driver);
       });
       afterAll(() => deployment[Symbol.asyncDispose]());
-      describeConformance({ name, skips, create: (call) => create(deployment, driver, call) }, { rounds });
+      describeConformance({ name, skips, create: () => create(deployment, driver) }, { rounds });
     });
 }

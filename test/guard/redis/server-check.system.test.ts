@@ -1,5 +1,6 @@
 /** Tests how unsafe server settings lose fences, and that `fenceFaults` reports those settings. */
 import { describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { fenceFaults, redisFence, type RedisServer as Asked } from '../../../src/guard/redis/index.js';
 import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from '../../support/third-party/redis.js';
 import { until } from '../../support/until.js';
@@ -44,23 +45,26 @@ else
         expect(await asked(redis)).toEqual([
           'appendonly is no: a restart rolls fences back to the last snapshot. Set it to yes',
         ]);
-        expect((await redisFence(redis.client).open(lease(6))).status).toBe('applied');
+        expect((await outcomeOf(redisFence(redis.client).fenced(lease(6), []))).status).toBe('applied');
       }
       await server.kill();
       await server.run();
       await using redis = await driver.connect(server.port);
-      expect((await redisFence(redis.client).run(lease(5), [['SET', KEY, 'late']])).status).toBe('applied');
+      expect((await outcomeOf(redisFence(redis.client).fenced(lease(5), [['SET', KEY, 'late']]))).status).toBe(
+        'applied',
+      );
     });
 
     it('with allkeys-random, the fence is evicted and a stale write passes', async () => {
       await using server = await RedisServer.start(['--maxmemory', '4mb', '--maxmemory-policy', 'allkeys-random']);
       await using redis = await driver.connect(server.port);
       const fence = redisFence(redis.client);
-      await fence.open(lease(6));
+      await fence.fenced(lease(6), []);
       for (let at = 0; (await fence.fence('orders/eu')) !== undefined; at++) {
         await redis.send('SET', `filler:${at}`, 'x'.repeat(200_000));
       }
-      expect((await fence.run(lease(5), [['SET', KEY, 'late']])).status).toBe('applied');
+      // Only the guard that has raised the fence can notice its loss.
+      expect(await redisFence(redis.client).fenced(lease(5), [['SET', KEY, 'late']])).toEqual(['OK']);
     });
 
     it.each(['noeviction', 'volatile-lru'])(
@@ -69,13 +73,13 @@ else
         await using server = await RedisServer.start(['--maxmemory-policy', policy]);
         await using redis = await driver.connect(server.port);
         const fence = redisFence(redis.client);
-        await fence.run(lease(6), [['SET', KEY, 'mine']]);
+        await fence.fenced(lease(6), [['SET', KEY, 'mine']]);
         await redis.send('CONFIG', 'SET', 'maxmemory', '1');
         const commands = [
           ['DEL', KEY],
           ['SET', 'other', 'x'],
         ] as const;
-        for (const token of [6, 7]) await expect(fence.run(lease(token), commands)).rejects.toThrow(/OOM/);
+        for (const token of [6, 7]) await expect(fence.fenced(lease(token), commands)).rejects.toThrow(/OOM/);
         expect([await redis.send('GET', KEY), (await fence.fence('orders/eu'))?.token]).toEqual(['mine', 6n]);
       },
     );
@@ -100,6 +104,6 @@ else
       ]);
       // Even a read-only operation is rejected, because the replica may lag.
       const fence = redisFence(lower.client);
-      await expect(fence.run(lease(5), [['GET', KEY]])).rejects.toThrow(/read.?only|read-?only replica|READONLY/i);
+      await expect(fence.fenced(lease(5), [['GET', KEY]])).rejects.toThrow(/read.?only|read-?only replica|READONLY/i);
     });
   });

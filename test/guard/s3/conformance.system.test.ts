@@ -1,11 +1,11 @@
 /** Runs the conformance kit through the real client, on each store of `test/support/third-party/s3.ts`. */
 import { afterAll, beforeAll, describe } from 'vitest';
-import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
-import { type FencedLease, type S3Client, s3Fence, type S3Outcome, type S3Work } from '../../../src/guard/s3/index.js';
+import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
+import { type FencedLease, type S3Client, s3Fence, type Outcome, type S3Work } from '../../../src/guard/s3/index.js';
 import { openS3, type S3, S3_STORES, type S3Location } from '../../support/third-party/s3.js';
-import { type Call, OBSERVED, through } from '../calls.js';
+import { OBSERVED, observed } from '../outcomes.js';
 import { builtModule, killMidOperation } from '../killed.js';
-import { describeConformance, type Subject } from '../suite.js';
+import { describeConformance } from '../suite.js';
 
 /** A round takes about a hundred requests, and the client signs and checks each one. */
 const ROUNDS = 200;
@@ -32,18 +32,14 @@ function losing(s3: S3): S3Client {
   };
 }
 
-function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3Location, call: Call): GuardedStore {
-  const guardOn = (client: S3Client) => through(call, s3Fence(client, { ...OBSERVED, bucket, prefix }));
+function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3Location): GuardedStore {
+  const guardOn = (client: S3Client) => s3Fence(client, { ...OBSERVED, bucket, prefix });
   let s3 = open(config);
   let fence = guardOn(s3);
-  const write = (lease: FencedLease, item: string, value: string, between?: Between): Promise<S3Outcome<void>> =>
-    fence.run(lease, put(item, value, between));
+  const write = (lease: FencedLease, item: string, value: string, between?: Between): Promise<Outcome<void>> =>
+    observed(() => fence.fenced(lease, put(item, value, between)));
   return {
-    async open(lease) {
-      const opened = await fence.open(lease);
-      if (opened.status !== 'applied') return opened;
-      return { ...opened, value: { write: (...args) => opened.value.run(put(...args)) } };
-    },
+    open: (lease) => observed(() => fence.fenced(lease, () => undefined)),
     write,
     async read(domain, item) {
       const body = await fence.read(domain, item);
@@ -54,9 +50,11 @@ function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3
       return Promise.resolve();
     },
     remove: (lease, item) =>
-      fence.run(lease, (data) => {
-        data.delete(item);
-      }),
+      observed(() =>
+        fence.fenced(lease, (data) => {
+          data.delete(item);
+        }),
+      ),
     async writeAndCrash(lease, item, value) {
       const script = `
         import { writeSync } from 'node:fs';
@@ -67,7 +65,7 @@ function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3
         const { config, ...where } = JSON.parse(place);
         const { S3 } = createRequire(resolve('test/support/third-party/package.json'))('@aws-sdk/client-s3');
         const { token, ...rest } = JSON.parse(lease);
-        await s3Fence(new S3(config), where).${call}({ ...rest, token: BigInt(token) }, async (data) => {
+        await s3Fence(new S3(config), where).fenced({ ...rest, token: BigInt(token) }, async (data) => {
           await data.put(item, value);
           writeSync(1, 'checked');
           Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
@@ -75,7 +73,7 @@ function create(open: NonNullable<typeof openS3>, { config, bucket, prefix }: S3
       const text = JSON.stringify({ ...lease, token: lease.token.toString() });
       await killMidOperation(script, JSON.stringify({ config, bucket, prefix }), text, item, value);
     },
-    writeLosingResponse: (lease, item, value) => guardOn(losing(s3)).run(lease, put(item, value)),
+    writeLosingResponse: (lease, item, value) => observed(() => guardOn(losing(s3)).fenced(lease, put(item, value))),
     restart() {
       s3.destroy();
       s3 = open(config);
@@ -98,11 +96,11 @@ describe.each(S3_STORES)('$name', ({ isHere, start }) => {
       store = await start();
     });
     afterAll(() => store[Symbol.asyncDispose]());
-    const subject: Subject = {
+    const subject: GuardSubject = {
       name: 'S3',
-      create(call) {
+      create() {
         if (open === undefined) throw new Error('the client of S3 is missing');
-        return Promise.resolve(create(open, store.place(), call));
+        return Promise.resolve(create(open, store.place()));
       },
       skips: {
         'several domains in one mutation': 'S3 replaces one object at a time',

@@ -1,5 +1,6 @@
 /** Injects lost responses, conflicts and denied requests through the S3 fake. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { type S3Client, s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
 import { S3Fake, type S3Fault, type S3Request } from '../../support/third-party/s3-fake.js';
 import { fakeConfig, openS3, type S3 } from '../../support/third-party/s3.js';
@@ -11,7 +12,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/support/thi
   let fence: S3Fence;
   const where = { bucket: S3Fake.BUCKET, prefix: 'x/' };
   const put = (token: number, name: string, value: string, by = fence) =>
-    by.run(leaseOf(token), (data) => data.put(name, value));
+    outcomeOf(by.fenced(leaseOf(token), (data) => data.put(name, value)));
   const text = (name: string) => textOf(fence, name);
   /** Overwrites an object so often that the manifest forgets all earlier writes. */
   const overwrite = async (name: string): Promise<void> => {
@@ -34,9 +35,13 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/support/thi
   beforeAll(async () => {
     fake = await S3Fake.start();
     if (openS3 !== undefined) s3 = openS3(fakeConfig(fake.url));
-    fence = s3Fence(s3, where);
   });
-  beforeEach(() => {
+  beforeEach(async () => {
+    fake.clear();
+    // A guard of an earlier test would notice that its fences are gone.
+    fence = s3Fence(s3, where);
+    // The first write of a guard tests the store, with requests that no test expects.
+    await fence.fenced(leaseOf(1, 'first'), () => undefined);
     fake.clear();
   });
   afterAll(async () => {
@@ -47,12 +52,14 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/support/thi
   describe('a response', () => {
     let calls: string[] = [];
     const once = (name: string) =>
-      fence.run(leaseOf(5), (data) => {
-        calls.push(name);
-        return data.put(name, 'done');
-      });
+      outcomeOf(
+        fence.fenced(leaseOf(5), (data) => {
+          calls.push(name);
+          return data.put(name, 'done');
+        }),
+      );
     beforeEach(async () => {
-      await fence.open(leaseOf(5));
+      await fence.fenced(leaseOf(5), () => undefined);
       calls = [];
     });
 
@@ -64,6 +71,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/support/thi
 
     it('that is lost for the very first write still ends as applied', async () => {
       fake.set(MANIFEST, undefined);
+      fence = s3Fence(s3, where);
       fates('lose after');
       expect(await once('a')).toMatchObject({ status: 'applied' });
       expect([calls.length, await text('a')]).toEqual([1, 'done']);
@@ -133,7 +141,7 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/support/thi
   });
 
   it('finds its own write if a proxy resends the request after many other writes', async () => {
-    await fence.open(leaseOf(5));
+    await fence.fenced(leaseOf(5), () => undefined);
     const proxy: S3Client = {
       getObject: (input) => s3.getObject(input),
       deleteObject: (input) => s3.deleteObject(input),
@@ -150,16 +158,18 @@ describe.skipIf(openS3 === undefined)('s3Fence (npm ci --prefix test/support/thi
 
   it('keeps the key of the longest domain on a store that allows it, as AWS does', async () => {
     const domain = 'a'.repeat(255);
-    await fence.open(leaseOf(6, domain));
+    await fence.fenced(leaseOf(6, domain), () => undefined);
     expect(fake.keys).toEqual([`x/${domain}.fence/manifest.json`]);
-    expect(await fence.open(leaseOf(5, domain))).toEqual({ status: 'stale', fence: 6n });
+    expect(await outcomeOf(fence.fenced(leaseOf(5, domain), () => undefined))).toEqual({ status: 'stale', fence: 6n });
   });
 
   it('throws if a put fails that the work did not await', async () => {
     fake.onRequest = ({ key }) => (key.includes('/5/') ? 'deny' : undefined);
-    const forgotten = fence.run(leaseOf(5), (data) => {
-      data.put('b', 'two').catch(() => undefined);
-    });
+    const forgotten = outcomeOf(
+      fence.fenced(leaseOf(5), (data) => {
+        data.put('b', 'two').catch(() => undefined);
+      }),
+    );
     await expect(forgotten).rejects.toMatchObject({ name: 'AccessDenied' });
   });
 

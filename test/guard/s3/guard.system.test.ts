@@ -1,5 +1,6 @@
 /** Tests what is specific to S3 on MinIO: the bucket layout, concurrent runs, damaged state and invalid input. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   type FencedLease,
   type FencedObjects,
@@ -23,7 +24,7 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
   /** Runs before each request of `fence`, so that a test can order the steps of two runs. */
   let before: ((method: 'GET' | 'PUT' | 'DELETE', key: string) => unknown) | undefined;
   const put = (token: number, name: string, value: string, by = fence) =>
-    by.run(leaseOf(token), (data) => data.put(name, value));
+    outcomeOf(by.fenced(leaseOf(token), (data) => data.put(name, value)));
   const text = (name: string, domain?: string) => textOf(fence, name, domain);
   const keys = () => keysOf(s3, where.bucket);
   const remove = (key: string) => s3.deleteObject({ Bucket: where.bucket, Key: key });
@@ -46,15 +47,18 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
     const { config, bucket } = store.place();
     if (openS3 !== undefined) s3 = openS3(config);
     where = { bucket, prefix: 'x/' };
+  });
+  beforeEach(async () => {
+    before = undefined;
     const ordered: S3Client = {
       getObject: (input) => Promise.resolve(before?.('GET', input.Key)).then(() => s3.getObject(input)),
       putObject: (input) => Promise.resolve(before?.('PUT', input.Key)).then(() => s3.putObject(input)),
       deleteObject: (input) => Promise.resolve(before?.('DELETE', input.Key)).then(() => s3.deleteObject(input)),
     };
+    // A guard of an earlier test would notice that its fences are gone.
     [fence, rival] = [s3Fence(ordered, where), s3Fence(s3, where)];
-  });
-  beforeEach(async () => {
-    before = undefined;
+    // The first write of a guard tests the store, with requests that no test expects.
+    await fence.fenced(leaseOf(1, 'first'), () => undefined);
     await Promise.all((await keys()).map(remove));
   });
   afterAll(async () => {
@@ -73,7 +77,7 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
 
     it('is one manifest per domain, and each object under its own key that contains the token', async () => {
       await put(5, 'stock', 'one');
-      await fence.run(leaseOf(6, '..'), (data) => data.put('stock', 'two'));
+      await fence.fenced(leaseOf(6, '..'), (data) => data.put('stock', 'two'));
       expect(await keys()).toEqual([
         expect.stringMatching(/^x\/\.\.\.fence\/6\/[-0-9a-f]{36}$/),
         'x/...fence/manifest.json',
@@ -86,7 +90,7 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
     it('keeps no object that was replaced, deleted, or put by a failed or stale run', async () => {
       await put(6, 'a', '1');
       await put(6, 'a', '2');
-      await fence.run(leaseOf(6), async (data) => {
+      await fence.fenced(leaseOf(6), async (data) => {
         await data.put('b', '1');
         await data.put('b', '2');
         data.delete('a');
@@ -95,29 +99,31 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
       });
       const left = await keys();
       expect(left).toHaveLength(2);
-      const failed = fence.run(leaseOf(6), async (data) => {
-        await data.put('d', '1');
-        throw new Error('no');
-      });
+      const failed = outcomeOf(
+        fence.fenced(leaseOf(6), async (data) => {
+          await data.put('d', '1');
+          throw new Error('no');
+        }),
+      );
       await expect(failed).rejects.toThrow('no');
-      beforeWrites(() => rival.open(leaseOf(8)));
+      beforeWrites(() => outcomeOf(rival.fenced(leaseOf(8), () => undefined)));
       expect(await put(7, 'e', '1')).toEqual({ status: 'stale', fence: 8n });
       expect(await keys()).toEqual(left);
       expect(await text('b')).toBe('2');
     });
 
-    it('survives JSON.stringify as a tenure and as a fence', async () => {
-      expect(viaJson([await fence.open(leaseOf(8)), await fence.fence(leaseOf(8).domain)])).toMatchObject([
-        { value: { token: '8' } },
-        { token: '8' },
-      ]);
+    it('has a fence that survives JSON.stringify', async () => {
+      await fence.fenced(leaseOf(8), () => undefined);
+      expect(viaJson(await fence.fence('orders/eu'))).toMatchObject({ token: '8' });
     });
 
     it('is not written by a run that only reads', async () => {
       await put(5, '__proto__', 'kept');
       const methods = new Set<string>();
       before = (method) => methods.add(method);
-      const read = await fence.run(leaseOf(5), async (data) => [data.names(), await data.get('__proto__')]);
+      const read = await outcomeOf(
+        fence.fenced(leaseOf(5), async (data) => [data.names(), await data.get('__proto__')]),
+      );
       expect(read).toMatchObject({ status: 'applied', value: [['__proto__'], new TextEncoder().encode('kept')] });
       expect([...methods]).toEqual(['GET']);
     });
@@ -125,10 +131,12 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
 
   describe('a run', () => {
     it('reads its own writes, and waits for puts that the work did not await', async () => {
-      const seen = await fence.run(leaseOf(5), (data) => {
-        data.put('a', 'one').catch(() => undefined);
-        return data.get('a');
-      });
+      const seen = await outcomeOf(
+        fence.fenced(leaseOf(5), (data) => {
+          data.put('a', 'one').catch(() => undefined);
+          return data.get('a');
+        }),
+      );
       expect(seen).toMatchObject({ value: new TextEncoder().encode('one') });
     });
 
@@ -139,10 +147,10 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
     });
 
     it.each([
-      ['an opened tenure', true],
+      ['a raised fence', true],
       ['the first run of a domain', false],
     ])('ends as stale if it is paused while its successor writes many times: %s', async (_, isOpened) => {
-      if (isOpened) await fence.open(leaseOf(5));
+      if (isOpened) await fence.fenced(leaseOf(5), () => undefined);
       beforeWrites(async () => {
         for (let at = 0; at < 17; at++) await put(6, 'a', 'new', rival);
       });
@@ -151,7 +159,9 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
     });
 
     it('passes the probe while other guards probe the same prefix, and leaves no probe object', async () => {
-      const opened = await Promise.all(['a', 'b', 'c'].map((domain) => s3Fence(s3, where).open(leaseOf(5, domain))));
+      const opened = await Promise.all(
+        ['a', 'b', 'c'].map((domain) => outcomeOf(s3Fence(s3, where).fenced(leaseOf(5, domain), () => undefined))),
+      );
       expect(opened.map(({ status }) => status)).toEqual(['applied', 'applied', 'applied']);
       expect(await keys()).toEqual(['a', 'b', 'c'].map((domain) => `x/${domain}.fence/manifest.json`));
     });
@@ -169,15 +179,17 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
     it('leaves no object behind that it put and then deleted', async () => {
       await put(5, 'a', 'kept');
       const left = await keys();
-      const back = await fence.run(leaseOf(5), async (data) => {
-        await data.put('b', 'no');
-        data.delete('b');
-      });
+      const back = await outcomeOf(
+        fence.fenced(leaseOf(5), async (data) => {
+          await data.put('b', 'no');
+          data.delete('b');
+        }),
+      );
       expect([back.status, await keys()]).toEqual(['applied', left]);
     });
 
     it('invalidates its handle when it ends', async () => {
-      const out = await fence.run(leaseOf(5), (data) => ({ data }));
+      const out = await outcomeOf(fence.fenced(leaseOf(5), (data) => ({ data })));
       if (out.status !== 'applied') throw new Error(out.status);
       const { data } = out.value;
       await expect(data.put('a', 'b')).rejects.toThrow('has ended');
@@ -193,11 +205,13 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
       let calls = 0;
       const first = () => put(5, 'other', String(++other), rival);
       const count = () =>
-        fence.run(leaseOf(5), (data) => {
-          calls++;
-          return data.put('mine', String(calls));
-        });
-      await fence.open(leaseOf(5));
+        outcomeOf(
+          fence.fenced(leaseOf(5), (data) => {
+            calls++;
+            return data.put('mine', String(calls));
+          }),
+        );
+      await fence.fenced(leaseOf(5), () => undefined);
       beforeWrites(first, first);
       expect(await count()).toMatchObject({ status: 'applied' });
       expect([calls, await text('mine'), await text('other')]).toEqual([3, '3', '2']);
@@ -237,11 +251,11 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
       replacements = 5;
       await expect(text('a')).rejects.toThrow('a of orders/eu was replaced during each of 5 attempts');
       replacements = 1;
-      const seen = await fence.run(leaseOf(5), (data) => data.get('a'));
+      const seen = await outcomeOf(fence.fenced(leaseOf(5), (data) => data.get('a')));
       expect(seen).toMatchObject({ status: 'applied', value: new TextEncoder().encode('two') });
       for (const key of await keys()) if (key !== MANIFEST) await remove(key);
       await expect(text('a')).rejects.toThrow('the manifest names "a", but its object x/orders!eu.fence/5/');
-      await expect(fence.run(leaseOf(5), (data) => data.get('a'))).rejects.toThrow('does not exist');
+      await expect(fence.fenced(leaseOf(5), (data) => data.get('a'))).rejects.toThrow('does not exist');
     });
 
     it('a name that is not a string and a body that is not a string or bytes', async () => {
@@ -253,7 +267,7 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
         ['c', { x: 1 }],
       ])
         // oxfmt-ignore
-        await expect(fence.run(leaseOf(5), (data) => data.put(name as string, body as string))).rejects.toThrow(
+        await expect(fence.fenced(leaseOf(5), (data) => data.put(name as string, body as string))).rejects.toThrow(
           /name must be a string|body must be/,
         );
       expect((await fence.fence('orders/eu'))?.token).toBe(5n);
@@ -264,14 +278,18 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
       const lease = leaseOf(5, 'a/'.padEnd(bytes, 'b'));
       const guard = s3Fence(s3, where);
       const work = (): never => expect.unreachable('the work ran');
-      for (const call of [() => guard.run(lease, work), () => guard.reset(lease), () => guard.fence(lease.domain)]) {
+      for (const call of [
+        () => outcomeOf(guard.fenced(lease, work)),
+        () => guard.reset(lease),
+        () => guard.fence(lease.domain),
+      ]) {
         await expect(call()).rejects.toThrow(
           `stores such as MinIO allow 255. Nothing was changed. Shorten the domain or the prefix by ${bytes - 249} bytes`,
         );
       }
       expect(await keys()).toEqual([]);
       const longest = leaseOf(5, lease.domain.slice(0, 249));
-      expect(await fence.run(longest, (data) => data.put('a', 'b'))).toMatchObject({ status: 'applied' });
+      expect(await outcomeOf(fence.fenced(longest, (data) => data.put('a', 'b')))).toMatchObject({ status: 'applied' });
     });
 
     it('another kind of client at once, and says what to pass', () => {
@@ -290,31 +308,36 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
     });
 
     it('leases of two domains, because it could check only one', async () => {
-      await fence.open(leaseOf(6, 'orders/us'));
+      await fence.fenced(leaseOf(6, 'orders/us'), () => undefined);
       const two = [leaseOf(5), leaseOf(5, 'orders/us')] as unknown as FencedLease;
-      await expect(fence.run(two, (data) => data.put('a', 'b'))).rejects.toThrow('one lease only');
+      await expect(fence.fenced(two, (data) => data.put('a', 'b'))).rejects.toThrow('one lease only');
     });
 
     it('an invalid bucket, prefix, lease or domain, and a bucket that does not exist', async () => {
       expect(() => s3Fence(s3, { bucket: '', prefix: '/x' })).toThrow(
         'bucket must be the name of a bucket; prefix must be a string that does not start with a slash',
       );
-      await expect(fence.open({ ...leaseOf(5), token: 0n })).rejects.toThrow('token must be a bigint from 1');
+      await expect(fence.fenced({ ...leaseOf(5), token: 0n }, () => undefined)).rejects.toThrow(
+        'token must be a bigint from 1',
+      );
       await expect(fence.reset({ ...leaseOf(5), cluster: '' })).rejects.toThrow('cluster must be');
       await expect(fence.read('a!b', 'c')).rejects.toThrow('domain must be segments');
       await expect(s3Fence(s3, { bucket: 'none' }).fence('a')).rejects.toMatchObject({ name: 'NoSuchBucket' });
-      await expect(s3Fence(s3, { bucket: 'none' }).open(leaseOf(5))).rejects.toMatchObject({ name: 'NoSuchBucket' });
+      await expect(s3Fence(s3, { bucket: 'none' }).fenced(leaseOf(5), () => undefined)).rejects.toMatchObject({
+        name: 'NoSuchBucket',
+      });
     });
   });
 
   it('reports each operation to the observer once, after its retries', async () => {
     const events: GuardEvent[] = [];
     const observed = s3Fence(s3, { ...where, observer: (event) => events.push(event) });
-    await observed.open(leaseOf(5));
-    await observed.run(leaseOf(5), async (data) => {
-      await rival.open(leaseOf(6));
+    await observed.fenced(leaseOf(5), () => undefined);
+    const overtaken = observed.fenced(leaseOf(5), async (data) => {
+      await rival.fenced(leaseOf(6), () => undefined);
       await data.put('a', 'late');
     });
+    await expect(overtaken).rejects.toThrow('the lease is stale');
     expect(events).toEqual([
       { leases: [leaseOf(5)], outcome: { status: 'applied' } },
       { leases: [leaseOf(5)], outcome: { status: 'stale', fence: 6n } },
@@ -322,13 +345,16 @@ describe.skipIf(!MINIO.isHere)(`s3Fence on ${MINIO.name}`, () => {
   });
 
   it('accepts a stored bare cluster name, and a lease of another issuer once it is allowed', async () => {
-    await fence.open(leaseOf(5));
+    await fence.fenced(leaseOf(5), () => undefined);
     await editManifest({ issuer: 'test' });
     expect(await put(5, 'a', 'b')).toMatchObject({ status: 'applied' });
     const foreign = { ...leaseOf(6), issuer: 'etcd:test' };
-    expect(await fence.open(foreign)).toMatchObject({ status: 'rejected', reason: 'issuer' });
+    expect(await outcomeOf(fence.fenced(foreign, () => undefined))).toMatchObject({
+      status: 'rejected',
+      reason: 'issuer',
+    });
     await fence.allowIssuer('orders/eu', 'etcd:test');
-    expect(await fence.open(foreign)).toMatchObject({ status: 'applied' });
+    expect(await outcomeOf(fence.fenced(foreign, () => undefined))).toMatchObject({ status: 'applied' });
     expect(await fence.fence('orders/eu')).toMatchObject({ token: 6n, issuer: 'etcd:test' });
     expect(await put(7, 'a', 'c')).toMatchObject({ status: 'rejected', reason: 'issuer' });
   });

@@ -1,5 +1,6 @@
 /** Tests the guard's probe on stores with faulty conditional writes, which the fake imitates. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { s3Fence, type S3Fence } from '../../../src/guard/s3/index.js';
 import { S3Fake } from '../../support/third-party/s3-fake.js';
 import { fakeConfig, openS3, type S3 } from '../../support/third-party/s3.js';
@@ -9,7 +10,7 @@ describe.skipIf(openS3 === undefined)('the probe of s3Fence (npm ci --prefix tes
   let fake: S3Fake;
   let s3: S3;
   let fence: S3Fence;
-  const put = (token: number, value: string) => fence.run(leaseOf(token), (data) => data.put('a', value));
+  const put = (token: number, value: string) => outcomeOf(fence.fenced(leaseOf(token), (data) => data.put('a', value)));
 
   beforeAll(async () => {
     fake = await S3Fake.start();
@@ -43,7 +44,7 @@ describe.skipIf(openS3 === undefined)('the probe of s3Fence (npm ci --prefix tes
     const message = `concurrent writes with the same ${header}. Its conditions are not atomic`;
     await expect(put(5, 'b')).rejects.toThrow(message);
     fake.defect = undefined;
-    await expect(fence.open(leaseOf(5))).rejects.toThrow(message);
+    await expect(fence.fenced(leaseOf(5), () => undefined)).rejects.toThrow(message);
     await expect(fence.reset(leaseOf(5))).rejects.toThrow(message);
     expect(fake.keys).toEqual([]);
   });
@@ -51,10 +52,12 @@ describe.skipIf(openS3 === undefined)('the probe of s3Fence (npm ci --prefix tes
   it('guards a store that accepts only unquoted ETags', async () => {
     fake.defect = 'rejects quoted ETags';
     expect([(await put(5, 'one')).status, (await put(5, 'two')).status]).toEqual(['applied', 'applied']);
-    const overtaken = await fence.run(leaseOf(5), async (data) => {
-      await put(6, 'three');
-      await data.put('a', 'late');
-    });
+    const overtaken = await outcomeOf(
+      fence.fenced(leaseOf(5), async (data) => {
+        await put(6, 'three');
+        await data.put('a', 'late');
+      }),
+    );
     expect([overtaken, await textOf(fence, 'a')]).toEqual([{ status: 'stale', fence: 6n }, 'three']);
   });
 
@@ -70,7 +73,7 @@ describe.skipIf(openS3 === undefined)('the probe of s3Fence (npm ci --prefix tes
       if (method === 'PUT' && key.startsWith('fencepost-probe')) writes++;
       return undefined;
     };
-    await fence.open(leaseOf(5));
+    await fence.fenced(leaseOf(5), () => undefined);
     // The first nine writes are the race to create the object, both false conditions and the true one.
     for (const [target, fault] of [
       ...[1, 7, 8, 9, writes].map((at) => [at, 'lose after'] as const),
@@ -85,6 +88,6 @@ describe.skipIf(openS3 === undefined)('the probe of s3Fence (npm ci --prefix tes
 
   it('throws the error of a store that denies its writes', async () => {
     fake.onRequest = ({ method }) => (method === 'GET' ? undefined : 'deny');
-    await expect(fence.open(leaseOf(5))).rejects.toMatchObject({ name: 'AccessDenied' });
+    await expect(fence.fenced(leaseOf(5), () => undefined)).rejects.toMatchObject({ name: 'AccessDenied' });
   });
 });

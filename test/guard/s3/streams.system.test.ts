@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, vi } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { type FencedObjects, type S3Client, s3Fence } from '../../../src/guard/s3/index.js';
 import { PART_BYTES } from '../../../src/guard/s3/multipart.js';
 import { MINIO } from '../../support/third-party/s3.js';
@@ -91,7 +92,9 @@ describe.skipIf(!MINIO.isHere)(`streams on ${MINIO.name}`, () => {
   ])('does not repeat work around a consumed stream when token %i commits first', async (token, status) => {
     const fence = minio.guard();
     const inner = chunks(9, () => fence.fenced(leaseOf(token), (data) => data.put('a', 'rival')));
-    expect(await fence.run(LEASE, (data) => data.put('a', Readable.from(inner)))).toMatchObject({ status });
+    expect(await outcomeOf(fence.fenced(LEASE, (data) => data.put('a', Readable.from(inner))))).toMatchObject({
+      status,
+    });
     expect(await textOf(fence, 'a')).toBe('rival');
     expect(await leftovers()).toHaveLength(1);
   });
@@ -101,11 +104,13 @@ describe.skipIf(!MINIO.isHere)(`streams on ${MINIO.name}`, () => {
     const rival = () => fence.fenced(LEASE, (data) => data.put('a', 'rival'));
     await rival();
     const once = vi.fn().mockImplementationOnce(rival);
-    const outcome = await fence.run(LEASE, async (data) => {
-      await once();
-      await data.get('a');
-      await data.put('a', chunks(0));
-    });
+    const outcome = await outcomeOf(
+      fence.fenced(LEASE, async (data) => {
+        await once();
+        await data.get('a');
+        await data.put('a', chunks(0));
+      }),
+    );
     expect([outcome.status, await textOf(fence, 'a')]).toEqual(['retry', 'rival']);
   });
 

@@ -1,6 +1,7 @@
 /** Removes the uploads of dead holders, beside live ones. */
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { s3Fence } from '../../../src/guard/s3/index.js';
 import { PART_BYTES } from '../../../src/guard/s3/multipart.js';
 import { MINIO } from '../../support/third-party/s3.js';
@@ -25,7 +26,7 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
     it(`removes ${count} orphans in pages of ${size}, and nothing else`, runOf({ full }), async () => {
       const fence = minio.guard({ listObjectsV2: (input) => minio.s3.listObjectsV2({ ...input, MaxKeys: size }) });
       await fence.fenced(leaseOf(9), (data) => data.put('a', 'named'));
-      await fence.open(leaseOf(10));
+      await fence.fenced(leaseOf(10), () => undefined);
       await leave([keyOf(10), keyOf(100), keyOf('09'), keyOf('x/9'), `${keyOf(9)}.bak`]);
       await leave([keyOf(9, 'orders'), keyOf(9, 'orders!eu.fence'), keyOf(9, 'orders!eu.fence/9/nested')]);
       const kept = await minio.keys();
@@ -37,23 +38,25 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
 
   it("aborts a paused holder's upload only after the fence has passed it", async () => {
     const fence = minio.guard();
-    await fence.open(leaseOf(5));
+    await fence.fenced(leaseOf(5), () => undefined);
     async function* paused() {
       yield new Uint8Array(PART_BYTES);
       expect(await fence.sweep(DOMAIN)).toEqual(NOTHING);
       expect(await minio.uploads()).toHaveLength(1);
-      await fence.open(leaseOf(6));
+      await fence.fenced(leaseOf(6), () => undefined);
       expect(await fence.sweep(DOMAIN)).toEqual({ objects: 1, uploads: 1 });
       expect(await minio.uploads()).toEqual([]);
       yield 'late';
     }
-    expect(await fence.run(leaseOf(5), (data) => data.put('a', paused()))).toMatchObject({ status: 'stale' });
+    expect(await outcomeOf(fence.fenced(leaseOf(5), (data) => data.put('a', paused())))).toMatchObject({
+      status: 'stale',
+    });
     expect(await minio.keys()).toEqual([]);
   });
 
   it('keeps a copied prefix, whose manifest still names the originals', async () => {
     await minio.guard().fenced(leaseOf(5), (data) => data.put('a', 'only copy'));
-    await minio.guard().open(leaseOf(6));
+    await minio.guard().fenced(leaseOf(6), () => undefined);
     const { bucket, prefix } = minio.place;
     for (const { Key: key = '' } of (await minio.s3.listObjectsV2({ Bucket: bucket, Prefix: prefix })).Contents ?? [])
       await minio.s3.copyObject({ ...minio.at(`copy/${key}`), CopySource: `${bucket}/${key}` });
@@ -76,14 +79,14 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
         });
       },
     });
-    await fence.open(leaseOf(5));
+    await fence.fenced(leaseOf(5), () => undefined);
     expect(await fence.sweep(DOMAIN)).toEqual({ objects: 0, uploads: 2 });
     expect((await minio.uploads()).sort()).toEqual(keys.slice(1, 3));
   });
 
   it('keeps what a holder commits after a reset during the sweep', async () => {
     const fence = minio.guard();
-    await fence.open(leaseOf(9));
+    await fence.fenced(leaseOf(9), () => undefined);
     const sweeper = minio.guard({
       listObjectsV2: async (input) => {
         await fence.reset(leaseOf(5));
@@ -102,7 +105,7 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
     const write = async () => {
       while (token < 30) {
         const name = String(++token);
-        if ((await fence.run(leaseOf(token), (data) => data.put(name, name))).status === 'applied')
+        if ((await outcomeOf(fence.fenced(leaseOf(token), (data) => data.put(name, name)))).status === 'applied')
           committed.push(name);
       }
     };
@@ -110,7 +113,7 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
       while (token < 30) await minio.guard().sweep(DOMAIN);
     };
     await Promise.all([write(), write(), write(), sweep(), sweep()]);
-    await fence.open(leaseOf(31));
+    await fence.fenced(leaseOf(31), () => undefined);
     await minio.guard().sweep(DOMAIN);
     expect(await Promise.all(committed.map((name) => textOf(fence, name)))).toEqual(committed);
     expect(await minio.keys(`${minio.place.prefix}orders`)).toHaveLength(committed.length);
@@ -118,7 +121,7 @@ describe.skipIf(!MINIO.isHere)(`sweep on ${MINIO.name}`, () => {
 
   it('reports a failed delete', async () => {
     const fence = minio.guard({ deleteObject: () => Promise.reject(new Error('denied')) });
-    await Promise.all([fence.open(leaseOf(5)), leave([keyOf(4)])]);
+    await Promise.all([outcomeOf(fence.fenced(leaseOf(5), () => undefined)), leave([keyOf(4)])]);
     await expect(fence.sweep(DOMAIN)).rejects.toThrow('denied');
   });
 });

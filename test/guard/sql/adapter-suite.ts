@@ -1,9 +1,9 @@
 /** The tests that `postgresTransactions` and `mysqlTransactions` both pass. */
 import { expect, it } from 'vitest';
 import type { TransactionAdapter, TransactionFence } from '../../../src/guard/core/adapter.js';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import type { GuardEvent } from '../../../src/guard/core/observer.js';
 import { FenceError, isStale } from '../../../src/guard/core/sql-errors.js';
-import { describeCalls, through } from '../calls.js';
 import { lease } from '../lease.js';
 import { type Dialect, type Options, PATIENT, put, type Route, stored, type Tx } from './dialect.js';
 import { describeSqlGuard } from './guard-suite.js';
@@ -33,19 +33,17 @@ export function describeAdapterGuard<T extends Tx>(
     expect(reported).toEqual(['6 applied', '5 stale', '7 rejected', '8 applied']);
   });
 
-  describeCalls('%s', (call) => {
-    it('never repeats work that has been committed', async () => {
-      const adapter = adapterOf();
-      await create(adapter, PATIENT).fenced(lease(5), () => undefined);
-      const deadlock = Object.assign(new Error('a hook failed'), dialect().errors.deadlock);
-      const transaction: typeof adapter.transaction = (work) =>
-        adapter.transaction(work).then(() => Promise.reject(deadlock));
-      const hooked = through(call, create({ ...adapter, transaction }, PATIENT));
-      const done = hooked.run(lease(5), (tx) => tx.query('update stock set qty = qty + 1'));
-      // On PostgreSQL, `fenced` leaves the commit to the library, and throws the library's error.
-      if (call === 'fenced' && dialect().name === 'postgres') await expect(done).rejects.toBe(deadlock);
-      else expect((await done).status).toBe('applied');
-      expect((await stored(dialect())).qty).toBe(11);
-    });
+  it('fenced never repeats work that has been committed', async () => {
+    const adapter = adapterOf();
+    await create(adapter, PATIENT).fenced(lease(5), () => undefined);
+    const deadlock = Object.assign(new Error('a hook failed'), dialect().errors.deadlock);
+    const transaction: typeof adapter.transaction = (work) =>
+      adapter.transaction(work).then(() => Promise.reject(deadlock));
+    const hooked = create({ ...adapter, transaction }, PATIENT);
+    const done = outcomeOf(hooked.fenced(lease(5), (tx) => tx.query('update stock set qty = qty + 1')));
+    // On PostgreSQL, `fenced` leaves the commit to the library, and throws the library's error.
+    if (dialect().name === 'postgres') await expect(done).rejects.toBe(deadlock);
+    else expect((await done).status).toBe('applied');
+    expect((await stored(dialect())).qty).toBe(11);
   });
 }

@@ -10,7 +10,7 @@ export interface Tx {
   query(sql: string): Promise<unknown>;
 }
 
-export type Guard<T extends Tx = Tx> = Pick<TransactionFence<T>, 'fenced' | 'open' | 'run'>;
+export type Guard<T extends Tx = Tx> = Pick<TransactionFence<T>, 'fenced'>;
 
 export interface Options extends ObserverOptions {
   readonly limitMs?: number;

@@ -1,11 +1,10 @@
 /** The tests that every SQL guard passes, on a pool or through an adapter. The conformance kit tests the order of tokens. */
 import { describe, expect, it, vi } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import type { GuardEvent } from '../../../src/guard/core/observer.js';
 import { until } from '../../support/until.js';
-import { describeCalls, through } from '../calls.js';
 import { checkFenced } from '../fenced-store.js';
-import { viaJson } from '../json.js';
-import { D, lease, PROD } from '../lease.js';
+import { lease, PROD } from '../lease.js';
 import {
   APPLIED,
   type Dialect,
@@ -48,16 +47,8 @@ export function describeSqlGuard(dialect: () => Dialect, create: (options: Optio
       );
       expect(await qty()).toBe(1);
     });
-  });
 
-  it('open returns a tenure that survives JSON.stringify', { tags: ['full'] }, async () => {
-    const opened = await create(PATIENT).open(lease(5));
-    expect([opened, viaJson(opened)]).toMatchObject([{ value: { domain: D, token: 5n } }, { value: { token: '5' } }]);
-  });
-
-  describeCalls('%s', (call) => {
-    const guardWith = (options: Options = {}, route?: Route) =>
-      through(call, create({ ...PATIENT, ...options }, route));
+    const guardWith = (options: Options = {}, route?: Route) => create({ ...PATIENT, ...options }, route);
 
     it('calls only the work of an accepted lease, and reports each outcome to the observer', async () => {
       const events: GuardEvent[] = [];
@@ -72,9 +63,9 @@ export function describeSqlGuard(dialect: () => Dialect, create: (options: Optio
         [lease(token, { issuer, incarnation: 'b' }), { status: 'rejected', reason: 'incarnation' }],
         [lease(2n ** 62n, { issuer }), { status: 'rejected', reason: 'jump' }],
       ] as const;
-      for (const [given, outcome] of steps) expect(await guard.run(given, work)).toMatchObject(outcome);
+      for (const [given, outcome] of steps) expect(await outcomeOf(guard.fenced(given, work))).toMatchObject(outcome);
       expect(work).toHaveBeenCalledOnce();
-      await guard.open(lease(token + 1n, { issuer, incarnation: 'b' }));
+      await guard.fenced(lease(token + 1n, { issuer, incarnation: 'b' }), () => undefined);
       expect(events).toMatchObject([
         ...steps.map(([given, outcome]) => ({ leases: [given], outcome })),
         { outcome: { status: 'applied', earlierIncarnation: PROD.incarnation } },
@@ -84,10 +75,10 @@ export function describeSqlGuard(dialect: () => Dialect, create: (options: Optio
     it('raises the fences of several domains all or not at all', async () => {
       const guard = guardWith();
       const us = (token: number) => lease(token, { domain: US });
-      await guard.open(us(7));
-      expect(await guard.run([us(6), lease(5)], put(1))).toEqual({ status: 'stale', fence: 7n });
+      await guard.fenced(us(7), () => undefined);
+      expect(await outcomeOf(guard.fenced([us(6), lease(5)], put(1)))).toEqual({ status: 'stale', fence: 7n });
       expect(await stored(dialect())).toEqual({ qty: 10, fence: undefined });
-      expect(await guard.run([us(8), lease(5)], put(1))).toEqual(APPLIED);
+      expect(await outcomeOf(guard.fenced([us(8), lease(5)], put(1)))).toEqual(APPLIED);
       expect([await stored(dialect()), await stored(dialect(), US)]).toMatchObject([
         { qty: 1, fence: 5 },
         { fence: 8 },
@@ -96,40 +87,44 @@ export function describeSqlGuard(dialect: () => Dialect, create: (options: Optio
 
     it('writes nothing if the work throws or a statement fails', async () => {
       const guard = guardWith();
-      await guard.run(lease(5), put(5));
-      const throwing = guard.run(lease(6), (tx) => put(6)(tx).then(() => Promise.reject(new Error('no paper'))));
+      await guard.fenced(lease(5), put(5));
+      const throwing = outcomeOf(
+        guard.fenced(lease(6), (tx) => put(6)(tx).then(() => Promise.reject(new Error('no paper')))),
+      );
       await expect(throwing).rejects.toThrow('no paper');
-      const failing = guard.run(lease(6), (tx) => put(6)(tx).then(() => tx.query('select absent from stock')));
+      const failing = outcomeOf(
+        guard.fenced(lease(6), (tx) => put(6)(tx).then(() => tx.query('select absent from stock'))),
+      );
       await expect(failing).rejects.toMatchObject(dialect().errors.unknownColumn);
-      // Only `fenced` commits its raise before the work.
-      expect(await stored(dialect())).toEqual({ qty: 5, fence: call === 'fenced' ? 6 : 5 });
+      // The raise is committed before the work.
+      expect(await stored(dialect())).toEqual({ qty: 5, fence: 6 });
     });
 
     it.each(['read committed', 'repeatable read', 'serializable'] as const)(
       'lets the calls of one token overlap, and a successor at %s waits and reads their commits',
       async (isolation) => {
-        const opened = await guardWith().open(lease(5));
-        if (opened.status !== 'applied') throw new Error(opened.status);
+        const first = guardWith();
+        await first.fenced(lease(5), () => undefined);
         let inside = 0;
         const work = async (tx: Tx) => {
           inside++;
           await until('the successor to wait', async () => (await dialect().waiting()) > 0);
           await tx.query('update stock set qty = qty + 1 where id = 1');
         };
-        const both = Promise.all([opened.value.run(work), opened.value.run(work)]);
+        const both = Promise.all([outcomeOf(first.fenced(lease(5), work)), outcomeOf(first.fenced(lease(5), work))]);
         await until('both to be inside', () => inside === 2);
-        const read = await guardWith({ isolation }).run(lease(6), (tx) =>
-          select(tx, 'select qty from stock where id = 1'),
+        const read = await outcomeOf(
+          guardWith({ isolation }).fenced(lease(6), (tx) => select(tx, 'select qty from stock where id = 1')),
         );
         expect([await both, read]).toEqual([[APPLIED, APPLIED], { ...APPLIED, value: 12 }]);
-        expect(await opened.value.run(put(1))).toEqual({ status: 'stale', fence: 6n });
+        expect(await outcomeOf(first.fenced(lease(5), put(1)))).toEqual({ status: 'stale', fence: 6n });
       },
     );
 
     it('names the command that sets up a database without the schema', async () => {
-      const database = `bare_${call}`;
+      const database = 'bare';
       await dialect().db.one(`create database ${database}`);
-      const opening = guardWith({}, { database }).open(lease(5));
+      const opening = outcomeOf(guardWith({}, { database }).fenced(lease(5), () => undefined));
       await expect(opening).rejects.toMatchObject({ name: 'SetupError', code: 'NOT_MIGRATED' });
       await expect(opening).rejects.toThrow('fencepost fence migrate');
     });

@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { PostgresFence } from '../../../src/guard/postgres/index.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { until } from '../../support/until.js';
-import { CALLS, describeCalls, OBSERVED, through } from '../calls.js';
+import { OBSERVED, observed } from '../outcomes.js';
 import { viaJson } from '../json.js';
 import { D, lease } from '../lease.js';
 import {
@@ -38,11 +38,11 @@ export function describeValidation(create: (options: Options) => PoolGuard, minL
       expect(() => create({ limitMs: 3_600_001 })).toThrow(TypeError);
     });
 
-    it.each(CALLS)('%s rejects an invalid lease before it reaches the database', async (call) => {
+    it('fenced rejects an invalid lease before it reaches the database', async () => {
       const guard = create({});
-      await expect(guard[call](lease(0, { cluster: '' }), put(1))).rejects.toThrow(/token must .* cluster must/);
-      await expect(guard[call]([], put(1))).rejects.toThrow(/needs at least one lease/);
-      await expect(guard[call]([lease(1), lease(2)], put(1))).rejects.toThrow(/takes only one lease per domain/);
+      await expect(guard.fenced(lease(0, { cluster: '' }), put(1))).rejects.toThrow(/token must .* cluster must/);
+      await expect(guard.fenced([], put(1))).rejects.toThrow(/needs at least one lease/);
+      await expect(guard.fenced([lease(1), lease(2)], put(1))).rejects.toThrow(/takes only one lease per domain/);
     });
   });
 }
@@ -80,43 +80,53 @@ export function describePoolGuard(
     expect(await qty()).toBe(1);
   });
 
-  describeCalls('%s', (call) => {
-    const patient = () => through(call, create({ ...PATIENT, ...OBSERVED }));
-    const hasty = (route?: Route) => through(call, create({ limitMs: dialect().shortLimitMs }, route));
-    /** What failed work under token 5 leaves behind. Only `fenced` commits its raise before the work. */
-    const unwritten = { qty: 10, fence: call === 'fenced' ? 5 : undefined };
+  describe('fenced', () => {
+    const patient = () => create({ ...PATIENT, ...OBSERVED });
+    const hasty = (route?: Route) => create({ limitMs: dialect().shortLimitMs }, route);
+    /** What failed work under token 5 leaves behind. The raise is committed before the work. */
+    const unwritten = { qty: 10, fence: 5 };
 
     it('keeps issuer and incarnation apart, and quotes unusual cluster names safely', async () => {
       const guard = patient();
       const strange = { cluster: `o'ne \\ "two"`, incarnation: `'; drop table stock; --` };
       expect(await guard.fence(D)).toBeUndefined();
-      await guard.run(lease(5, strange), put(5));
+      await guard.fenced(lease(5, strange), put(5));
       const fence = await guard.fence(D);
       expect(fence).toEqual({ token: 5n, issuer: `fencepost:${strange.cluster}`, incarnation: strange.incarnation });
       expect(viaJson(fence)).toMatchObject({ token: '5' });
-      expect(await guard.run(lease(9), put(9))).toMatchObject({ status: 'rejected', reason: 'issuer' });
+      expect(await observed(() => guard.fenced(lease(9), put(9)))).toMatchObject({
+        status: 'rejected',
+        reason: 'issuer',
+      });
       expect(await guard.allowIssuer(D, 'prod', 'moved')).toBe(true);
       expect(await guard.allowIssuer('nobody', 'prod', 'moved')).toBe(false);
-      expect(await guard.run(lease(4), put(4))).toMatchObject({ status: 'stale' });
-      expect(await guard.run(lease(5), put(5))).toMatchObject({ status: 'rejected', reason: 'incarnation' });
-      expect(await guard.run(lease(6), put(6))).toMatchObject({ earlierIncarnation: strange.incarnation });
-      expect(await guard.run(lease(6), put(7))).toEqual(APPLIED);
+      expect(await observed(() => guard.fenced(lease(4), put(4)))).toMatchObject({ status: 'stale' });
+      expect(await observed(() => guard.fenced(lease(5), put(5)))).toMatchObject({
+        status: 'rejected',
+        reason: 'incarnation',
+      });
+      expect(await observed(() => guard.fenced(lease(6), put(6)))).toMatchObject({
+        earlierIncarnation: strange.incarnation,
+      });
+      expect(await observed(() => guard.fenced(lease(6), put(7)))).toEqual(APPLIED);
       await guard.allowIssuer(D, 'zookeeper:prod', 'moved');
-      expect(await guard.run(lease(7, { issuer: 'zookeeper:prod' }), put(8))).toEqual(APPLIED);
+      expect(await observed(() => guard.fenced(lease(7, { issuer: 'zookeeper:prod' }), put(8)))).toEqual(APPLIED);
     });
 
     it('reports a change that matches no row as missing, even if the work catches it', async () => {
       const guard = patient();
       const both = (tx: Handle) => put(1)(tx).then(() => tx.change(set(1, 99)));
-      expect(await guard.run(lease(5), both)).toEqual({ status: 'missing' });
-      expect(await guard.run(lease(5), (tx) => both(tx).catch(() => undefined))).toEqual({ status: 'missing' });
+      expect(await observed(() => guard.fenced(lease(5), both))).toEqual({ status: 'missing' });
+      expect(await observed(() => guard.fenced(lease(5), (tx) => both(tx).catch(() => undefined)))).toEqual({
+        status: 'missing',
+      });
       expect(await stored(dialect())).toEqual(unwritten);
-      expect((await guard.run(lease(5), (tx) => tx.change(set(1)))).status).toBe('applied');
+      expect((await observed(() => guard.fenced(lease(5), (tx) => tx.change(set(1))))).status).toBe('applied');
     });
 
     it('revokes its handle after the work', async () => {
       let kept: Handle | undefined;
-      await patient().run(lease(5), (tx) => {
+      await patient().fenced(lease(5), (tx) => {
         kept = tx;
       });
       await expect(kept?.query(set(1))).rejects.toThrow(/has ended/);
@@ -125,12 +135,14 @@ export function describePoolGuard(
     it('throws if its connection is killed, writes nothing and does not crash the process', async () => {
       const { db, sql } = dialect();
       let id = 0;
-      const ended = patient().run(lease(5), async (tx) => {
-        await tx.query(set(5));
-        id = Number(await select(tx, sql.sessionId));
-        await db.one(sql.kill(id));
-        await untilNoSession(`id = ${id}`);
-      });
+      const ended = observed(() =>
+        patient().fenced(lease(5), async (tx) => {
+          await tx.query(set(5));
+          id = Number(await select(tx, sql.sessionId));
+          await db.one(sql.kill(id));
+          await untilNoSession(`id = ${id}`);
+        }),
+      );
       await expect(ended).rejects.toThrow();
       expect(id).toBeGreaterThan(0);
       expect(await stored(dialect())).toEqual(unwritten);
@@ -138,25 +150,28 @@ export function describePoolGuard(
 
     it('ends work that takes too long, and admits its successor', async () => {
       let release: (() => void) | undefined;
-      const slow = hasty().run(lease(5), async (tx) => {
-        await tx.query(set(5));
-        await new Promise<void>((done) => (release = done));
-        await tx.query(set(55));
-      });
-      const limit = `${call === 'fenced' ? 'limit of' : 'limitMs is'} ${dialect().shortLimitMs}`;
-      await expect(slow).rejects.toThrow(new RegExp(`did not finish within .*${limit}`));
+      const slow = observed(() =>
+        hasty().fenced(lease(5), async (tx) => {
+          await tx.query(set(5));
+          await new Promise<void>((done) => (release = done));
+          await tx.query(set(55));
+        }),
+      );
+      await expect(slow).rejects.toThrow(new RegExp(`did not finish within its limit of ${dialect().shortLimitMs}`));
       release?.();
-      expect([await patient().run(lease(6), put(6)), await qty()]).toEqual([APPLIED, 6]);
+      expect([await observed(() => patient().fenced(lease(6), put(6))), await qty()]).toEqual([APPLIED, 6]);
     });
 
     it('has the server end a statement that takes too long', async () => {
       const { sleep } = dialect().sql;
-      const slow = hasty().run(lease(5), async (tx) => {
-        await tx.query(set(5));
-        // MySQL interrupts the first sleep without an error.
-        await tx.query(sleep);
-        await tx.query(sleep);
-      });
+      const slow = observed(() =>
+        hasty().fenced(lease(5), async (tx) => {
+          await tx.query(set(5));
+          // MySQL interrupts the first sleep without an error.
+          await tx.query(sleep);
+          await tx.query(sleep);
+        }),
+      );
       await expect(slow).rejects.toThrow();
       await untilNoSession(`running = '${sleep}'`);
       expect(await stored(dialect())).toEqual(unwritten);
@@ -165,13 +180,15 @@ export function describePoolGuard(
     it('times out when responses stop arriving, and admits its successor', async () => {
       const proxy = await TcpProxy.start(dialect().db.server.connection.port);
       onTestFinished(() => proxy.close());
-      const partitioned = hasty({ port: proxy.port }).run(lease(5), async (tx) => {
-        await tx.query(set(5));
-        proxy.block('toClient');
-        await tx.query(set(55));
-      });
+      const partitioned = observed(() =>
+        hasty({ port: proxy.port }).fenced(lease(5), async (tx) => {
+          await tx.query(set(5));
+          proxy.block('toClient');
+          await tx.query(set(55));
+        }),
+      );
       await expect(partitioned).rejects.toThrow(/did not finish within/);
-      expect([await patient().run(lease(6), put(6)), await qty()]).toEqual([APPLIED, 6]);
+      expect([await observed(() => patient().fenced(lease(6), put(6))), await qty()]).toEqual([APPLIED, 6]);
     });
   });
 }

@@ -6,24 +6,23 @@ import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, it } from 'vitest';
 import { serializable } from '../../../src/base/json.js';
-import type { Between, GuardedStore } from '../../../src/guard/conformance/index.js';
+import type { Between, GuardedStore, GuardSubject } from '../../../src/guard/conformance/index.js';
 import { Mutex } from '../../../src/guard/core/mutex.js';
 import type { FencedLease, Outcome } from '../../../src/guard/core/types.js';
 import { sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE, type SqliteConnection, type SqliteDriver } from '../../support/third-party/sqlite.js';
-import { type Call, through } from '../calls.js';
+import { outcomeOfSync } from '../outcomes.js';
 import { builtModule, killMidOperation } from '../killed.js';
-import { describeConformance, type Subject } from '../suite.js';
+import { describeConformance } from '../suite.js';
 
 const NOTHING: Between = () => Promise.resolve();
 const GUARD = builtModule('guard/sqlite/index.js');
 
 interface Task {
-  readonly type: 'open' | 'run' | 'tenure';
+  readonly type: 'open' | 'write';
   readonly leases: readonly FencedLease[];
   readonly item?: string;
   readonly value?: string | undefined;
-  readonly tenure?: number;
 }
 
 type News =
@@ -34,13 +33,13 @@ type News =
 /** A worker thread that runs `thread.js`. */
 class Thread {
   readonly #worker: Worker;
-  /** Makes a tenure wait while another operation uses its thread. */
+  /** Makes an operation wait while another one uses the thread. */
   readonly #mutex = new Mutex();
   #waiting = 0;
 
-  constructor(call: Call, driver: string, file: string) {
+  constructor(driver: string, file: string) {
     this.#worker = new Worker(resolve('test/guard/sqlite/thread.js'), {
-      workerData: { guard: GUARD, call, driver, file },
+      workerData: { guard: GUARD, driver, file },
     });
   }
 
@@ -94,17 +93,14 @@ class Thread {
 
 class SqliteStore implements GuardedStore {
   readonly maxJump = 631_152_000_000_000n;
-  readonly #call: Call;
   readonly #directory: string;
   readonly #file: string;
   readonly #driver: string;
   readonly #connect: () => SqliteConnection;
   #db: SqliteConnection;
   #threads: Thread[] = [];
-  #tenures = 0;
 
-  private constructor(call: Call, directory: string, driver: string, open: (file: string) => SqliteConnection) {
-    this.#call = call;
+  private constructor(directory: string, driver: string, open: (file: string) => SqliteConnection) {
     this.#directory = directory;
     this.#file = join(directory, 'data.db');
     this.#driver = driver;
@@ -118,22 +114,16 @@ class SqliteStore implements GuardedStore {
     this.#db.exec('create table rows (domain text, item text, value text, primary key (domain, item))');
   }
 
-  static async create(call: Call, driver: string, open: (file: string) => SqliteConnection): Promise<SqliteStore> {
-    return new SqliteStore(call, await mkdtemp(join(tmpdir(), 'fencepost-conformance-')), driver, open);
+  static async create(driver: string, open: (file: string) => SqliteConnection): Promise<SqliteStore> {
+    return new SqliteStore(await mkdtemp(join(tmpdir(), 'fencepost-conformance-')), driver, open);
   }
 
-  async open(lease: FencedLease): ReturnType<GuardedStore['open']> {
-    const thread = this.#idle();
-    const tenure = this.#tenures++;
-    const opened = await thread.run({ type: 'open', leases: [lease], tenure }, NOTHING);
-    if (opened.status !== 'applied') return opened;
-    const write = (item: string, value: string, between: Between): Promise<Outcome<undefined>> =>
-      thread.run({ type: 'tenure', leases: [lease], item, value, tenure }, between);
-    return { ...opened, value: { write } };
+  open(lease: FencedLease): Promise<Outcome<undefined>> {
+    return this.#idle().run({ type: 'open', leases: [lease] }, NOTHING);
   }
 
   write(lease: FencedLease, item: string, value: string, between: Between): Promise<Outcome<undefined>> {
-    return this.#idle().run({ type: 'run', leases: [lease], item, value }, between);
+    return this.#idle().run({ type: 'write', leases: [lease], item, value }, between);
   }
 
   read(domain: string, item: string): Promise<string | undefined> {
@@ -147,11 +137,11 @@ class SqliteStore implements GuardedStore {
   }
 
   remove(lease: FencedLease, item: string): Promise<Outcome<undefined>> {
-    return this.#idle().run({ type: 'run', leases: [lease], item }, NOTHING);
+    return this.#idle().run({ type: 'write', leases: [lease], item }, NOTHING);
   }
 
   writeAll(leases: readonly FencedLease[], item: string, value: string): Promise<Outcome<undefined>> {
-    return this.#idle().run({ type: 'run', leases, item, value }, NOTHING);
+    return this.#idle().run({ type: 'write', leases, item, value }, NOTHING);
   }
 
   async writeAndCrash(lease: FencedLease, item: string, value: string): Promise<void> {
@@ -164,7 +154,7 @@ class SqliteStore implements GuardedStore {
       const db = new (loaded.DatabaseSync ?? loaded)(file);
       db.exec('pragma synchronous = full');
       const { token, ...rest } = JSON.parse(lease);
-      sqliteFence(db).${this.#call}({ ...rest, token: BigInt(token) }, (tx) => {
+      sqliteFence(db).fenced({ ...rest, token: BigInt(token) }, (tx) => {
         tx.prepare('update rows set value = ? where domain = ? and item = ?').run(value, rest.domain, item);
         writeSync(1, 'checked');
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
@@ -174,7 +164,7 @@ class SqliteStore implements GuardedStore {
   }
 
   /** Commits the transaction and then fails the call. This is the in-process equivalent of a lost response. */
-  writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<undefined>> {
+  writeLosingResponse(lease: FencedLease, item: string, value: string): Promise<Outcome<unknown>> {
     const db = this.#db;
     let hasWritten = false;
     const losing = {
@@ -186,11 +176,13 @@ class SqliteStore implements GuardedStore {
     };
     return new Promise((done) => {
       done(
-        through(this.#call, sqliteFence(losing)).run(lease, (tx) => {
-          tx.prepare('update rows set value = ? where domain = ? and item = ?').run(value, lease.domain, item);
-          hasWritten = true;
-          return undefined;
-        }),
+        outcomeOfSync(() =>
+          sqliteFence(losing).fenced(lease, (tx) => {
+            tx.prepare('update rows set value = ? where domain = ? and item = ?').run(value, lease.domain, item);
+            hasWritten = true;
+            return null;
+          }),
+        ),
       );
     });
   }
@@ -218,7 +210,7 @@ class SqliteStore implements GuardedStore {
   }
 
   #idle(): Thread {
-    const idle = this.#threads.find(({ busy }) => !busy) ?? new Thread(this.#call, this.#driver, this.#file);
+    const idle = this.#threads.find(({ busy }) => !busy) ?? new Thread(this.#driver, this.#file);
     if (!this.#threads.includes(idle)) this.#threads.push(idle);
     return idle;
   }
@@ -229,10 +221,10 @@ class SqliteStore implements GuardedStore {
   }
 }
 
-function subjectOf(driver: string, open: (file: string) => SqliteConnection): Subject {
+function subjectOf(driver: string, open: (file: string) => SqliteConnection): GuardSubject {
   return {
     name: 'SQLite',
-    create: (call) => SqliteStore.create(call, driver, open),
+    create: () => SqliteStore.create(driver, open),
     skips: { 'write without a lease': 'the guard cannot see writes that bypass it' },
   };
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type SqliteDatabase, sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE, type SqliteConnection, type SqliteOptions } from '../../support/third-party/sqlite.js';
+import { outcomeOfSync } from '../outcomes.js';
 
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a' };
 const EXTRA = 3;
@@ -24,7 +25,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
   describe.skipIf(open === undefined)('sqliteFence', () => {
     it('accepts the default settings, and makes SQLite sync the removal of the journal', async () => {
       const db = await connect();
-      expect(sqliteFence(db).open(LEASE).status).toBe('applied');
+      expect(outcomeOfSync(() => sqliteFence(db).fenced(LEASE, () => null)).status).toBe('applied');
       expect(db.prepare('pragma journal_mode').get()).toEqual({ journal_mode: 'delete' });
       expect(db.prepare('pragma synchronous').get()).toEqual({ synchronous: EXTRA });
     });
@@ -41,8 +42,11 @@ describe.each(SQLITE)('$name', ({ open }) => {
       const db = await connect({ returnArrays: true });
       expect(db.prepare('select 1, 2').get()).toEqual([1, 2]);
       const fence = sqliteFence(db);
-      expect(fence.open(LEASE).status).toBe('applied');
-      expect(fence.open({ ...LEASE, token: LEASE.token - 1n })).toEqual({ status: 'stale', fence: LEASE.token });
+      expect(outcomeOfSync(() => fence.fenced(LEASE, () => null)).status).toBe('applied');
+      expect(outcomeOfSync(() => fence.fenced({ ...LEASE, token: LEASE.token - 1n }, () => null))).toEqual({
+        status: 'stale',
+        fence: LEASE.token,
+      });
       expect(fence.fence(LEASE.domain)).toEqual({ token: LEASE.token, issuer: 'fencepost:prod', incarnation: 'a' });
       db.exec('pragma journal_mode = memory');
       expect(() => sqliteFence(db)).toThrow(/durably: a crash could leave/);

@@ -14,6 +14,7 @@ import { SQLITE, type SqliteConnection } from '../../support/third-party/sqlite.
 import { viaJson } from '../json.js';
 import { lease } from '../lease.js';
 import { checkFenced } from '../fenced-store.js';
+import { outcomeOfSync } from '../outcomes.js';
 
 describe.each(SQLITE)('$name', ({ open }) => {
   describe.skipIf(open === undefined)('sqliteFence', () => {
@@ -45,10 +46,12 @@ describe.each(SQLITE)('$name', ({ open }) => {
     });
 
     const put = (of: FencedLease | readonly FencedLease[], qty: string) =>
-      fence.run(of, (tx) => {
-        tx.prepare('insert into stock values (?, ?) on conflict do update set qty = excluded.qty').run('pen', qty);
-        return qty;
-      });
+      outcomeOfSync(() =>
+        fence.fenced(of, (tx) => {
+          tx.prepare('insert into stock values (?, ?) on conflict do update set qty = excluded.qty').run('pen', qty);
+          return qty;
+        }),
+      );
     const stock = () => (db.prepare('select qty from stock').get() as { qty: string } | undefined)?.qty;
 
     it('fenced keeps its promises', () =>
@@ -69,9 +72,9 @@ describe.each(SQLITE)('$name', ({ open }) => {
       };
       for (const end of [swallow, () => db.exec('commit'), () => db.exec('commit; begin')])
         expect(() =>
-          fence.run(lease(5), () => {
+          fence.fenced(lease(5), () => {
             end();
-            late.run();
+            return late.run();
           }),
         ).toThrow('ended during its work');
       expect(stock()).toBe('1');
@@ -90,7 +93,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(stock()).toBe('3');
       expect(fence.fence('orders/eu')).toEqual({ token: 6n, issuer: 'fencepost:prod', incarnation: 'a'.repeat(32) });
       expect(() =>
-        fence.run(lease(7), (tx) => {
+        fence.fenced(lease(7), (tx) => {
           tx.exec("update stock set qty = 'torn'");
           throw new Error('no paper');
         }),
@@ -99,22 +102,17 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(put(lease(6), '4').status).toBe('applied');
     });
 
-    it('opens a tenure that ends when a higher token opens one', () => {
-      const opened = fence.open(lease(5));
-      expect(viaJson([opened, fence.fence('orders/eu')])).toMatchObject([{ value: { token: '5' } }, { token: '5' }]);
-      if (opened.status !== 'applied') throw new Error(opened.status);
-      expect(opened.value.run(stock)).toMatchObject({ status: 'applied', value: undefined });
-      expect(fence.open(lease(6)).status).toBe('applied');
-      expect(opened.value.run(stock)).toEqual({ status: 'stale', fence: 6n });
-      expect(fence.open(lease(5))).toEqual({ status: 'stale', fence: 6n });
-      expect(viaJson(fence.open(lease(5)))).toEqual({ status: 'stale', fence: '6' });
+    it('has fences and outcomes that survive JSON.stringify', () => {
+      fence.fenced(lease(6), () => null);
+      expect(viaJson(fence.fence('orders/eu'))).toMatchObject({ token: '6' });
+      expect(viaJson(put(lease(5), 'late'))).toEqual({ status: 'stale', fence: '6' });
     });
 
     it('shares one fence among connections, and returns retry when another holds the write lock', () => {
       const other = connect();
       other.exec('pragma busy_timeout = 0');
       db.exec('pragma busy_timeout = 0');
-      expect(sqliteFence(other).open(lease(6)).status).toBe('applied');
+      expect(outcomeOfSync(() => sqliteFence(other).fenced(lease(6), () => null)).status).toBe('applied');
       expect(put(lease(5), 'late').status).toBe('stale');
       other.exec('begin immediate');
       const busy = put(lease(7), '1');
@@ -149,22 +147,25 @@ describe.each(SQLITE)('$name', ({ open }) => {
     it('throws when the work has caught a failure that ended the transaction, and raises nothing', () => {
       put(lease(5), '1');
       const work = (): unknown =>
-        fence.run(lease(6), (tx) => {
-          try {
-            tx.exec("insert or rollback into stock values ('pen', '2')");
-          } catch {
-            // The work swallows the error, which real work should not do.
-          }
-        });
+        outcomeOfSync(() =>
+          fence.fenced(lease(6), (tx) => {
+            try {
+              tx.exec("insert or rollback into stock values ('pen', '2')");
+            } catch {
+              // The work swallows the error, which real work should not do.
+            }
+            return null;
+          }),
+        );
       expect(work).toThrow('no transaction is active');
       expect(fence.fence('orders/eu')?.token).toBe(5n);
     });
 
     it('rejects asynchronous work', () => {
       const later = () => Promise.reject(new Error('nobody hears this'));
-      expect(() => fence.run(lease(5), later)).toThrow('must be synchronous');
+      expect(() => fence.fenced(lease(5), later)).toThrow('must be synchronous');
       expect(() =>
-        fence.run(lease(5), function* () {
+        fence.fenced(lease(5), function* () {
           yield 1;
         }),
       ).toThrow('returns a generator');
@@ -201,7 +202,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
     it('reports each outcome to the observer', () => {
       const events: GuardEvent[] = [];
       fence = sqliteFence(db, { observer: (event) => events.push(event) });
-      fence.open(lease(6));
+      fence.fenced(lease(6), () => null);
       put(lease(5), 'late');
       db.exec('pragma busy_timeout = 0');
       connect().exec('begin immediate');
@@ -238,7 +239,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       others.push(bare);
       const guard = sqliteFence(bare);
       db.exec('pragma journal_mode = wal');
-      expect(guard.open(lease(5)).status).toBe('applied');
+      expect(outcomeOfSync(() => guard.fenced(lease(5), () => null)).status).toBe('applied');
       expect(bare.prepare('pragma synchronous').get()).toEqual({ synchronous: 3 });
     });
 
@@ -258,7 +259,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       const row = () => db.prepare('select * from fencepost_fence').get();
       const before = row();
       const guard = sqliteFence(db);
-      expect(() => guard.run(lease(5), () => undefined)).toThrow(message);
+      expect(() => guard.fenced(lease(5), () => null)).toThrow(message);
       expect(() => guard.fence('orders/eu')).toThrow('the row orders/eu of fencepost_fence is not a valid fence');
       expect(row()).toEqual(before);
     });
@@ -267,7 +268,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
       const memory = open?.(':memory:');
       if (memory === undefined) throw new Error('no driver');
       others.push(memory);
-      expect(sqliteFence(memory).open(lease(5)).status).toBe('applied');
+      expect(outcomeOfSync(() => sqliteFence(memory).fenced(lease(5), () => null)).status).toBe('applied');
     });
 
     it('decides like the statement that is documented for other languages', () => {
@@ -306,7 +307,10 @@ describe.each(SQLITE)('$name', ({ open }) => {
 
     it('brands the connection type within a run, so that a function can require it', () => {
       const guarded = (tx: Fenced<SqliteConnection>): unknown => tx.prepare('select 1 as one').get();
-      expect(fence.run(lease(5), guarded)).toMatchObject({ status: 'applied', value: { one: 1 } });
+      expect(outcomeOfSync(() => fence.fenced(lease(5), guarded))).toMatchObject({
+        status: 'applied',
+        value: { one: 1 },
+      });
       expectTypeOf<SqliteConnection>().not.toExtend<Fenced<SqliteConnection>>();
       expectTypeOf<Fenced<SqliteConnection>>().toExtend<SqliteConnection>();
     });

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 
-const { guard, call, driver, file } = workerData;
+const { guard, driver, file } = workerData;
 const { FenceError, NotAppliedError, sqliteFence } = await import(guard);
 const loaded = createRequire(import.meta.url)(driver);
 const db = new (loaded.DatabaseSync ?? loaded)(file);
@@ -13,7 +13,6 @@ let observed;
 const fence = sqliteFence(db, { observer: (/** @type {any} */ { outcome }) => (observed = outcome) });
 // Return `retry` at once and let the conformance kit retry. SQLite's own busy handler sleeps up to 100 ms at a time.
 db.exec('pragma busy_timeout = 0');
-const tenures = new Map();
 
 parentPort?.on('message', (task) => {
   if (task === 'close') {
@@ -32,14 +31,8 @@ parentPort?.on('message', (task) => {
  * @param {any} task
  * @returns {unknown}
  */
-function outcomeOf({ type, leases, item, value, gate, tenure }) {
-  if (type === 'open') {
-    if (call === 'fenced') return fenced(leases, () => undefined);
-    const opened = fence.open(leases[0]);
-    if (opened.status !== 'applied') return opened;
-    tenures.set(tenure, opened.value);
-    return { ...opened, value: undefined };
-  }
+function outcomeOf({ type, leases, item, value, gate }) {
+  if (type === 'open') return fenced(leases, () => undefined);
   const work = (/** @type {any} */ tx) => {
     for (const { domain } of leases) {
       if (value === undefined) tx.prepare('delete from rows where domain = ? and item = ?').run(domain, item);
@@ -53,8 +46,7 @@ function outcomeOf({ type, leases, item, value, gate, tenure }) {
     Atomics.wait(gate, 0, 0);
     if (gate[0] === 2) throw new Error('the work failed');
   };
-  if (call === 'fenced') return fenced(leases, work);
-  return type === 'tenure' ? tenures.get(tenure).run(work) : fence.run(leases, work);
+  return fenced(leases, work);
 }
 
 /**

@@ -1,24 +1,19 @@
 /** A worker's connection to each kind of resource. */
 import { join } from 'node:path';
 import { retryUntilSettled } from '../../../src/guard/conformance/check.js';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import type * as grpc from '../../../src/guard/grpc/index.js';
 import type * as http from '../../../src/guard/http/index.js';
 import type * as redis from '../../../src/guard/redis/index.js';
 import { GrpcCaller } from '../grpc/service.js';
 import { ALL_REDIS_DRIVERS } from '../../support/third-party/redis.js';
-import { type Call, through } from '../calls.js';
 import { toDynamo } from './dynamodb.js';
 import type { Connection, Status, ResourceAddress } from './resource.js';
 import { withoutS3Guard, throughS3Guard } from './s3.js';
 
 /** Connects to a resource. If `guarded` is false, the guard is bypassed. `path` is the root of the package. */
-export async function connectTo(
-  where: ResourceAddress,
-  guarded: boolean,
-  call: Call,
-  path: string,
-): Promise<Connection> {
+export async function connectTo(where: ResourceAddress, guarded: boolean, path: string): Promise<Connection> {
   switch (where.kind) {
     case 'server':
       return overHttp(where.url, guarded);
@@ -27,11 +22,11 @@ export async function connectTo(
     case 'grpc':
       return withMetadata(where.address, where.package, guarded);
     case 'redis':
-      return await toRedis(where, guarded, call, path);
+      return await toRedis(where, guarded, path);
     case 's3':
-      return guarded ? throughS3Guard(where.place, call) : withoutS3Guard(where.place);
+      return guarded ? throughS3Guard(where.place) : withoutS3Guard(where.place);
     case 'dynamodb':
-      return toDynamo(where.url, guarded, call);
+      return toDynamo(where.url, guarded);
   }
 }
 
@@ -94,7 +89,6 @@ function toService(
 async function toRedis(
   { driver: name, port, cluster }: Extract<ResourceAddress, { kind: 'redis' }>,
   guarded: boolean,
-  call: Call,
   path: string,
 ): Promise<Connection> {
   const key = '{guarded}:text';
@@ -103,12 +97,13 @@ async function toRedis(
   const guards = (await import(join(path, 'dist/guard/redis/index.js'))) as typeof redis;
   const connection = await (cluster ? driver.connectCluster(port) : driver.connect(port));
   const create = cluster ? guards.redisClusterFence : guards.redisFence;
-  const fence = through(call, create(connection.client), []);
+  const fence = create(connection.client);
   return {
-    open: async (lease) => (guarded ? (await retryUntilSettled(() => fence.open(lease))).status : 'applied'),
+    open: async (lease) =>
+      guarded ? (await retryUntilSettled(() => outcomeOf(fence.fenced(lease, [])))).status : 'applied',
     read: async () => ((await connection.send('GET', key)) ?? '') as string,
     async write(lease, value) {
-      if (guarded) return (await retryUntilSettled(() => fence.run(lease, [['SET', key, value]]))).status;
+      if (guarded) return (await retryUntilSettled(() => outcomeOf(fence.fenced(lease, [['SET', key, value]])))).status;
       await connection.send('SET', key, value);
       return 'applied';
     },

@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { createFenceFile, durableMemoryFence, fenceFile } from '../../../src/guard/memory.js';
 import { builtModule } from '../killed.js';
 import { D, lease, PROD } from '../lease.js';
@@ -45,7 +46,7 @@ async function fileAtFive(): Promise<string> {
   const file = join(temporaryFolder(), 'f');
   await createFenceFile(file);
   const guard = await durableMemoryFence({}, fenceFile(file));
-  await guard.open(lease(5));
+  await guard.fenced(lease(5), () => undefined);
   await guard.close();
   return file;
 }
@@ -62,8 +63,8 @@ it.each([...STEPS.entries()])('keeps its fence through kill -9 after step %i, %s
 
   const guard = await durableMemoryFence({}, fenceFile(file));
   const fence = killed.lines.includes('rename') ? 6n : 5n;
-  expect(await guard.open(lease(fence - 1n))).toEqual({ status: 'stale', fence });
-  expect((await guard.open(lease(6))).status).toBe('applied');
+  expect(await outcomeOf(guard.fenced(lease(fence - 1n), () => undefined))).toEqual({ status: 'stale', fence });
+  expect((await outcomeOf(guard.fenced(lease(6), () => undefined))).status).toBe('applied');
   await guard.close();
   expect(readdirSync(`${file}.lock`)).toEqual([]);
 });

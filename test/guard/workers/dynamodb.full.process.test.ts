@@ -13,7 +13,7 @@ async function startDynamo(): Promise<RunningResource> {
   db.destroy();
   return {
     where: { kind: 'dynamodb', url: server.url },
-    read: () => toDynamo(server.url, false, 'fenced').read(),
+    read: () => toDynamo(server.url, false).read(),
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }

@@ -13,7 +13,6 @@ import { until } from '../../support/until.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { bundle, IpcChild } from '../../support/processes/ipc-child.js';
 import { ROOT } from '../../support/processes/package.js';
-import type { Call } from '../calls.js';
 import type { RunningResource } from './resource.js';
 import type { ServerConfig } from './store-server-child.js';
 import type { StoreKind } from './stores.js';
@@ -28,8 +27,6 @@ export interface Stage {
   readonly programs: string;
   /** A scratch folder, deleted after the tests. */
   readonly home: string;
-  /** The call of a guard that runs in the resource's process. */
-  readonly call: Call;
 }
 
 /** Registers the tests for one resource. `start` must start a new, empty resource on each call. */
@@ -52,13 +49,10 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
     });
 
     /** Runs the scenario. Returns the status of the paused worker's late write and the resource's final content. */
-    async function runScenario(
-      guarded: boolean,
-      call: Call = 'fenced',
-    ): Promise<{ readonly late: string; readonly text: string }> {
-      const folder = join(home, guarded ? call : 'unguarded');
+    async function runScenario(guarded: boolean): Promise<{ readonly late: string; readonly text: string }> {
+      const folder = join(home, guarded ? 'guarded' : 'unguarded');
       await mkdir(folder);
-      await using resource = await start({ programs, home: folder, call });
+      await using resource = await start({ programs, home: folder });
       const workers: IpcChild<WorkerReport, WorkerTask>[] = [];
       const worker = (name: string): IpcChild<WorkerReport, WorkerTask> => {
         const order: WorkerConfig = {
@@ -70,7 +64,6 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
           waitMs: WAIT_MS,
           where: resource.where,
           guarded,
-          call,
         };
         const child = new IpcChild<WorkerReport, WorkerTask>(join(programs, 'worker-child.mjs'), order);
         workers.push(child);
@@ -111,20 +104,16 @@ export function describeStaleHolder(name: string, start: (stage: Stage) => Promi
     it.concurrent('overwrites the write of its successor when there is no guard', async () => {
       expect(await runScenario(false)).toEqual({ late: 'applied', text: 'first ' });
     });
-
-    it('has its late write rejected by run', { tags: ['full'] }, async () => {
-      expect(await runScenario(true, 'run')).toEqual({ late: 'stale', text: 'second ' });
-    });
   });
 }
 
 /** Returns a function that starts a single-process store behind a small HTTP server. */
 export function startStore(kind: StoreKind): (stage: Stage) => Promise<RunningResource> {
-  return async ({ programs, home, call }) => {
+  return async ({ programs, home }) => {
     const port = await freePort();
     const directory = join(home, 'store');
     await mkdir(directory);
-    const order: ServerConfig = { kind, call, package: ROOT, directory, port };
+    const order: ServerConfig = { kind, package: ROOT, directory, port };
     const log = join(home, 'store.log');
     const server = new Program(kind, join(programs, 'store-server-child.mjs'), () => order, log);
     await server.start();

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect, FencepostError } from '../../../src/client/index.js';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { type FencedLease, memoryFence } from '../../../src/guard/memory.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
@@ -36,10 +37,12 @@ it('moves a prefix without a lost, stale or rejected update', async () => {
   const guard = memoryFence(counters, { observer: ({ outcome }) => outcomes.add(outcome.status) });
   const acknowledged: FencedLease[] = [];
   const increment = async (lease: FencedLease): Promise<void> => {
-    const read = await guard.run(lease, (act) => act((data) => data.get(lease.domain) ?? 0));
+    const read = await outcomeOf(guard.fenced(lease, (act) => act((data) => data.get(lease.domain) ?? 0)));
     if (read.status !== 'applied') return;
     await sleep(10);
-    const written = await guard.run(lease, (act) => act((data) => data.set(lease.domain, read.value + 1)));
+    const written = await outcomeOf(
+      guard.fenced(lease, (act) => act((data) => data.set(lease.domain, read.value + 1))),
+    );
     if (written.status === 'applied') acknowledged.push(lease);
   };
   const updatesOf = (domain: string): FencedLease[] => acknowledged.filter((lease) => lease.domain === domain);
@@ -83,5 +86,8 @@ it('moves a prefix without a lost, stale or rejected update', async () => {
   expect([...failures].sort()).toEqual(MOVED.map((domain) => `${domain} QUOTA_EXCEEDED`));
   for (const domain of DOMAINS) expect(counters.get(domain)).toBe(updatesOf(domain).length);
   for (const lease of formerHolders)
-    expect(await guard.open(lease)).toMatchObject({ status: 'rejected', reason: 'issuer' });
+    expect(await outcomeOf(guard.fenced(lease, () => undefined))).toMatchObject({
+      status: 'rejected',
+      reason: 'issuer',
+    });
 });

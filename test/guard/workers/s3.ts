@@ -1,21 +1,21 @@
 /** A worker's access to one string in S3, with or without the guard. */
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { s3Fence } from '../../../src/guard/s3/index.js';
 import { openS3, type S3, type S3Location } from '../../support/third-party/s3.js';
-import { type Call, through } from '../calls.js';
 import type { Connection } from './resource.js';
 
 const NAME = 'text';
 
-export function throughS3Guard(place: S3Location, call: Call): Connection {
-  const fence = through(call, s3Fence(clientOf(place), place));
+export function throughS3Guard(place: S3Location): Connection {
+  const fence = s3Fence(clientOf(place), place);
   let opened = '';
   return {
     async open(lease) {
       opened = lease.domain;
-      return (await fence.open(lease)).status;
+      return (await outcomeOf(fence.fenced(lease, () => undefined))).status;
     },
     read: async () => new TextDecoder().decode(await fence.read(opened, NAME)),
-    write: async (lease, value) => (await fence.run(lease, (data) => data.put(NAME, value))).status,
+    write: async (lease, value) => (await outcomeOf(fence.fenced(lease, (data) => data.put(NAME, value)))).status,
   };
 }
 

@@ -10,7 +10,6 @@ import type { Outcome } from '../../../src/guard/core/types.js';
 import { readChildConfig } from '../../suites/chaos/child-config.js';
 import { startGrpc } from '../grpc/service.js';
 import { HTTP } from '../http/frameworks.js';
-import type { Call } from '../calls.js';
 import { type StoreKind, STORES } from './stores.js';
 
 /** The service's start options. */
@@ -18,7 +17,6 @@ export interface ServiceConfig {
   /** `gRPC`, or the name of an HTTP framework. */
   readonly framework: string;
   readonly kind: StoreKind;
-  readonly call: Call;
   /** The root of the package whose guard the service uses. */
   readonly package: string;
   readonly directory: string;
@@ -30,7 +28,7 @@ const config = readChildConfig() as ServiceConfig;
 // An orphan must not outlive its test.
 process.on('disconnect', () => process.exit());
 
-const store = await STORES[config.kind](config.call, config.package, config.directory);
+const store = await STORES[config.kind](config.package, config.directory);
 const start = config.framework === 'gRPC' ? startGrpc : HTTP.find(({ name }) => name === config.framework)?.start;
 const service = await start?.({
   domains: ({ pathname }) => (pathname === '/open' || pathname === '/write' ? [config.domain] : []),

@@ -23,8 +23,8 @@ beforeAll(async () => {
 });
 afterAll(() => rm(programs, { recursive: true, force: true }));
 
-function startService(framework: string, kind: StoreKind, { home, call }: Stage): IpcChild<Listening, object> {
-  const order: ServiceConfig = { framework, kind, call, package: ROOT, directory: home, domain: 'guarded' };
+function startService(framework: string, kind: StoreKind, { home }: Stage): IpcChild<Listening, object> {
+  const order: ServiceConfig = { framework, kind, package: ROOT, directory: home, domain: 'guarded' };
   return new IpcChild(join(programs, 'service-child.mjs'), order);
 }
 

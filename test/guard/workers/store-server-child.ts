@@ -9,13 +9,11 @@
 import { createServer } from 'node:http';
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import { readChildConfig } from '../../suites/chaos/child-config.js';
-import type { Call } from '../calls.js';
 import { type StoreKind, STORES } from './stores.js';
 
 /** The server's start options. */
 export interface ServerConfig {
   readonly kind: StoreKind;
-  readonly call: Call;
   /** The root of the package whose guard the server uses. */
   readonly package: string;
   readonly directory: string;
@@ -23,7 +21,7 @@ export interface ServerConfig {
 }
 
 const config = readChildConfig() as ServerConfig;
-const store = await STORES[config.kind](config.call, config.package, config.directory);
+const store = await STORES[config.kind](config.package, config.directory);
 
 interface Body {
   readonly lease: Record<'domain' | 'token' | 'cluster' | 'incarnation', string>;

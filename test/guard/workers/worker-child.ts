@@ -4,7 +4,6 @@
  */
 import type * as library from '../../../src/client/index.js';
 import { readChildConfig } from '../../suites/chaos/child-config.js';
-import type { Call } from '../calls.js';
 import { connectTo } from './connections.js';
 import type { Status, ResourceAddress } from './resource.js';
 
@@ -18,7 +17,6 @@ export interface WorkerConfig {
   readonly waitMs: number;
   readonly where: ResourceAddress;
   readonly guarded: boolean;
-  readonly call: Call;
 }
 
 /** A message from the worker to the test. */
@@ -40,7 +38,7 @@ process.on('disconnect', () => process.exit());
 const { connect } = (await import(`${config.package}/dist/client/index.js`)) as typeof library;
 const client = connect({ endpoints: config.endpoints, holder: config.name });
 // Connect before acquiring, because on a busy machine loading a driver can take as long as the TTL.
-const resource = await connectTo(config.where, config.guarded, config.call, config.package);
+const resource = await connectTo(config.where, config.guarded, config.package);
 const lease = await client.acquire(config.domain, { ttlMs: config.ttlMs, waitMs: config.waitMs });
 const opened = await resource.open(lease);
 let value = await resource.read();

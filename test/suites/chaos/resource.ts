@@ -7,6 +7,7 @@
  */
 import { createServer } from 'node:http';
 import { Level } from 'level';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import type { FencedLease } from '../../../src/guard/core/types.js';
 import type * as guard from '../../../src/guard/leveldb.js';
 import { readChildConfig, type ResourceConfig } from './child-config.js';
@@ -26,10 +27,12 @@ async function handle(path: string, body: Record<'domain' | 'token' | 'cluster' 
   const { domain } = lease;
   const outcome =
     path === '/open'
-      ? await fence.open(lease)
-      : await fence.run(lease, async (data) => {
-          data.put(domain, String(Number((await data.get(domain)) ?? 0) + 1));
-        });
+      ? await outcomeOf(fence.fenced(lease, () => undefined))
+      : await outcomeOf(
+          fence.fenced(lease, async (data) => {
+            data.put(domain, String(Number((await data.get(domain)) ?? 0) + 1));
+          }),
+        );
   if (outcome.status === 'applied') eventLog.append({ type: 'applied', at: now(), domain, token: Number(lease.token) });
   return { status: outcome.status };
 }

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Call } from '../../guard/calls.js';
 import { ROOT } from '../../support/processes/package.js';
 import { CURRENT } from './build.js';
 import type { Fixture, StoredFence } from './manifest.js';
@@ -13,17 +12,16 @@ const DRIVERS = join(ROOT, 'test/support/third-party');
 export async function checkStore(
   fixture: Fixture,
   kind: StoreKind,
-  call: Call,
-  { migrate = false, build = CURRENT } = {},
+  { migrate = false, probes = true, build = CURRENT } = {},
 ): Promise<void> {
   const expected = fixture.stores[kind.name];
   const [first] = fixture.fences;
   if (expected === undefined || first === undefined) throw new Error(`the fixture has no fences in ${kind.name}`);
-  await using store = await kind.start(build, call);
+  await using store = await kind.start(build);
   await store.restore(join(fixture.folder, 'fences', kind.name));
   if (migrate) await CURRENT.command(['fence', 'migrate', '--at', store.address ?? ''], DRIVERS);
 
-  expect((await store.probe?.(leaseOf(first))) ?? {}).toMatchObject(expected.probe);
+  if (probes) expect((await store.probe?.(leaseOf(first))) ?? {}).toMatchObject(expected.probe);
   const guards = (await store.guards()).filter((guard) => expected.layouts.includes(guard.layout));
   expect(guards.map((guard) => guard.layout)).toEqual(expected.layouts);
   for (const guard of guards) {

@@ -1,7 +1,6 @@
 /** The current build on data directories and LevelDB fences that earlier builds wrote. */
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { CALLS, runOfCall } from '../../guard/calls.js';
 import { FULL_TAG } from '../../support/gate.js';
 import type { AcquireRequest } from './api-client.js';
 import { CURRENT } from './build.js';
@@ -74,10 +73,7 @@ for (const fixture of FIXTURES) {
       }
     });
 
-    for (const call of CALLS)
-      test(`the LevelDB guard enforces the stored fences through ${call}`, runOfCall(call), () =>
-        checkStore(fixture, leveldb, call),
-      );
+    test('the LevelDB guard enforces the stored fences', () => checkStore(fixture, leveldb));
   });
 }
 

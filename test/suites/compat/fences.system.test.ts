@@ -1,12 +1,12 @@
 /** The current guards on fences that earlier builds stored in servers and in SQLite. LevelDB is in data.io.test.ts. */
 import { describe, expect, test } from 'vitest';
-import { type Call, CALLS } from '../../guard/calls.js';
 import { FULL_TAG, runOf } from '../../support/gate.js';
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { checkStore } from './check-fences.js';
 import { buildRelease } from './history.js';
 import { readFixtures } from './manifest.js';
-import { isBefore, RELEASES } from './releases.js';
+import { withRunAsFenced } from './released-run.js';
+import { LAST_RELEASE } from './releases.js';
 import { STORES } from './stores/index.js';
 import { leveldb } from './stores/leveldb.js';
 import { postgres } from './stores/postgres.js';
@@ -19,12 +19,6 @@ const KINDS = [
 const FIXTURES = readFixtures();
 /** The SQL schemas of earlier formats lack the routines of `fenced`. */
 const FIRST_FORMAT_WITH_FENCED = 8;
-
-/** Both calls read a fence in the same way, so each format needs both only if it brings the routines that they use. */
-function callsFor(format: number, hasStoredRoutines: boolean, isBetween: boolean): readonly Call[] {
-  if (hasStoredRoutines) return format < FIRST_FORMAT_WITH_FENCED ? ['run'] : CALLS;
-  return isBetween ? ['fenced'] : CALLS;
-}
 
 for (const fixture of FIXTURES) {
   describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
@@ -39,35 +33,45 @@ for (const fixture of FIXTURES) {
         .slice(1, -1)
         .includes(fixture);
       if (full && isBetween) continue;
-      const isLeftOut = full || isBetween;
-      for (const migrate of kind.migrates === true ? [false, true] : [false]) {
-        const hasStoredRoutines = !migrate && kind.schemaFolder !== undefined;
-        const calls = callsFor(fixture.format, hasStoredRoutines, isBetween);
-        const state = migrate ? 'after fence migrate' : 'as stored';
-        // The gate uses only the first call that the schema has.
-        for (const call of calls)
-          test(
-            `${title}, ${state}, through ${call}`,
-            runOf({ full: isLeftOut || call !== calls[0] }),
-            async (context) => {
-              if (kind.missing !== undefined) context.skip(kind.missing);
-              await checkStore(fixture, kind, call, { migrate });
-            },
-          );
+      const options = runOf({ full: full || isBetween });
+      const hasStoredRoutines = kind.schemaFolder !== undefined;
+      const isNewest = FIXTURES.findLast(({ stores }) => kind.name in stores) === fixture;
+
+      if (hasStoredRoutines && fixture.format < FIRST_FORMAT_WITH_FENCED) {
+        test(`${title}, as stored, asks for fence migrate`, options, async (context) => {
+          if (kind.missing !== undefined) context.skip(kind.missing);
+          await expect(checkStore(fixture, kind, { probes: false })).rejects.toThrow('run fencepost fence migrate');
+        });
+      } else {
+        test(`${title}, as stored`, options, async (context) => {
+          if (kind.missing !== undefined) context.skip(kind.missing);
+          // The probe includes the outbox, whose dispatcher rejects an older schema.
+          await checkStore(fixture, kind, { probes: isNewest || !hasStoredRoutines });
+        });
+      }
+      if (kind.migrates === true) {
+        test(`${title}, after fence migrate`, options, async (context) => {
+          if (kind.missing !== undefined) context.skip(kind.missing);
+          await checkStore(fixture, kind, { migrate: true });
+        });
       }
     }
   });
 }
 
-for (const release of RELEASES) {
-  const calls: readonly Call[] = isBefore(release.version, '0.4.0') ? ['run'] : CALLS;
-  describe(`the guards of release ${release.version}`, { timeout: 600_000, tags: [FULL_TAG] }, () => {
-    for (const kind of STORES.filter(({ migrates }) => migrates === true)) {
-      test.for(calls)(`work on the current schema of ${kind.name} through %s`, async (call, context) => {
+describe(`the guards of release ${LAST_RELEASE.version}`, { timeout: 600_000, tags: [FULL_TAG] }, () => {
+  for (const kind of STORES.filter(({ migrates }) => migrates === true)) {
+    test.for(['fenced', 'open and run'])(
+      `work on the current schema of ${kind.name} through %s`,
+      async (call, context) => {
         if (kind.missing !== undefined) context.skip(kind.missing);
         const oldest = FIXTURES[0] ?? expect.fail('no fixture');
-        await checkStore(oldest, kind, call, { migrate: true, build: await buildRelease(release, context) });
-      });
-    }
-  });
-}
+        const release = await buildRelease(LAST_RELEASE, context);
+        await checkStore(oldest, kind, {
+          migrate: true,
+          build: call === 'fenced' ? release : withRunAsFenced(release),
+        });
+      },
+    );
+  }
+});

@@ -1,12 +1,12 @@
-/** Type-checks the code blocks of the README and the guards' pages, current and released, and runs each on its resource. */
+/** Type-checks the code blocks of the README and the guards' pages, of today and of the last release, and runs each on its resource. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { basename, join, relative, resolve } from 'node:path';
 import { startTestServer, type TestServer } from 'fencepost/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../src/testing/processes/ports.js';
-import { releasedFiles, withGuardRenamed } from '../compat/history.js';
-import { RELEASES } from '../compat/releases.js';
+import { releasedFiles } from '../compat/history.js';
+import { LAST_RELEASE } from '../compat/releases.js';
 import { createTable, DYNAMODB, DynamoServer, openDynamo } from '../../support/third-party/dynamodb.js';
 import { MARIADB, MariadbServer } from '../../support/third-party/mariadb.js';
 import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
@@ -16,16 +16,16 @@ import { MINIO } from '../../support/third-party/s3.js';
 import { SQLITE } from '../../support/third-party/sqlite.js';
 import { type Need, type ExampleSetup, EXAMPLE_SETUPS } from '../../support/guard-examples.js';
 import { MailServer } from '../../support/mail-server.js';
-import { blocksIn, readPlace, snippetsIn, UserProject } from '../../support/snippets.js';
+import { blocksIn, placeIn, readPlace, snippetsIn, UserProject } from '../../support/snippets.js';
 
-/** These pages have tests of their own, which pause a holder: see `test/guard/postgres` and `test/guard/mysql`. */
-const TESTED_ELSEWHERE = ['orms.md', 'mysql-orms.md', 'other-issuers.md'];
-const CURRENT_PAGES = [
-  ...readdirSync('docs/guards').map((name) => `docs/guards/${name}`),
+/** This page has tests of its own, which pause a holder: see `test/guard/postgres` and `test/guard/mysql`. */
+const TESTED_ELSEWHERE = ['orms.md'];
+const OTHER_PLACES = [
   'docs/guides/services.md # An HTTP service',
   'docs/guides/services.md # A gRPC service',
   'README.md',
 ];
+const CURRENT_PAGES = [...readdirSync('docs/guards').map((name) => `docs/guards/${name}`), ...OTHER_PLACES];
 
 /** The pages of the working tree or of one release. */
 interface Edition {
@@ -34,7 +34,7 @@ interface Edition {
 }
 
 function editionOf(name: string, files: Iterable<readonly [string, string]>): Edition {
-  const pages = [...files].map(([page, text]) => ({ page, text: withGuardRenamed(text) }));
+  const pages = [...files].map(([page, text]) => ({ page, text }));
   return { name, pages: pages.filter(({ page }) => !TESTED_ELSEWHERE.includes(basename(page))) };
 }
 
@@ -46,15 +46,24 @@ const CURRENT = editionOf(
   'the working tree',
   CURRENT_PAGES.map((page) => [page, readPlace(page)] as const),
 );
-/** A release runs only if it has a block of its own. All its blocks run then, because they share tables and fences. */
-const EDITIONS = [CURRENT];
-for (const release of RELEASES) {
-  // The README of 0.1.0 was the client's manual, which `test/suites/docs/client-docs.process.test.ts` runs.
-  const paths = release.version === '0.1.0' ? ['src/guard/README.md'] : ['docs/guards', 'README.md'];
-  const edition = editionOf(release.version, await releasedFiles(release, ...paths));
-  const known = EDITIONS.flatMap((each) => blocksOf(each, 'js', 'ts', 'sql'));
-  if (blocksOf(edition, 'js', 'ts', 'sql').some((code) => !known.includes(code))) EDITIONS.push(edition);
+const releasedPages = await releasedFiles(LAST_RELEASE, 'docs/guards', 'docs/guides/services.md', 'README.md');
+const RELEASED = editionOf(LAST_RELEASE.version, [
+  ...[...releasedPages].filter(([page]) => page.startsWith('docs/guards/')),
+  ...OTHER_PLACES.map((place) => [place, placeIn(place, (path) => releasedPages.get(path) ?? '')] as const),
+]);
+const currentBlocks = blocksOf(CURRENT, 'js', 'ts', 'sql');
+const hasChanged = (code: string): boolean => !currentBlocks.includes(code);
+/** The pages whose blocks share no tables and fences with others, so that a changed block can run alone. */
+const STANDALONE = ['docs/guards/custom.md'];
+
+/** Returns the release's pages that must run: none if no block has changed, and all if a block that shares state has. */
+function changedPart({ name, pages }: Edition): Edition[] {
+  const changed = pages.filter(({ text }) => blocksIn(text, 'js', 'ts', 'sql').some(hasChanged));
+  if (changed.length === 0) return [];
+  return [{ name, pages: changed.every(({ page }) => STANDALONE.includes(page)) ? changed : pages }];
 }
+
+const EDITIONS = [CURRENT, ...changedPart(RELEASED)];
 
 /** Declarations for drivers without types. */
 const SHIMS = "declare module 'pg';\ndeclare module 'better-sqlite3';\n";
@@ -96,6 +105,7 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
       page,
     })),
   );
+  const needsServers = edition.pages.some(({ page }) => !STANDALONE.includes(page));
   let project: UserProject;
   let server: TestServer;
   let database: PostgresServer | undefined;
@@ -108,9 +118,7 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
   const faults = new Map<string, readonly string[]>();
   const staged = scripts
     .map((snippet) => {
-      const order = EXAMPLE_SETUPS.findIndex(({ block, formerly = block }) =>
-        [block, formerly].some((part) => snippet.code.includes(part)),
-      );
+      const order = EXAMPLE_SETUPS.findIndex(({ block }) => snippet.code.includes(block));
       return { ...snippet, order, stage: EXAMPLE_SETUPS[order] };
     })
     .sort((left, right) => left.order - right.order);
@@ -140,7 +148,7 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
     await writeFile(join(express, 'package.json'), JSON.stringify({ name: 'express', main, types }));
     const codes = staged.flatMap(({ code, stage }) => (stage === undefined ? [] : [programOf(code, stage, lease)]));
     for (const [at, found] of (await project.typeErrors(codes)).entries()) faults.set(codes[at] ?? '', found);
-    await Promise.all([startPostgres(), startMariadb(), startRedis(), startS3(), startDynamo()]);
+    if (needsServers) await Promise.all([startPostgres(), startMariadb(), startRedis(), startS3(), startDynamo()]);
   }, 180_000);
   afterAll(async () => {
     for (const name of ['PGHOST', 'PGPORT', 'PGUSER', 'PGDATABASE']) Reflect.deleteProperty(process.env, name);
@@ -230,6 +238,8 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
       expect((await project.run({ language: 'ts', code: here })).trim()).toMatch(stage.prints);
     });
   }
+
+  if (!needsServers) return;
 
   it.skipIf(missing.postgres !== undefined)('have PostgreSQL blocks that run unchanged', async () => {
     const pool = database?.pool();

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, type TestContext, vi } from 'vitest';
 import { type Client, connect } from '../../../src/client/index.js';
+import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import { postgresFence } from '../../../src/guard/postgres/index.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
@@ -158,7 +159,9 @@ describe.concurrent('when paused past its TTL', () => {
       for (const proxy of proxies) proxy.partition();
 
       await using successor = await client.acquire(domain, { waitMs: 90_000 });
-      expect(await postgresFence(pool).open(successor)).toMatchObject({ status: 'applied' });
+      expect(await outcomeOf(postgresFence(pool).fenced(successor, () => undefined))).toMatchObject({
+        status: 'applied',
+      });
       worker.signal('SIGCONT');
       await worker.says(/^(lost|releasing) /m);
       for (const proxy of proxies) proxy.heal();

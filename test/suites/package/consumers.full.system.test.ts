@@ -33,8 +33,8 @@ const USE = `async function use(assert, one, other) {
     assert.ok(!(error instanceof other.fencepost.ClusterError));
     const resource = {};
     const [first, second] = [one, other].map((form) => form['fencepost/guard/memory'].memoryFence(resource));
-    assert.equal((await first.open(await server.supersede('orders'))).status, 'applied');
-    assert.equal((await second.open(old)).status, 'stale');
+    await first.fenced(await server.supersede('orders'), () => {});
+    await assert.rejects(second.fenced(old, () => {}), { code: 'FT001' });
   } finally {
     await client.close();
     await server.stop();

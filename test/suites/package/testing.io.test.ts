@@ -116,19 +116,15 @@ describe('supersede', () => {
     try {
       const fence = levelFence(db);
       const lease = await client.acquire('store', { ttlMs: TTL });
-      const tenure = await fence.open(lease);
-      if (tenure.status !== 'applied') throw new Error(`the first holder is ${tenure.status}`);
+      await fence.fenced(lease, () => undefined);
       const usurper = await server.supersede('store');
       expect(usurper).toMatchObject({ domain: 'store', holder: 'fencepost/testing', state: 'held' });
       expect(usurper.token).toBeGreaterThan(lease.token);
-      expect((await fence.open(usurper)).status).toBe('applied');
-      expect(
-        (
-          await tenure.value.run((data) => {
-            data.put('k', 'stale');
-          })
-        ).status,
-      ).toBe('stale');
+      await fence.fenced(usurper, () => undefined);
+      const late = fence.fenced(lease, (data) => {
+        data.put('k', 'stale');
+      });
+      await expect(late).rejects.toThrow('the lease is stale');
       await once(lease.signal, 'abort');
       expect(lease.signal.reason).toMatchObject({
         ended: { reason: 'force_released', currentToken: usurper.token, note: 'superseded by a test' },

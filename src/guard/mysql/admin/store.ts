@@ -178,9 +178,7 @@ class MysqlStore implements FenceStore {
 
   async #requireFloors(): Promise<void> {
     await this.#requireSchema();
-    // Floors need only the objects that fencing.sql had in version 5, so they also work on that schema.
-    const missing = await this.#missing(sqlFilesOf('mysql').slice(0, 1));
-    const name = missing.find((each) => each !== 'fencing_require_writable');
+    const [name] = await this.#missing(sqlFilesOf('mysql').slice(0, 1));
     if (name !== undefined)
       throw new ResourceError(
         'NOT_MIGRATED',

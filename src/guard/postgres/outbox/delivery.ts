@@ -19,11 +19,11 @@ export class DeliveryError extends Error {
 
   /** Whether the message is parked at once, because no retry can help. Default: false. */
   readonly park: boolean;
-  /** The least time before the next attempt, in milliseconds, limited to a day. It needs version 7 of the schema. */
+  /** The least time before the next attempt, in milliseconds, limited to a day. */
   readonly retryAfterMs: number;
   /**
    * How long no message of the whole queue is claimed, in milliseconds, limited to a day. Use it when the receiver is
-   * overloaded. The pause also binds the next dispatcher. Default: 0. It needs version 9 of the schema.
+   * overloaded. The pause also binds the next dispatcher. Default: 0.
    */
   readonly pauseMs: number;
 

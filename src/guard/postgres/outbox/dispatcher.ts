@@ -1,10 +1,11 @@
 import { checkLease } from '../../core/fence.js';
-import { UNKNOWN } from '../../core/moved-back.js';
+import { FencedCalls } from '../../core/fenced.js';
+import { fencedOutcome } from '../../core/fenced-sql.js';
+import { FenceMovedBackError } from '../../core/moved-back.js';
 import { observerOf } from '../../core/observer.js';
-import { withRetries } from '../../core/retry.js';
 import { withTimeout } from '../../core/timeout.js';
 import type { FencedLease, LeaseInput, Outcome } from '../../core/types.js';
-import { runAttempt } from '../attempt.js';
+import { poolDriver } from '../fenced.js';
 import { checkPool, codeOf, type FencedTransaction, type PostgresPool, warnOfLostConnections } from '../transaction.js';
 import { senderOf, textOf } from './delivery.js';
 import { outboxDomain } from './enqueue.js';
@@ -44,16 +45,25 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
     return lease;
   };
 
-  // `fenced` needs a function that older schemas lack, and the dispatcher must work before they are migrated.
-  const attempt = (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> => {
-    const terms = { leases: [lease], limitMs: LIMIT_MS, isolation: 'read committed', reached: UNKNOWN };
+  const driver = poolDriver(pool, 'read committed');
+  const calls = new FencedCalls();
+
+  const attempt = async (lease: FencedLease, request: Request, abandoned?: AbortSignal): Promise<Outcome<Response>> => {
     const work = async (tx: FencedTransaction): Promise<Response> => {
       const response = await exchange(tx, rules, request);
       // Nobody would send these messages, and their claims would use up attempts.
       abandoned?.throwIfAborted();
       return response;
     };
-    return withRetries(() => runAttempt(pool, terms, work));
+    const run = (): Promise<Outcome<Response>> => fencedOutcome(driver, calls.begin(lease), LIMIT_MS, work);
+    try {
+      return await run();
+    } catch (error) {
+      if (!(error instanceof FenceMovedBackError)) throw error;
+      // A lost commit can only repeat a delivery, which receivers expect. So the dispatcher raises the fence again.
+      calls.forget(domain);
+      return await run();
+    }
   };
 
   const transact = async (

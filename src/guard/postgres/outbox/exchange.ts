@@ -45,8 +45,6 @@ export interface Claim {
 export interface Response {
   readonly claimed: readonly Claimed[];
   readonly parked: readonly ParkedMessage[];
-  /** Whether the schema is older than version 7, and so ignores `busy`. */
-  readonly isOldSchema: boolean;
 }
 
 /** The SQLSTATE classes of a lost connection, a standby, contention, a lack of resources, a shutdown and an I/O error. */
@@ -54,6 +52,9 @@ const PASSING_CLASSES = ['08', '25', '40', '53', '55', '57', '58'];
 /** An untrusted certificate, a missing password and a server without TLS have no SQLSTATE either. */
 const TLS_CODES = /CERT|^UNABLE_TO_VERIFY/;
 const SETUP_TEXTS = /^SASL:|does not support SSL/;
+
+/** An SQL condition. A schema without this function would ignore some of the dispatcher's options, such as a pause. */
+export const IS_SCHEMA_CURRENT = "to_regproc('fencing.outbox_stalls') is not null";
 
 export async function exchange(tx: FencedTransaction, rules: Rules, request: Request): Promise<Response> {
   const { queue, maxAttempts, retryForMs, keepOrder } = rules;
@@ -63,23 +64,20 @@ export async function exchange(tx: FencedTransaction, rules: Rules, request: Req
     setOptions({ busy: claim?.busy, large_rows: claim?.large, keep_order: keepOrder, retry_for_ms: retryForMs }),
     `select id::text, domain, token::text, payload::text as json, attempt::text
       from fencing.outbox_claim(${literal(queue)}, ${claim?.wanted ?? 0}, ${maxAttempts}) where ${String(claim !== undefined)}`,
-    "select coalesce(current_setting('fencing.outbox_parked', true), '') as parked",
+    `select coalesce(nullif(current_setting('fencing.outbox_parked', true), ''), '[]') as parked
+      where ${IS_SCHEMA_CURRENT}`,
   ];
   // The driver returns an array of results for a multi-statement query.
   const answers = (await withSetupAdvice(tx.query(statements.join('; ')))) as unknown as readonly PostgresResult[];
   const claimed = answers.at(-2)?.rows as unknown as readonly Claimed[];
-  const report = String(answers.at(-1)?.rows[0]?.['parked']);
-  if (report !== '') return { claimed, parked: JSON.parse(report) as ParkedMessage[], isOldSchema: false };
-  if (keepOrder === true || retryForMs !== undefined) {
-    const message = 'this dispatcher needs version 7 of the fencing schema: run fencepost fence migrate --grant ROLE';
-    throw new SetupError('NOT_MIGRATED', message, undefined);
-  }
-  const parked = results.flatMap(({ claimed: { id, domain, attempt }, failure }) =>
-    failure !== undefined && (failure.park || Number(attempt) >= maxAttempts)
-      ? [{ id, domain, attempts: Number(attempt), error: failure.error }]
-      : [],
-  );
-  return { claimed, parked, isOldSchema: true };
+  const report = answers.at(-1)?.rows[0];
+  if (report === undefined) throw outdatedSchemaError();
+  return { claimed, parked: JSON.parse(String(report['parked'])) as ParkedMessage[] };
+}
+
+export function outdatedSchemaError(): SetupError {
+  const message = 'the fencing schema is too old for this dispatcher: run fencepost fence migrate --grant ROLE';
+  return new SetupError('NOT_MIGRATED', message, undefined);
 }
 
 function markOf({ queue, maxAttempts }: Rules, { claimed, failure }: Result): string {

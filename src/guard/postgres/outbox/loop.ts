@@ -25,13 +25,11 @@ export async function runLoop(ports: Ports, stop: Stop): Promise<Stale | Rejecte
   const flights = new Flights(ports.send, stop);
   let servedAt = performance.now();
   let exchangedAt = servedAt;
-  let isOldSchema = false;
   try {
     while (!flights.isOver) {
       const { results, vacancy } = flights;
-      const wouldClaimTwice: boolean = isOldSchema && vacancy.busy.length > 0;
       const isClaimDue = vacancy.wanted > 0 || performance.now() - exchangedAt >= HEARTBEAT_MS;
-      const claims: boolean = isClaimDue && !wouldClaimTwice && !stop.claims.aborted;
+      const claims = isClaimDue && !stop.claims.aborted;
       if (claims || results.length > 0) {
         const done = await ports.exchange({ results, claim: claims ? vacancy : undefined });
         if (done.status === 'stale' || done.status === 'rejected') return done;
@@ -44,7 +42,6 @@ export async function runLoop(ports: Ports, stop: Stop): Promise<Stale | Rejecte
           continue;
         }
         exchangedAt = performance.now();
-        isOldSchema = done.value.isOldSchema;
         flights.replace(results, done.value);
       }
       servedAt = performance.now();

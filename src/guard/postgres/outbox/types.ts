@@ -54,12 +54,12 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
   readonly maxAttempts?: number;
   /**
    * Replaces `maxAttempts`: a message is parked when it fails this many milliseconds after its first attempt. It is an
-   * integer from 1 to 31 536 000 000, which is a year. It needs version 7 of the schema.
+   * integer from 1 to 31 536 000 000, which is a year.
    */
   readonly retryForMs?: number;
   /**
    * Whether a parked message still blocks the later messages of its domain, until an operator retries or discards it.
-   * By default they overtake it. It needs version 7 of the schema.
+   * By default they overtake it.
    */
   readonly keepOrder?: boolean;
   /**

@@ -125,7 +125,7 @@ class SqliteStore implements FenceStore {
         this.#db.exec(HISTORY_TABLE);
         this.#db
           .prepare('update fencepost_fence set token = cast(? as integer), incarnation = ? where domain = ?')
-          .run(String(token), incarnation ?? before.incarnation, domain);
+          .run(String(token), incarnation ?? before.incarnation ?? null, domain);
         this.#db
           .prepare(
             'insert into fencepost_fence_history (domain, token_before, token_after, note) ' +

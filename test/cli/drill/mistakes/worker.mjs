@@ -2,6 +2,7 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'fencepost';
+import { outcomeOf } from 'fencepost/guard/http';
 import { postgresFence } from 'fencepost/guard/postgres';
 import pg from 'pg';
 
@@ -13,27 +14,28 @@ const fence = postgresFence(pool);
 
 const read = async () => (await pool.query('select balance from ledger where id = 0')).rows[0].balance;
 const pay = (db, old) => db.query('update ledger set balance = $1, payments = payments + 1 where id = 0', [old + 10]);
-const opens = async (lease) => (await fence.open(lease)).status === 'applied';
+const guarded = (lease, work) => outcomeOf(fence.fenced(lease, work));
+const raises = async (lease) => (await guarded(lease, () => undefined)).status === 'applied';
 
 const JOBS = {
   async 'lease-check'(lease) {
-    if (!wrong && !(await opens(lease))) return;
+    if (!wrong && !(await raises(lease))) return;
     const old = await read();
     await sleep(500);
-    if (lease.isHeld()) await (wrong ? pay(pool, old) : fence.run(lease, (tx) => pay(tx, old)));
+    if (lease.isHeld()) await (wrong ? pay(pool, old) : guarded(lease, (tx) => pay(tx, old)));
   },
   async 'early-read'(lease) {
     const early = await read();
-    if (!(await opens(lease))) return;
+    if (!(await raises(lease))) return;
     const old = wrong ? early : await read();
     await sleep(500);
-    await fence.run(lease, (tx) => pay(tx, old));
+    await guarded(lease, (tx) => pay(tx, old));
   },
   async 'ignored-rejection'(lease) {
-    if (!(await opens(lease))) return;
+    if (!(await raises(lease))) return;
     const old = await read();
     await sleep(500);
-    const { status } = await fence.run(lease, (tx) => pay(tx, old));
+    const { status } = await guarded(lease, (tx) => pay(tx, old));
     if (wrong || status === 'applied') await pool.query('update ledger set receipts = receipts + 1 where id = 0');
   },
 };

@@ -1,4 +1,4 @@
-/** Runs the suite on the ends of the version ranges in docs/guards/README.md#tested-versions. */
+/** Runs the suite on drivers that OpenTelemetry has instrumented. */
 import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -12,21 +12,9 @@ import { ROOT } from '../../../support/processes/package.js';
 import { FIRST_SERVERS } from '../database.js';
 import { guardSuite } from '../suite.js';
 
-const OLDEST = {
-  pg: '8.12.0',
-  mysql2: '3.9.8',
-  ioredis: '5.3.2',
-  redis: '4.6.13',
-  'drizzle-orm': '0.33.0',
-  kysely: '0.27.3',
-  knex: '3.1.0',
-  typeorm: '0.3.20',
-  sequelize: '6.37.3',
-};
 const { packages } = JSON.parse(readFileSync(join(ROOT, 'test/support/third-party/package-lock.json'), 'utf8')) as {
   packages: Record<string, { version: string }>;
 };
-/** The other tests run the newest ORMs. */
 const INSTRUMENTED = {
   ...Object.fromEntries(
     ['pg', 'mysql2', 'ioredis', 'redis'].map((name) => [name, packages[`node_modules/${name}`]?.version]),
@@ -48,17 +36,14 @@ new (require('@opentelemetry/instrumentation-mysql2').MySQL2Instrumentation)(opt
 new (require('@opentelemetry/instrumentation-ioredis').IORedisInstrumentation)(options);
 new (require('@opentelemetry/instrumentation-redis').RedisInstrumentation)(options);`;
 
-describe.each([
-  { name: 'oldest', dependencies: OLDEST, setup: '', orms: ['kysely', 'drizzle', 'knex', 'typeorm', 'sequelize'] },
-  { name: 'instrumented', dependencies: INSTRUMENTED, setup: INSTRUMENT, orms: [] },
-])('the $name libraries', ({ name, dependencies, setup, orms }) => {
-  const cwd = join(ROOT, '.cache', `npm-${name}`);
+describe('the instrumented libraries', () => {
+  const cwd = join(ROOT, '.cache', 'npm-instrumented');
   const adapter = join(import.meta.dirname, '../typescript-adapter.mjs');
 
   beforeAll(async () => {
     await mkdir(cwd, { recursive: true });
-    await writeFile(join(cwd, 'package.json'), JSON.stringify({ dependencies }));
-    await writeFile(join(cwd, 'setup.cjs'), setup);
+    await writeFile(join(cwd, 'package.json'), JSON.stringify({ dependencies: INSTRUMENTED }));
+    await writeFile(join(cwd, 'setup.cjs'), INSTRUMENT);
     await execute('npm', ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'], { cwd });
   });
 
@@ -66,10 +51,9 @@ describe.each([
     {
       build: () => Promise.resolve({ command: [process.execPath, '--require', join(cwd, 'setup.cjs'), adapter, cwd] }),
       port: 'clientAddress',
-      libraries: { postgres: ['pg', ...orms], mysql: ['mysql2', ...orms], redis: ['ioredis', 'redis'] },
+      libraries: { postgres: ['pg'], mysql: ['mysql2'], redis: ['ioredis', 'redis'] },
       roundTrips: {
         pg: { fenced: 3, write: 1, raisesEarly: true },
-        ...Object.fromEntries(orms.map((orm) => [orm, { fenced: 5 }])),
       },
     },
     FIRST_SERVERS,

@@ -8,7 +8,6 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { endWithTest } from '../../../support/cleanup.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { IpcChild } from '../../../support/processes/ipc-child.js';
-import { CALLS, runOfCall } from '../../calls.js';
 
 type Report =
   | { readonly type: 'held'; readonly token: string }
@@ -69,16 +68,12 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
       return { successor, late, between, after, tokens };
     };
 
-    for (const guard of [...CALLS, 'rows'])
-      it(
-        `between its read and its write, ${guard}: its write is stale, the successor’s stands`,
-        runOfCall(guard),
-        async () => {
-          const { successor, late, after, tokens } = await paused(guard, 'read');
-          expect([successor.status, late.status]).toEqual(['applied', 'stale']);
-          expect(after).toEqual({ qty: 9, by: tokens.second });
-        },
-      );
+    for (const guard of ['fenced', 'rows'])
+      it(`between its read and its write, ${guard}: its write is stale, the successor’s stands`, async () => {
+        const { successor, late, after, tokens } = await paused(guard, 'read');
+        expect([successor.status, late.status]).toEqual(['applied', 'stale']);
+        expect(after).toEqual({ qty: 9, by: tokens.second });
+      });
 
     it('between its read and its write, without a guard: it undoes what its successor did', async () => {
       const { successor, late, after, tokens } = await paused('none', 'read');
@@ -87,11 +82,11 @@ export function describeStoppedWorker(worker: string, lockTimeout: string, start
       expect(after).toEqual({ qty: 9, by: tokens.first });
     });
 
-    it.for(CALLS)(
-      'inside an open transaction of %s: the server ends it, and the successor gets in without any option set',
+    it(
+      'inside an open transaction of fenced: the server ends it, and the successor gets in without any option set',
       { tags: ['full'] },
-      async (call) => {
-        const { successor, late, between, after, tokens } = await paused(call, 'inside');
+      async () => {
+        const { successor, late, between, after, tokens } = await paused('fenced', 'inside');
         expect([successor.status, late.status]).toEqual(['applied', 'thrown']);
         expect(between).toEqual({ qty: 9, by: tokens.second });
         expect(after).toEqual(between);

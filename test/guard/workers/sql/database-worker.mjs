@@ -64,24 +64,6 @@ export async function inFenced(guard, lease, write) {
 }
 
 /**
- * Decrements through the deprecated `open` and `run`.
- * @param {any} fence
- * @param {any} lease
- * @param {string} write A statement with two parameters: the new quantity and the token.
- */
-export async function inTenure(fence, lease, write) {
-  const opened = await fence.open(lease);
-  if (opened.status !== 'applied') return opened;
-  const seen = await opened.value.run(async (/** @type {any} */ tx) => (await tx.query(read)).rows[0].qty);
-  if (seen.status !== 'applied') return seen;
-  await pause('read');
-  return opened.value.run(async (/** @type {any} */ tx) => {
-    await tx.change(write, [seen.value - 1, lease.token.toString()]);
-    await pause('inside');
-  });
-}
-
-/**
  * Decrements through the guard that keeps the fence in the row.
  * @param {any} rows
  * @param {any} lease

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { URL } from 'node:url';
 import { mysqlFence, mysqlRows } from '../../../../dist/guard/mysql/index.js';
-import { inFenced, inRows, inTenure, order, pause, read, work } from './database-worker.mjs';
+import { inFenced, inRows, order, pause, read, work } from './database-worker.mjs';
 
 const mysql = createRequire(new URL('../../../support/third-party/package.json', import.meta.url))('mysql2/promise');
 const pool = mysql.createPool(order.connection);
@@ -13,7 +13,6 @@ const write = `update stock set ${set} where id = 1`;
 await work(
   {
     fenced: (lease) => inFenced(mysqlFence(pool), lease, write),
-    run: (lease) => inTenure(mysqlFence(pool), lease, write),
     rows: (lease) => inRows(mysqlRows(pool, { table: 'stock', key: 'id' }), lease, set),
     async none(_, by) {
       const [[{ qty }]] = await pool.query(read);

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { URL } from 'node:url';
 import { postgresFence, postgresRows } from '../../../../dist/guard/postgres/index.js';
-import { inFenced, inRows, inTenure, order, pause, read, work } from './database-worker.mjs';
+import { inFenced, inRows, order, pause, read, work } from './database-worker.mjs';
 
 const pg = createRequire(new URL('../../../support/third-party/package.json', import.meta.url))('pg');
 const pool = new pg.Pool(order.connection);
@@ -14,7 +14,6 @@ const write = `update stock set ${set} where id = 1`;
 await work(
   {
     fenced: (lease) => inFenced(postgresFence(pool), lease, write),
-    run: (lease) => inTenure(postgresFence(pool), lease, write),
     rows: (lease) => inRows(postgresRows(pool, { table: 'stock', key: 'id' }), lease, set),
     async none(_, by) {
       const { rows } = await pool.query(read);

@@ -1,17 +1,17 @@
-/** An application of an earlier release keeps working through an upgrade of its database, and through the way back. */
+/** An application of the last release keeps working through an upgrade of its database, and through the way back. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createRandom, nextInt } from '../../../../src/base/random.js';
 import { doctor } from '../../../cli/fence/support.js';
 import { lease } from '../../../guard/lease.js';
-import { IS_SOAK } from '../../../support/gate.js';
 import { describeEach } from '../../../support/matrix.js';
 import { MARIADB, MYSQL } from '../../../support/third-party/mariadb.js';
 import { POSTGRES } from '../../../support/third-party/postgres.js';
 import { until } from '../../../support/until.js';
 import { type Build, CURRENT } from '../build.js';
 import { buildRelease } from '../history.js';
-import { RELEASES, runOfRelease } from '../releases.js';
+import { withRunAsFenced } from '../released-run.js';
+import { LAST_RELEASE } from '../releases.js';
 import { Application, migrate } from './application.js';
 import { type Database, type Product, PROTECTED } from './database.js';
 import { startMysql } from './mysql.js';
@@ -26,14 +26,8 @@ const PRODUCTS = [
 ];
 /** In these stages the schema is today's, so the faults of the earlier release excuse no failure. */
 const UPGRADED = ['mixed', 'upgraded', 'upgraded again'];
-/** These faults of earlier releases depend on what other workers do at that moment, so the oracle need not repeat them. */
-const UNSTEADY_FAULTS = /read\/write dependencies|for column 'INFO'|^free upsert: .*protected/;
-/** The functions of 0.5.0 and of later releases can meet in a transaction that is open while `migrate` commits. */
-const MIXED_FUNCTIONS: Record<string, RegExp | undefined> = {
-  before: /syntax error/,
-  'rolling back': /syntax error|is protected|may not use the fencing schema/,
-  'rolled back': /syntax error/,
-};
+/** This conflict depends on what other workers do at that moment, so the oracle need not repeat it. */
+const UNSTEADY_FAULT = 'read/write dependencies';
 
 /** Repeats the deploy's migration while a busy table keeps its older triggers. */
 async function upgrade(database: Database): Promise<void> {
@@ -93,27 +87,27 @@ describeEach(PRODUCTS)('$name', ({ isMissing, start }) => {
     });
     afterAll(() => product[Symbol.asyncDispose]());
 
-    for (const release of RELEASES.slice(IS_SOAK ? -2 : -1)) {
-      const options = { ...runOfRelease(release), timeout: 600_000 };
-      it.for(SEEDS)(`of ${release.version} survives the upgrade, with seed %i`, options, async (seed, context) => {
-        const old = await buildRelease(release, context);
-        const name = `shop_${release.version.replaceAll('.', '_')}_${seed}`;
+    it.for(SEEDS)(
+      `of ${LAST_RELEASE.version} survives the upgrade, with seed %i`,
+      { timeout: 600_000 },
+      async (seed, context) => {
+        const old = await buildRelease(LAST_RELEASE, context);
+        const oldRun = withRunAsFenced(old);
+        const name = `shop_${seed}`;
         await using application = await Application.install(product, name, old, seed);
         const { database } = application;
 
         const oldLanguages = await languagesOf(database);
         application.start();
-        await application.enter('before', [old]);
+        await application.enter('before', [old, oldRun]);
         await interruptUpgrade(database, nextInt(createRandom(seed), 0, 400));
         await upgrade(database);
-        if (release === RELEASES.at(-1))
-          expect(await languagesOf(database)).toEqual(expect.arrayContaining(oldLanguages));
-        await application.enter('mixed', [old, CURRENT]);
+        expect(await languagesOf(database)).toEqual(expect.arrayContaining(oldLanguages));
+        await application.enter('mixed', [old, oldRun, CURRENT]);
         await checkReplica(product, name, database, seed % 2 === 0 ? old : CURRENT, 'switchover');
         await checkCopy(product, name, product.dumps[(seed - 1) % product.dumps.length] ?? '');
         await application.enter('upgraded', [CURRENT]);
         await application.enter('rolling back', [old]);
-        const revertsSchema = await product.prepareRollback(database, release.version);
         await migrate(old, database).success();
         await application.enter('rolled back', [old]);
         await upgrade(database);
@@ -123,12 +117,10 @@ describeEach(PRODUCTS)('$name', ({ isMissing, start }) => {
         await using oracle = await Application.install(product, `${name}_oracle`, old, seed);
         await oracle.repeat(application);
         const harmed = application.steps.flatMap((steps, worker) =>
-          steps.filter(({ operation, outcome, stage }, at) => {
-            const isOldFault =
-              oracle.steps[worker]?.[at]?.outcome !== PASSED || UNSTEADY_FAULTS.test(`${operation}: ${outcome}`);
+          steps.filter(({ outcome, stage }, at) => {
+            const isOldFault = oracle.steps[worker]?.[at]?.outcome !== PASSED || outcome.includes(UNSTEADY_FAULT);
             const failsAnyway = isOldFault && !UPGRADED.includes(stage);
-            const metOldFunctions = revertsSchema && MIXED_FUNCTIONS[stage]?.test(outcome) === true;
-            return outcome !== PASSED && !failsAnyway && !metOldFunctions;
+            return outcome !== PASSED && !failsAnyway;
           }),
         );
         const kindsOfHarm = new Set(
@@ -137,7 +129,7 @@ describeEach(PRODUCTS)('$name', ({ isMissing, start }) => {
         expect([...kindsOfHarm], [...kindsOfHarm].join('; ')).toEqual([]);
         const { stored, expected } = await application.totals();
         expect(stored).toEqual(expected);
-      });
-    }
+      },
+    );
   });
 });

@@ -22,7 +22,7 @@ export interface Step {
 }
 
 /** Starts a release's `fence migrate`, by default as every deploy runs it. */
-export function migrate({ root }: Build, { address }: Database, flags = DEPLOY_FLAGS): Child {
+export function migrate({ root }: Build, { address }: Pick<Database, 'address'>, flags = DEPLOY_FLAGS): Child {
   return fencepost(['fence', 'migrate', ...flags, '--at', address], { root, cwd: FOLDER });
 }
 

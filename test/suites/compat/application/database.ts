@@ -47,8 +47,6 @@ export interface Product extends AsyncDisposable {
   load(dump: string, from: string, to: string, migrate: () => Promise<unknown>): Promise<void>;
   /** Waits until the replica has caught up, and connects to its copy of a database. */
   replicaOf(name: string): Promise<Database>;
-  /** Does what the manual asks for before the `migrate` of an earlier release runs again. Returns false if that is nothing. */
-  prepareRollback(database: Database, version: string): Promise<boolean>;
 }
 
 /** The domain of the tables in {@link SHARED}. All workers write to them under one lease. */

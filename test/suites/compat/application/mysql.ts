@@ -107,7 +107,6 @@ export async function startMysql(kind: MariadbKind): Promise<Product> {
       });
       return connect(replica, name);
     },
-    prepareRollback: () => Promise.resolve(false),
     async [Symbol.asyncDispose]() {
       await replica[Symbol.asyncDispose]();
       await primary[Symbol.asyncDispose]();

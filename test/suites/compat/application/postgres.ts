@@ -4,7 +4,6 @@ import type * as guards from '../../../../src/guard/postgres/index.js';
 import { execute } from '../../../support/processes/child.js';
 import { newPool, type PostgresKind, PostgresServer } from '../../../support/third-party/postgres.js';
 import { until } from '../../../support/until.js';
-import { isBefore } from '../releases.js';
 import type { Database, Product, Query, Result } from './database.js';
 
 const COLUMNS = 'id int primary key, domain text, balance int default 0, version int default 0, name text, photo bytea';
@@ -100,11 +99,6 @@ export async function startPostgres(kind: PostgresKind): Promise<Product> {
       const caughtUp = 'select where pg_last_wal_replay_lsn() >= $1';
       await until('the standby', async () => (await replicaAdmin.query(caughtUp, [rows[0]?.end])).rowCount === 1);
       return connect(replica, name);
-    },
-    async prepareRollback(database, version) {
-      if (!isBefore(version, '0.6.0')) return false;
-      await database.asOwner('update fencing.settings set version = 7');
-      return true;
     },
     async [Symbol.asyncDispose]() {
       await replica[Symbol.asyncDispose]();

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/dynamodb';
+import { outcomeOf } from '../../../../src/guard/core/fenced.js';
 import {
   createTable,
   DYNAMODB,
@@ -7,7 +8,6 @@ import {
   openDynamo,
   type TransactWriteItem,
 } from '../../../support/third-party/dynamodb.js';
-import { through } from '../../../guard/calls.js';
 import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'tables.json';
@@ -20,7 +20,7 @@ type Tables = Record<string, NonNullable<TransactWriteItem['Put']>['Item'][]>;
 export const dynamodb: StoreKind = {
   name: 'dynamodb',
   missing: DYNAMODB.isHere ? undefined : DYNAMODB.name,
-  async start(build, call) {
+  async start(build) {
     const { dynamoFence } = build.load('fencepost/guard/dynamodb') as typeof guard;
     const server = await DynamoServer.start();
     const db = openDynamo(server.url);
@@ -42,14 +42,18 @@ export const dynamodb: StoreKind = {
         }
       },
       guards() {
-        const fence = through(call, dynamoFence<TransactWriteItem>(db, { table: 'fences' }));
+        const fence = dynamoFence<TransactWriteItem>(db, { table: 'fences' });
         return Promise.resolve([
           {
             layout: 'domain',
             write: (lease, value) =>
-              fence.run(lease, (data) => {
-                data.write({ Put: { TableName: 'stock', Item: { domain: { S: lease.domain }, value: { S: value } } } });
-              }),
+              outcomeOf(
+                fence.fenced(lease, (data) => {
+                  data.write({
+                    Put: { TableName: 'stock', Item: { domain: { S: lease.domain }, value: { S: value } } },
+                  });
+                }),
+              ),
             async read(domain) {
               const key = { domain: { S: domain } };
               return (await db.getItem({ TableName: 'stock', Key: key, ConsistentRead: true })).Item?.['value']?.S;

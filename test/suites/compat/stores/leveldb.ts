@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type * as guard from 'fencepost/guard/leveldb';
 import { Level } from 'level';
-import { through } from '../../../guard/calls.js';
+import { outcomeOf } from '../../../../src/guard/core/fenced.js';
 import type { StoreKind } from './store.js';
 
 /** Copies a folder without LevelDB's lock file and diagnostic logs, which hold no data. */
@@ -15,7 +15,7 @@ export async function copyLevelFiles(from: string, to: string): Promise<void> {
 export const leveldb: StoreKind = {
   name: 'leveldb',
   missing: undefined,
-  async start(build, call) {
+  async start(build) {
     const { levelFence } = build.load('fencepost/guard/leveldb') as typeof guard;
     const home = await mkdtemp(join(tmpdir(), 'fencepost-compat-'));
     let db: Level | undefined;
@@ -29,14 +29,16 @@ export const leveldb: StoreKind = {
       async guards() {
         const opened = (db = new Level(home));
         await opened.open();
-        const fence = through(call, levelFence<string, string>(opened));
+        const fence = levelFence<string, string>(opened);
         return [
           {
             layout: 'domain',
             write: (lease, value) =>
-              fence.run(lease, (data) => {
-                data.put(lease.domain, value);
-              }),
+              outcomeOf(
+                fence.fenced(lease, (data) => {
+                  data.put(lease.domain, value);
+                }),
+              ),
             read: (domain) => opened.get(domain),
           },
         ];

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/mysql';
+import { outcomeOf } from '../../../../src/guard/core/fenced.js';
 import { execute } from '../../../support/processes/child.js';
 import { MARIADB, MariadbServer } from '../../../support/third-party/mariadb.js';
-import { through } from '../../../guard/calls.js';
 import { readCompressed, writeCompressed } from '../compressed.js';
 import type { StoreKind } from './store.js';
 
@@ -27,7 +27,7 @@ export const mariadb: StoreKind = {
   migrates: true,
   schemaFolder: 'src/guard/mysql',
   missing: KIND.program === undefined ? KIND.name : undefined,
-  async start(build, call) {
+  async start(build) {
     const { mysqlFence, mysqlRows } = build.load('fencepost/guard/mysql') as typeof guard;
     const server = await MariadbServer.start(KIND);
     const { user, host, port, database } = server.connection;
@@ -35,7 +35,7 @@ export const mariadb: StoreKind = {
     const query = async (sql: string, ...values: string[]) =>
       (await pool.query(sql, values))[0] as Record<string, unknown>[];
     // The default limit of three seconds can pass on a busy machine.
-    const fence = () => through(call, mysqlFence(pool, { limitMs: 60_000 }));
+    const fence = () => mysqlFence(pool, { limitMs: 60_000 });
     return {
       address: `mysql://${user}@${host}:${port}/${database}`,
       async create() {
@@ -62,7 +62,7 @@ export const mariadb: StoreKind = {
         return Promise.resolve([
           {
             layout: 'domain',
-            write: (lease, value) => fence().run(lease, (tx) => tx.query(upsert, [lease.domain, value])),
+            write: (lease, value) => outcomeOf(fence().fenced(lease, (tx) => tx.query(upsert, [lease.domain, value]))),
             read: reader('stock'),
           },
           {
@@ -83,7 +83,7 @@ export const mariadb: StoreKind = {
         const partial = [{ table: 'wallet', domain: lease.domain, columns: ['balance'], operations: ['update'] }];
         for (const call of [`fencing_protect_all_sql('${JSON.stringify(partial)}')`, 'fencing_enable_floors_sql()'])
           server.apply(server.apply(`call ${call}`));
-        await fence().open({ ...lease, domain: PRUNED });
+        await fence().fenced({ ...lease, domain: PRUNED }, () => undefined);
         await query("call fencing_prune('pruned/', 0, 'old orders', null)");
       },
       async probe(lease) {
@@ -99,11 +99,13 @@ export const mariadb: StoreKind = {
           otherColumn: await write('update wallet set note = note + 1'),
           otherOperation: await write('insert into wallet values (0, 0)'),
         };
-        const fenced = await fence().run(lease, (tx) => tx.change(`insert into ledger values ('fenced')`));
+        const fenced = await outcomeOf(
+          fence().fenced(lease, (tx) => tx.change(`insert into ledger values ('fenced')`)),
+        );
         const history = await query(
           'select convert(domain using utf8mb4) as domain, token_after, note from fencing_history',
         );
-        const pruned = await fence().open({ ...lease, domain: PRUNED });
+        const pruned = await outcomeOf(fence().fenced({ ...lease, domain: PRUNED }, () => undefined));
         return { unfencedWrites, fencedLedgerWrite: fenced.status, prunedToken: pruned.status, history };
       },
       [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),

@@ -4,10 +4,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as outbox from 'fencepost/guard/outbox';
 import type * as guard from 'fencepost/guard/postgres';
+import { outcomeOf } from '../../../../src/guard/core/fenced.js';
 import { execute } from '../../../support/processes/child.js';
 import { type Pool, type PostgresKind, PostgresServer } from '../../../support/third-party/postgres.js';
 import type { Build } from '../build.js';
-import { type Call, through } from '../../../guard/calls.js';
 import { readCompressed, writeCompressed } from '../compressed.js';
 import type { Guard, Store, StoreKind } from './store.js';
 
@@ -29,25 +29,23 @@ export function postgres(kind: PostgresKind): StoreKind {
     migrates: true,
     schemaFolder: 'src/guard/postgres',
     missing: kind.bin === undefined ? kind.name : undefined,
-    start: async (build, call) => new PostgresStore(build, call, await PostgresServer.start(kind), kind.bin ?? ''),
+    start: async (build) => new PostgresStore(build, await PostgresServer.start(kind), kind.bin ?? ''),
   };
 }
 
 class PostgresStore implements Store {
   readonly address: string;
   readonly #build: Build;
-  readonly #call: Call;
   readonly #server: PostgresServer;
   readonly #bin: string;
   readonly #pool: Pool;
   readonly #guard: typeof guard;
   readonly #outbox: typeof outbox;
 
-  constructor(build: Build, call: Call, server: PostgresServer, bin: string) {
+  constructor(build: Build, server: PostgresServer, bin: string) {
     const { user, host, port, database } = server.connection;
     this.address = `postgres://${user}@${host}:${port}/${database}`;
     this.#build = build;
-    this.#call = call;
     this.#server = server;
     this.#bin = bin;
     this.#pool = server.pool();
@@ -83,7 +81,8 @@ class PostgresStore implements Store {
     return Promise.resolve([
       {
         layout: 'domain',
-        write: (lease, value) => this.#fence().run(lease, (tx) => tx.change(upsert, [lease.domain, value])),
+        write: (lease, value) =>
+          outcomeOf(this.#fence().fenced(lease, (tx) => tx.change(upsert, [lease.domain, value]))),
         read: reader('stock'),
       },
       {
@@ -107,12 +106,12 @@ class PostgresStore implements Store {
     if (version >= 6) {
       await this.#rows('create table wallet as select 0 as balance, 0 as note');
       await this.#rows(`select fencing.protect('wallet', $1, null, 'enforce', '{balance}', '{update}')`, domain);
-      await this.#fence().open({ ...lease, domain: PRUNED });
+      await this.#fence().fenced({ ...lease, domain: PRUNED }, () => undefined);
       await this.#rows(`select fencing.prune('pruned/', '0', 'old orders')`);
     }
     const enqueue = async (payload: object): Promise<void> => {
-      const outcome = await this.#fence().run(lease, (tx) =>
-        this.#outbox.enqueue(tx, { queue: 'mail', domain, payload }),
+      const outcome = await outcomeOf(
+        this.#fence().fenced(lease, (tx) => this.#outbox.enqueue(tx, { queue: 'mail', domain, payload })),
       );
       assert.equal(outcome.status, 'applied');
     };
@@ -126,7 +125,7 @@ class PostgresStore implements Store {
     if (version >= 7) {
       const blocked = { ...lease, domain: 'blocked' };
       for (const payload of ['paid', 'shipped'])
-        await this.#fence().run(blocked, (tx) =>
+        await this.#fence().fenced(blocked, (tx) =>
           this.#outbox.enqueue(tx, { queue: 'mail', domain: 'blocked', payload }),
         );
       await this.#rows(`update fencing.outbox set state = 'parked', keep_order = true where payload = '"paid"'`);
@@ -146,11 +145,13 @@ class PostgresStore implements Store {
       coveredColumn: await write('update wallet set balance = balance + 1'),
       otherColumn: await write('update wallet set note = note + 1'),
     };
-    const fenced = await this.#fence().run(lease, (tx) => tx.change(`insert into ledger values ('fenced')`));
+    const fenced = await outcomeOf(
+      this.#fence().fenced(lease, (tx) => tx.change(`insert into ledger values ('fenced')`)),
+    );
     return {
       unfencedWrites,
       fencedLedgerWrite: fenced.status,
-      prunedToken: (await this.#fence().open({ ...lease, domain: PRUNED })).status,
+      prunedToken: (await outcomeOf(this.#fence().fenced({ ...lease, domain: PRUNED }, () => undefined))).status,
       observed: await this.#rows('select relation, operation, code, domain, count from fencing.observed'),
       history: await this.#rows('select domain, token_after, note from fencing.history'),
       outbox: await this.#drainOutbox(lease),
@@ -185,7 +186,7 @@ class PostgresStore implements Store {
 
   #fence(): guard.PostgresFence {
     // The default limit of three seconds can pass on a busy machine.
-    return through(this.#call, this.#guard.postgresFence(this.#pool, { limitMs: 60_000 }));
+    return this.#guard.postgresFence(this.#pool, { limitMs: 60_000 });
   }
 
   async #rows(sql: string, ...values: string[]): Promise<Record<string, unknown>[]> {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/redis';
+import { outcomeOf } from '../../../../src/guard/core/fenced.js';
 import { newIoredis, REDIS_MISSING, RedisServer } from '../../../support/third-party/redis.js';
-import { through } from '../../../guard/calls.js';
 import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'keys.json';
@@ -13,7 +13,7 @@ type Keys = Record<string, string | Record<string, string>>;
 export const redis: StoreKind = {
   name: 'redis',
   missing: REDIS_MISSING,
-  async start(build, call) {
+  async start(build) {
     const { redisFence } = build.load('fencepost/guard/redis') as typeof guard;
     const server = await RedisServer.start();
     const client = newIoredis(server.port);
@@ -35,11 +35,11 @@ export const redis: StoreKind = {
         }
       },
       guards() {
-        const fence = through(call, redisFence(client));
+        const fence = redisFence(client);
         return Promise.resolve([
           {
             layout: 'domain',
-            write: (lease, value) => fence.run(lease, [['SET', `{${lease.domain}}:stock`, value]]),
+            write: (lease, value) => outcomeOf(fence.fenced(lease, [['SET', `{${lease.domain}}:stock`, value]])),
             read: (domain) => client.get(`{${domain}}:stock`),
           },
         ]);

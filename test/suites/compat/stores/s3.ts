@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/s3';
+import { outcomeOf } from '../../../../src/guard/core/fenced.js';
 import { keysOf, MINIO, openS3 } from '../../../support/third-party/s3.js';
-import { through } from '../../../guard/calls.js';
 import { readJson, type StoreKind, writeJson } from './store.js';
 
 const FILE = 'objects.json';
@@ -12,7 +12,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 export const s3: StoreKind = {
   name: 's3',
   missing: MINIO.isHere ? undefined : MINIO.name,
-  async start(build, call) {
+  async start(build) {
     if (openS3 === undefined) throw new Error(MINIO.name);
     const { s3Fence } = build.load('fencepost/guard/s3') as typeof guard;
     const server = await MINIO.start();
@@ -34,11 +34,11 @@ export const s3: StoreKind = {
           await client.putObject({ Bucket: bucket, Key: key, Body: body });
       },
       guards() {
-        const fence = through(call, s3Fence(client, { bucket, prefix: 'shop/' }));
+        const fence = s3Fence(client, { bucket, prefix: 'shop/' });
         return Promise.resolve([
           {
             layout: 'domain',
-            write: (lease, value) => fence.run(lease, (data) => data.put('stock.txt', value)),
+            write: (lease, value) => outcomeOf(fence.fenced(lease, (data) => data.put('stock.txt', value))),
             read: async (domain) => decoder.decode(await fence.read(domain, 'stock.txt')),
           },
         ]);

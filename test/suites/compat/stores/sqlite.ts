@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/sqlite';
 import type { SqliteConnection, SqliteDriver } from '../../../support/third-party/sqlite.js';
-import { through } from '../../../guard/calls.js';
+import { outcomeOfSync } from '../../../guard/outcomes.js';
 import type { StoreKind } from './store.js';
 
 const FILE = 'app.sqlite';
@@ -14,7 +14,7 @@ export function sqlite({ name, open }: SqliteDriver): StoreKind {
     name: 'sqlite',
     migrates: true,
     missing: open === undefined ? name : undefined,
-    async start(build, call) {
+    async start(build) {
       if (open === undefined) throw new Error(name);
       const { sqliteFence } = build.load('fencepost/guard/sqlite') as typeof guard;
       const home = await mkdtemp(join(tmpdir(), 'fencepost-compat-'));
@@ -31,13 +31,17 @@ export function sqlite({ name, open }: SqliteDriver): StoreKind {
         save: (folder) => copyFile(file, join(folder, FILE)),
         restore: (folder) => copyFile(join(folder, FILE), file),
         guards() {
-          const fence = through(call, sqliteFence(db()));
+          const fence = sqliteFence(db());
           return Promise.resolve([
             {
               layout: 'domain',
               write: (lease, value) =>
                 Promise.resolve(
-                  fence.run(lease, (tx) => tx.prepare('replace into stock values (?, ?)').run(lease.domain, value)),
+                  outcomeOfSync(() =>
+                    fence.fenced(lease, (tx) =>
+                      tx.prepare('replace into stock values (?, ?)').run(lease.domain, value),
+                    ),
+                  ),
                 ),
               read(domain) {
                 const row = db().prepare('select value from stock where domain = ?').get(domain);

@@ -1,7 +1,6 @@
 /** One interface over every store of fences, for the fixture writer and for the tests. */
 import { readFile, writeFile } from 'node:fs/promises';
 import type { FencedLease, Outcome } from 'fencepost/guard/postgres';
-import type { Call } from '../../../guard/calls.js';
 import type { Build } from '../build.js';
 import type { StoredFence } from '../manifest.js';
 
@@ -40,7 +39,7 @@ export interface StoreKind {
   /** What this machine lacks to run it, if anything. */
   readonly missing: string | undefined;
   /** Starts a store whose guards come from `build`, and write through `call`. */
-  start(build: Build, call: Call): Promise<Store>;
+  start(build: Build): Promise<Store>;
 }
 
 /** The lease that a stored fence was raised with. */

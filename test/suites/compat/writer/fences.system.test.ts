@@ -1,13 +1,14 @@
 import { expect, it } from 'vitest';
 import { requireRelease } from '../history.js';
 import { readFixtures } from '../manifest.js';
-import { RELEASES } from '../releases.js';
+import { LAST_RELEASE } from '../releases.js';
 import { mariadb } from '../stores/mariadb.js';
 import { formatWithSameSchema } from './fences.js';
 
 it('only other SQL files get a new dump', async (context) => {
-  await requireRelease(RELEASES[0], context);
+  await requireRelease(LAST_RELEASE, context);
+  const first = readFixtures()[0] ?? expect.unreachable();
   const last = readFixtures().findLast(({ stores }) => mariadb.name in stores) ?? expect.unreachable();
   expect(await formatWithSameSchema(mariadb, last.commit)).toBe(last.format);
-  expect(await formatWithSameSchema(mariadb, RELEASES[0].commit)).toBeUndefined();
+  expect(await formatWithSameSchema(mariadb, first.commit)).toBeUndefined();
 });

@@ -29,8 +29,7 @@ export async function formatWithSameSchema(
 
 /** Stores {@link FENCES} through every guard of `build` for this store, and saves the store in `folder`. */
 export async function writeFences(kind: StoreKind, build: Build, folder: string): Promise<StoreManifest> {
-  // Every commit has `run`.
-  await using store = await kind.start(build, 'run');
+  await using store = await kind.start(build);
   await store.create();
   const guards = await store.guards();
   for (const guard of guards) {

@@ -99,7 +99,7 @@ async function steps() {
     postgresFence(pool).fenced(stale, () => 0),
     isStale,
   );
-  assert.equal((await postgresFence(pool).run(stale, () => 0)).status, 'stale');
+  await assert.rejects(postgresFence(pool).write(stale, []), isStale);
   await Promise.all([redis.quit(), pool.end()]);
 
   assert.equal(await client.tryAcquire(`${PREFIX}fenced`), undefined);
