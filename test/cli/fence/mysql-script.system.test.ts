@@ -5,20 +5,14 @@ import { MIGRATION } from '../../guard/mysql/database.js';
 
 describe('statementsOf', () => {
   it.each<[string, string, readonly string[]]>([
-    ['finds no statement in comments alone', ' \n-- only this\n/* and this */ ', []],
-    ['splits at semicolons; the last one is optional', 'a;b ;\n c', ['a', 'b', 'c']],
-    ['follows DELIMITER', 'delimiter //\na; b; //\nc //\nDELIMITER ;\nd; e;', ['a; b;', 'c', 'd', 'e']],
-    ['ignores a quoted delimiter', `a 'x;''\\';' ";\\"" \`;\`; b`, [`a 'x;''\\';' ";\\"" \`;\``, 'b']],
-    ['skips ; in comments', 'a -- ; it\'s\n b # ;"\n c /* ; */ d; e', ['a -- ; it\'s\n b # ;"\n c /* ; */ d', 'e']],
-    ['does not take -- without a space for a comment', 'select 1--1; b', ['select 1--1', 'b']],
-    ['drops comments before a statement', '-- head;\n# more;\n/* and; */ a; b', ['a', 'b']],
-    ['ignores the word delimiter within a statement', 'select\ndelimiter ;b', ['select\ndelimiter', 'b']],
+    ['finds no statement in comments alone', '\n-- only this;\n', []],
+    ['splits at a semicolon that ends its line; the last one is optional', 'a;\nb\n c ;\nd', ['a', 'b\n c', 'd']],
+    ['follows delimiter', 'delimiter //\na;\nb; //\nc //\ndelimiter ;\nd;\n', ['a;\nb;', 'c', 'd']],
+    ['ignores a delimiter within a line', 'grant usage on * to `a;b`;', ['grant usage on * to `a;b`']],
+    ['drops only the comments before a statement', '-- head;\n\na\n-- inside\nb;', ['a\n-- inside\nb']],
+    ['takes the line ends of Windows', 'a;\r\nb;\r\n', ['a', 'b']],
   ])('%s', (_, script, expected) => {
     expect(statementsOf(script)).toEqual(expected);
-  });
-
-  it('rejects an unterminated string', () => {
-    expect(() => statementsOf("a; select 'x; b")).toThrow("unterminated string or identifier in the script: 'x; b");
   });
 
   it('returns every procedure, table and view of the migration files whole', () => {

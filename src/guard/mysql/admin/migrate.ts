@@ -22,7 +22,7 @@ export const REVERTED_PROCEDURES = `select routine_name as name from information
     or routine_comment in ('', 'planner', 'since version 6', 'since version 7')
       and routine_name in ('fencing_plan_triggers', 'fencing_plan_upgrade'))`;
 
-const UNLOCK = 'unlock tables; drop view if exists fencing_locked';
+const UNLOCK = 'unlock tables;\ndrop view if exists fencing_locked';
 
 /** Returns the names of the tables, views and procedures that a file installs. */
 export function objectsOf(sql: string): readonly string[] {
@@ -98,7 +98,7 @@ export async function migrate(
     } catch (error) {
       // These tables stay protected, and the caller has not asked to change their settings. `doctor` names them.
       if (!isContention(error)) throw error;
-      await run(`${UNLOCK}; set session lock_wait_timeout = @fencing_ddl_wait`);
+      await run(`${UNLOCK};\nset session lock_wait_timeout = @fencing_ddl_wait`);
       return {
         replaced,
         skipped: ['some tables, because open transactions use them. Try again; fence doctor names them'],
