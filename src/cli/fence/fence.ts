@@ -152,7 +152,7 @@ export const spec: CommandSpec = {
     },
   ],
   notes: `The database driver is loaded from the Node project in the current directory. If that project has no driver,
-Fencepost uses its own, which for SQLite needs Node 22.13 or later.
+Fencepost uses its own. SQLite needs no driver.
 Keep passwords off the command line where you can. The PostgreSQL driver reads PGPASSWORD and ~/.pgpass.`,
   exitCodes:
     'Exit codes: 0 success, and doctor found no problem; 1 the domain has no fence, or doctor found a problem; 2 usage\nerror; 3 the resource or the cluster was unreachable or returned an error, or the driver is not installed.',

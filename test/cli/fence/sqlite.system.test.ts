@@ -1,7 +1,6 @@
 /** `fencepost fence` on a SQLite file that the guard writes to. */
 import { closeSync, existsSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -10,8 +9,8 @@ import { SQLITE } from '../../support/third-party/sqlite.js';
 import { doctor, fence } from './support.js';
 import { outcomeOfSync } from '../../guard/outcomes.js';
 
-/** The command also prefers the first driver that works. */
-const driver = SQLITE.find(({ open }) => open !== undefined) ?? SQLITE[0];
+/** The command's own driver. Two copies of SQLite in one process would not see each other's file locks. */
+const driver = SQLITE.find(({ name }) => name.includes('node:sqlite'));
 const TOKEN = 1_796_000_000_000_041n;
 const lease = (token: bigint, incarnation = 'f00') => ({ domain: 'orders/eu', token, cluster: 'prod', incarnation });
 
@@ -99,13 +98,10 @@ describe.skipIf(driver?.open === undefined)(`fence on SQLite through ${driver?.n
     expect(db.prepare('select * from seen').get()).toEqual({ synchronous: 3 });
   });
 
-  it('uses node:sqlite outside a project, or names both remedies if this Node lacks it', async () => {
+  it('works outside a project', async () => {
     raised(TOKEN);
     const shown = await fence(`show --json --at ${at}`, undefined, folder);
-    const [code, part] = isBuiltin('node:sqlite')
-      ? [0, new RegExp(`"token": ?"${TOKEN}"`)]
-      : [3, /NO_DRIVER.*npm install better-sqlite3.*Node 22\.13 or later needs no package/s];
-    expect([shown.code, shown.out]).toEqual([code, expect.stringMatching(part)]);
+    expect([shown.code, shown.out]).toEqual([0, expect.stringContaining(`"${TOKEN}"`)]);
   });
 
   it('show and reset exit with 1 for a domain without a fence, and reset creates none', async () => {

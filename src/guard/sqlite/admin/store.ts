@@ -1,5 +1,7 @@
 /** Implements `fencepost fence` for a SQLite file. */
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { DatabaseSync } from 'node:sqlite';
 import { fault, note } from '../../admin/findings.js';
 import { ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type {
@@ -11,7 +13,6 @@ import type {
   StoredFence,
   OpenOptions,
 } from '../../admin/store.js';
-import { type Database, isCorrupt, loadSqlite } from './driver.js';
 import { FENCE_TABLE, SYNC_COMMITS } from '../file.js';
 
 /** The file stores no version: the fence table has had only one layout, which the guard also creates. */
@@ -24,11 +25,12 @@ const HISTORY_TABLE = `create table if not exists fencepost_fence_history (
   token_after integer not null,
   note text not null
 ) strict`;
+const SQLITE_CORRUPT = 11;
 const COLUMNS = ['domain TEXT', 'token INTEGER', 'issuer TEXT', 'incarnation TEXT'];
 // The token is read as text, because the driver would convert an integer to a double.
 const SELECT = 'select domain, cast(token as text) as token, issuer, incarnation from fencepost_fence';
 
-/** SQLite as a resource for `fencepost fence`. It uses the project's `better-sqlite3`, or else `node:sqlite`. */
+/** SQLite as a resource for `fencepost fence`. */
 export const sqlite: SchemaKind = {
   schemes: ['sqlite'],
   addressFormat: 'sqlite:FILE',
@@ -46,15 +48,17 @@ function fileOf(address: string): string {
   return address.slice('sqlite:'.length).replace(/^\/\/(?=\/)/, '');
 }
 
-function open(file: string, { folder, timeoutMs }: OpenOptions): FenceStore {
-  const connect = loadSqlite(folder);
+function open(file: string, { timeoutMs }: OpenOptions): FenceStore {
   if (!existsSync(file)) {
     const next = 'correct the path, or let the application create the file first';
     throw new ResourceError('NO_CONNECTION', `${file} cannot be opened: there is no such file; ${next}`);
   }
-  let db: Database;
+  // An import would load SQLite into every command that knows a fence's address.
+  const driver = process.getBuiltinModule('node:sqlite');
+  let db: DatabaseSync;
   try {
-    db = connect(file);
+    // An absolute path cannot be mistaken for a `file:` URI.
+    db = new driver.DatabaseSync(resolve(file));
   } catch (error) {
     throw failure('NO_CONNECTION', file, error);
   }
@@ -77,10 +81,10 @@ function failure(code: 'NO_CONNECTION' | 'REFUSED', file: string, cause: unknown
 
 class SqliteStore implements FenceStore {
   readonly name: string;
-  readonly #db: Database;
+  readonly #db: DatabaseSync;
   readonly #file: string;
 
-  constructor(db: Database, file: string, name: string) {
+  constructor(db: DatabaseSync, file: string, name: string) {
     this.#db = db;
     this.#file = file;
     this.name = name;
@@ -248,4 +252,10 @@ const NO_LIMIT = note(
 function fenceOf(row: unknown): StoredFence {
   const { domain, token, issuer, incarnation } = row as Record<'domain' | 'token' | 'issuer' | 'incarnation', string>;
   return { domain, token: BigInt(token), issuer, incarnation, raisedAt: undefined };
+}
+
+function isCorrupt(error: unknown): boolean {
+  const errcode = error instanceof Error && 'errcode' in error ? error.errcode : undefined;
+  // The lowest byte of an extended result code is the primary code.
+  return typeof errcode === 'number' && (errcode & 0xff) === SQLITE_CORRUPT;
 }
