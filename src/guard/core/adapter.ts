@@ -60,7 +60,8 @@ export function warnAfterCommit(error: unknown): void {
 
 /** For each library, the methods that identify its main object. Except in Sequelize, its transactions have them too. */
 const LIBRARY_METHODS = [
-  ['Prisma', ['$queryRawUnsafe', '$executeRaw']],
+  ['Prisma 8', ['toSql', 'prepare', 'transaction', 'execute']],
+  ['Prisma 7', ['$queryRawUnsafe', '$executeRaw']],
   ['Kysely', ['selectFrom', 'withoutPlugins', 'executeQuery']],
   ['Drizzle', ['$with', 'selectDistinct']],
   ['TypeORM', ['getRepository', 'createQueryBuilder']],

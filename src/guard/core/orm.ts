@@ -14,11 +14,12 @@ export type Orm =
   | Readonly<Record<'queryBuilder' | 'transactionProvider' | 'transaction', unknown>>
   | Readonly<Record<'getRepository' | 'manager' | 'transaction', unknown>>
   | Readonly<Record<'getQueryInterface' | 'getDialect' | 'transaction', unknown>>
+  | Readonly<Record<'toSql' | 'contract' | 'transaction', unknown>>
   | Readonly<Record<'$transaction' | '$queryRawUnsafe' | '$connect', unknown>>
   | Readonly<Record<'unsafe' | 'begin' | 'end', unknown>>;
 
 // The compiler infers from a method's last overload, so each pattern has the form of that overload. In order, they
-// match Prisma, postgres.js, TypeORM, Sequelize, Kysely, and then Drizzle and Knex.
+// match Prisma 7, postgres.js, TypeORM, Sequelize, Kysely, and then Drizzle, Knex and Prisma 8.
 /** The type of a transaction of the {@link Orm} `Db`. */
 export type OrmTransaction<Db> = Db extends { $transaction(work: (tx: infer Tx) => never): unknown }
   ? Tx
@@ -192,22 +193,51 @@ const sequelize: Library<Sequelize> = {
     }),
 };
 
-interface Prisma {
-  $transaction(work: Work<Prisma>, options: { readonly timeout: number }): Result;
+interface Prisma8 {
+  readonly contract: { readonly target: string };
+  readonly raw: { sql(parts: TemplateStringsArray): { returnsRow(codecs: object): { build(): object } } };
+  transaction(work: Work<Prisma8>, options: { readonly timeout: null }): Result;
+  query(plan: object): Result;
+}
+
+const prisma8: Library<Prisma8> = {
+  isTransaction: (db) => !hasMethod(db, 'close'),
+  databaseOf: (db) => databaseNamed(db.contract.target),
+  obstacleOf: (db) =>
+    databaseNamed(db.contract.target) === 'PostgreSQL'
+      ? undefined
+      : 'the guard knows Prisma 8 only on PostgreSQL. Use Prisma 7, or write an adapter',
+  adapterOf(db) {
+    const made = adapter<Prisma8>({
+      // Prisma's timeout would count the wait for the fence as well as the work, and the guard already limits both.
+      transaction: (work) => db.transaction(work, { timeout: null }),
+      execute(tx, text) {
+        // Prisma takes raw SQL only as a template, and returns only the columns that it has been told of.
+        const template = Object.assign([text], { raw: [text] });
+        return tx.query(tx.raw.sql(template).returnsRow({ report: 'pg/text@1' }).build());
+      },
+    });
+    ABANDONABLE.add(made);
+    return made;
+  },
+};
+
+interface Prisma7 {
+  $transaction(work: Work<Prisma7>, options: { readonly timeout: number }): Result;
   $queryRawUnsafe(text: string): Result;
 }
 
 /**
- * The longest delay of a timer. Prisma's own timeout, 5 s by default, cannot be turned off. It would count the wait for
+ * The longest delay of a timer. Prisma 7's own timeout, 5 s by default, cannot be turned off. It would count the wait for
  * the fence as well as the work, and the guard already limits both.
  */
 const PRISMA_TIMEOUT_MS = 2 ** 31 - 1;
 
-const prisma: Library<Prisma> = {
+const prisma7: Library<Prisma7> = {
   isTransaction: (db) => !hasMethod(db, '$connect'),
   databaseOf: () => undefined,
   adapterOf(db) {
-    const made = adapter<Prisma>({
+    const made = adapter<Prisma7>({
       transaction: (work) => db.$transaction(work, { timeout: PRISMA_TIMEOUT_MS }),
       execute: (tx, text) => tx.$queryRawUnsafe(text),
     });
@@ -235,7 +265,8 @@ const LIBRARIES: Readonly<Record<LibraryName, Library<unknown>>> = {
   Knex: knex,
   TypeORM: typeOrm,
   Sequelize: sequelize,
-  Prisma: prisma,
+  'Prisma 8': prisma8,
+  'Prisma 7': prisma7,
   'postgres.js': postgresJs,
 };
 
@@ -247,8 +278,9 @@ const ADAPTER_GUARDS: Readonly<Record<Database, string>> = {
 
 /** Throws a TypeError that names the remedy unless `value` is an adapter, whatever other methods it has. */
 export function checkAdapter(database: Database, value: unknown): void {
-  // Drizzle's objects have both methods, with other meanings.
-  if (hasMethod(value, 'transaction') && hasMethod(value, 'execute') && !isDrizzle(value)) return;
+  // The objects of these libraries have both methods, with other meanings.
+  const isLookalike = isDrizzle(value) || libraryOf(value) === 'Prisma 8';
+  if (hasMethod(value, 'transaction') && hasMethod(value, 'execute') && !isLookalike) return;
   throw new TypeError(
     `${ADAPTER_GUARDS[database]} takes an adapter with the functions transaction and execute. ` +
       `For an ORM, use ${ORM_GUARDS[database]}: ${recipeFor(value)}`,

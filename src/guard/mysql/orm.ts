@@ -4,7 +4,7 @@ import { adapterFor, type Orm, type OrmTransaction } from '../core/orm.js';
 import { mysqlTransactions, type MysqlTransactionsOptions } from './adapter.js';
 
 /**
- * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize or Prisma. The work gets the
+ * Creates a guard from the main object of Drizzle, Kysely, Knex, TypeORM, Sequelize or Prisma 7. The work gets the
  * library's own transaction. The guard uses the same fences as {@link mysqlFence}. Prisma's transaction timeout does not
  * apply, because the guard has its own limit.
  *

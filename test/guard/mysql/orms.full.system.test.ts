@@ -106,7 +106,7 @@ const db = new Sequelize(${URL}, { logging: false });`),
     raw: 'db.query(text, { transaction: tx })',
   },
   {
-    name: 'Prisma',
+    name: 'Prisma 7',
     type: "import('./generated/client.js').Prisma.TransactionClient",
     recipe: withDb(`import { PrismaMariaDb } from '@prisma/adapter-mariadb';
 import { PrismaClient } from './generated/client.js';
@@ -237,7 +237,7 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
         });
 
         // The pools of the other libraries limit the wait for a connection.
-        if (['Drizzle', 'Kysely', 'Prisma'].includes(name)) {
+        if (['Drizzle', 'Kysely', 'Prisma 7'].includes(name)) {
           it('ends the calls whose work waits for a connection of the pool that they have used up', async () => {
             expect(await step('exhaustPool')).toMatchObject({ status: 'returned' });
           });

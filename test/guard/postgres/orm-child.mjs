@@ -1,7 +1,7 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. The test names a step, and the holder reports its result. */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isStale, postgresFence, postgresOrm } from 'fencepost/guard/postgres';
+import { isStale, postgresFence, postgresOrm, postgresTransactions } from 'fencepost/guard/postgres';
 
 const { recipe } = JSON.parse(process.argv[2]);
 const { begin, db, guard, raw, write } = await import(recipe);
@@ -81,6 +81,7 @@ const steps = {
   forgetExecute: (lease, qty) => guard.fenced(lease, (tx) => tx.updateTable('stock').set({ qty })),
   nested: (lease, qty) => guard.fenced(lease, () => postgresOrm(db).fenced(lease, (tx) => write(tx, qty))),
   misusePool: () => postgresFence(db),
+  misuseAdapter: () => postgresTransactions(db),
   misuseTransaction: () => begin(async (tx) => void postgresOrm(tx)),
 };
 

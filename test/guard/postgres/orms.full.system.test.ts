@@ -40,6 +40,15 @@ model stock {
   sku String @id
   qty Int
 }`;
+const PRISMA_CONTRACT = `import { defineContract, postgres18, postgresDriver } from '@prisma/orm-postgres/contract-builder';
+const requiredCapabilities = [...postgres18, ...postgresDriver];
+export const contract = defineContract({ requiredCapabilities }, ({ field, model, type }) => ({
+  models: {
+    Stock: model('Stock', {
+      fields: { sku: field.column(type.String()).id(), qty: field.column(type.Int()) },
+    }).sql({ table: 'stock' }),
+  },
+}));`;
 
 /** For each library: the code that its recipe assumes, and how an application begins, writes and runs SQL with it. */
 const LIBRARIES = [
@@ -84,7 +93,15 @@ const LIBRARIES = [
     raw: 'db.query(text, { transaction: tx })',
   },
   {
-    name: 'Prisma',
+    name: 'Prisma 8',
+    type: 'Parameters<Parameters<typeof db.transaction>[0]>[0]',
+    given: 'const template = (text: string) => Object.assign([text], { raw: [text] });\n',
+    begin: 'db.transaction(work)',
+    write: "tx.orm.public.Stock.where({ sku: 'a' }).updateAll({ qty })",
+    raw: 'tx.execute(tx.raw.sql(template(text)).affectedCount().build())',
+  },
+  {
+    name: 'Prisma 7',
     type: "import('./generated/client.js').Prisma.TransactionClient",
     given: '',
     begin: 'db.$transaction(work)',
@@ -170,6 +187,8 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       for (const name of PACKAGES) await symlink(join(NPM, name), join(project.home, 'node_modules', name));
       await copyFile(join(import.meta.dirname, 'orm-child.mjs'), join(project.home, 'child.mjs'));
       await writeFile(join(project.home, 'schema.prisma'), PRISMA_SCHEMA);
+      // The compiler reads the first file, and Node the second.
+      for (const name of ['contract.ts', 'contract.js']) await writeFile(join(project.home, name), PRISMA_CONTRACT);
       // Generating a client needs no schema engine. Naming an existing program keeps Prisma from downloading one.
       const env = { ...process.env, CHECKPOINT_DISABLE: '1', PRISMA_SCHEMA_ENGINE_BINARY: '/bin/true' };
       await execute(join(NPM, '.bin/prisma'), ['generate'], { cwd: project.home, env });
@@ -281,10 +300,10 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       expect(output).toBe('threw\napplied\n');
     });
 
-    it("keep the extensions of Prisma's client", { timeout: 300_000 }, async () => {
+    it("keep the extensions of Prisma 7's client", { timeout: 300_000 }, async () => {
       const extension = "$extends({ model: { stock: { unit: () => 'kg' as const } } })";
       const code = `process.env.DATABASE_URL = '${pooler.url('app')}';
-        ${blockAfter('### Prisma\n').replace('Orm(db)', () => `Orm(db.${extension})`)}
+        ${blockAfter('### Prisma 7\n').replace('Orm(db)', () => `Orm(db.${extension})`)}
         const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
         console.log((await guard.fenced(lease, (tx) => tx.stock.unit())) satisfies 'kg');
         await db.$disconnect();`;
@@ -393,7 +412,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         });
       }
 
-      if (name === 'Prisma' && version === TODAY) {
+      if (name === 'Prisma 7' && version === TODAY) {
         it("lets the work outlast Prisma's default timeout", async () => {
           expect(await step('slowWork', 1)).toMatchObject({ status: 'returned' });
           expect(await stored()).toBe(1);
@@ -421,14 +440,15 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       }
 
       // The pools of the other libraries limit the wait for a connection.
-      if (version === TODAY && ['Drizzle', 'Kysely', 'Prisma'].includes(name)) {
+      if (version === TODAY && ['Drizzle', 'Kysely', 'Prisma 8', 'Prisma 7'].includes(name)) {
         it('ends the calls whose work waits for a connection of the pool that they have used up', async () => {
           expect(await step('exhaustPool')).toMatchObject({ status: 'returned' });
         });
       }
 
-      it("names the recipe when postgresFence gets the library's own object", async () => {
-        expect((await step('misusePool')).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
+      it("names the recipe when a guard for a pool or an adapter gets the library's own object", async () => {
+        for (const misuse of ['misusePool', 'misuseAdapter'])
+          expect((await step(misuse)).message).toContain(`see the recipe for ${name} in docs/guards/orms.md`);
       });
 
       it("rejects the library's transaction in place of its main object", async () => {
