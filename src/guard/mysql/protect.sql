@@ -827,7 +827,7 @@ end /*!999999 " */ //
 -- Plans the current triggers for the protection that a table has. The plan is empty if that protection is unclear or
 -- names a missing column, which `fence doctor` reports.
 --
--- It also plans the trigger above. fencing_upgrade_sql cannot, because replacing it would revoke its grants.
+-- It also plans the trigger above. fencing_upgrade_tables_sql cannot, because replacing it would revoke its grants.
 -- `migrate` takes the comment as proof that the files of this version were applied to their end.
 drop procedure if exists fencing_plan_upgrade //
 create /*!999999 " */ procedure if not exists
@@ -895,14 +895,6 @@ begin
     end loop;
   end; end if;
   call fencing_plan_sql(v_all);
-end /*!999999 " */ //
-
--- The same with the owner's privileges. A database that was installed before version 8 keeps a form that ignores roles.
-create /*!999999 " */ procedure if not exists
-fencing_upgrade_sql()
-comment 'planner'
-begin
-  call fencing_upgrade_tables_sql();
 end /*!999999 " */ //
 
 delimiter ;

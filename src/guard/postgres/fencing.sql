@@ -44,13 +44,13 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('082e2ae4c56ca0121a079e6c70f824dd37dced127f97f38ffbe864de40a970dc',
+  exit definitions when fencing.is_installed('ca8e1b4e056a72b464826d39519ee213ecbadb2b5205d7e7963f85f822778b8a',
     'is_installed alter_briefly compatible_from tenure_id publish_deadline limit_transaction limit_work evict
     full_issuer floor_of rejects_raise flush rely_on try_advance check_snapshot add_snapshot_trigger
     drop_old_constraints claims_in store_claims set_claim claim_of connection_lease claim_for_write claims
-    error_code advance enter database_id add_fence start_short try_raise try_resume start_general start finish
-    start_batch finish_batch highest show reset allow_issuer rights_of grant_access own_like set_public_rights
-    settings fence ended_tenure ended_by highest_floor flushed history old_snapshot');
+    error_code advance enter database_id add_fence start_short start_general start finish start_batch finish_batch
+    highest show reset allow_issuer rights_of grant_access own_like set_public_rights settings fence ended_tenure
+    ended_by highest_floor flushed history old_snapshot');
 end if;
 
 -- Whether the schema has this version and the named objects, as a file defines them. `digest` covers the names of the
@@ -328,7 +328,7 @@ begin
 end
 $$;
 
--- A raise by fencing.try_raise is visible before it is durable. A transaction that relies on a raise must therefore
+-- An early raise by fencing.start_short is visible before it is durable. A transaction that relies on a raise must therefore
 -- flush it, even if it only reads. The setting spares later readers on this connection that wait: it holds the id below
 -- which all commits are durable, and a rollback undoes it.
 create or replace function fencing.rely_on(raised_by xid) returns boolean language plpgsql as $$
@@ -540,6 +540,8 @@ $$;
 -- Left over from earlier versions.
 drop function if exists fencing.try_start(integer, jsonb);
 drop function if exists fencing.note_claim(text, jsonb);
+drop function if exists fencing.try_raise(integer, text, bigint, jsonb);
+drop function if exists fencing.try_resume(integer, text, bigint, jsonb);
 
 -- A claim is the result of try_advance for a domain. Settings hold the claims until the transaction ends. Each is tagged
 -- with the transaction's id, so a value that leaks through a pooler or a session-level SET is ignored.
@@ -811,16 +813,6 @@ begin
 end
 $$;
 
--- The two halves of the short path, under the names that version 7 gave them.
-create or replace function fencing.try_raise(ms integer, name text, presented bigint, lease jsonb) returns text
-language sql security definer set search_path = pg_catalog, pg_temp as $$
-  select fencing.start_short(ms, jsonb_build_array(lease || jsonb_build_object('domain', name, 'token', presented, 'raise', true)))
-$$;
-create or replace function fencing.try_resume(ms integer, name text, presented bigint, lease jsonb) returns text
-language sql security definer set search_path = pg_catalog, pg_temp as $$
-  select fencing.start_short(ms, jsonb_build_array(lease || jsonb_build_object('domain', name, 'token', presented, 'raise', false)))
-$$;
-
 -- The general path of fencing.start.
 create or replace function fencing.start_general(ms integer, leases text) returns text
 language plpgsql set search_path = pg_catalog, pg_temp as $$
@@ -1034,7 +1026,7 @@ begin
     union all select 'EXECUTE', 'function ' || p.oid::regprocedure from pg_proc p
       where p.pronamespace = 'fencing'::regnamespace and p.proname in ('advance', 'try_advance', 'enter',
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
-        'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise', 'try_resume', 'start_batch', 'finish_batch',
+        'limit_work', 'flush', 'claims_in', 'set_claim', 'start_batch', 'finish_batch',
         'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures',
         'outbox_stalls', 'outbox_note', 'rejects_raise')
     union all select 'SELECT', 'table ' || c.oid::regclass from pg_class c
@@ -1113,8 +1105,8 @@ perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_acc
   'add_snapshot_trigger', 'drop_old_constraints', 'set_public_rights', 'is_installed', 'rights_of');
 -- A role that was granted an older version may use `fenced` too.
 perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
-perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim', 'try_raise',
-  'try_resume', 'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims', 'rejects_raise');
+perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim',
+  'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims', 'rejects_raise');
 perform fencing.set_public_rights();
 
 end

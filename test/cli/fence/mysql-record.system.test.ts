@@ -104,7 +104,7 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       const dump = execFileSync(program, [...flags, 'app'], { encoding: 'utf8' });
       server.apply(`drop database app; create database app; use app;\n${dump}`);
       expect([server.apply('select * from stock'), await findings()]).toEqual(['a\t1\n', []]);
-      expect(server.apply('call fencing_upgrade_sql()')).toBe('');
+      expect(server.apply('call fencing_upgrade_tables_sql()')).toBe('');
       expect(() => server.apply('update stock set qty = 2')).toThrow(/FT002/);
     });
 

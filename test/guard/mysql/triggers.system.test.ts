@@ -143,7 +143,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect(await states(app, 'update account set note = 2')).toBe('FT002');
       const moves = ["update account set domain = 'b'", 'update account set note = 1'];
       expect(await states(app, 'begin', advance('a'), ...moves, 'rollback')).toBe('ok ok ok FT002 ok');
-      asOwner(asOwner('call fencing_upgrade_sql()'));
+      asOwner(asOwner('call fencing_upgrade_tables_sql()'));
       expect(await states(app, UPDATE)).toBe('ok');
     });
 

@@ -1715,12 +1715,5 @@ begin
   call fencing_plan_sql(v_all);
 end /*!999999 " */
 //
-create /*!999999 " */ procedure if not exists
-fencing_upgrade_sql()
-comment 'planner'
-begin
-  call fencing_upgrade_tables_sql();
-end /*!999999 " */
-//
 set session sql_mode = @fencing_mode, lock_wait_timeout = @fencing_ddl_wait, innodb_lock_wait_timeout = @fencing_row_wait
 //
