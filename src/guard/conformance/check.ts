@@ -22,7 +22,7 @@ export function leaseOf(token: bigint | number, more: Partial<FencedLease> = {})
 /** Formats a value, including bigints and errors, for a failure message. */
 export function show(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) =>
-    typeof part === 'bigint' ? `${part}n` : part instanceof Error ? part.message : part,
+    typeof part === 'bigint' ? `${part}n` : Error.isError(part) ? part.message : part,
   );
 }
 
@@ -130,28 +130,17 @@ export function assertStale(outcome: Outcome<unknown>, fence: bigint, what: stri
 /** Pauses a write between its check and its commit. */
 export class Barrier {
   isOpen = false;
-  readonly #reached: Promise<void>;
-  readonly #opened: Promise<void>;
-  #reach: () => void = () => undefined;
-  #open: () => void = () => undefined;
-
-  constructor() {
-    this.#reached = new Promise((resolve) => {
-      this.#reach = resolve;
-    });
-    this.#opened = new Promise((resolve) => {
-      this.#open = resolve;
-    });
-  }
+  readonly #reached = Promise.withResolvers<undefined>();
+  readonly #opened = Promise.withResolvers<undefined>();
 
   readonly pass: Between = () => {
-    this.#reach();
-    return this.#opened;
+    this.#reached.resolve(undefined);
+    return this.#opened.promise;
   };
 
   open(): void {
     this.isOpen = true;
-    this.#open();
+    this.#opened.resolve(undefined);
   }
 
   /** Waits until `write` reaches the barrier. Throws if the write ends first. */
@@ -167,7 +156,7 @@ export class Barrier {
         throw error;
       },
     );
-    await Promise.race([this.#reached, ended]);
+    await Promise.race([this.#reached.promise, ended]);
   }
 }
 

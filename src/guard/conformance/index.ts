@@ -6,6 +6,7 @@
  * @packageDocumentation
  */
 import { errorMessage } from '../../base/error-message.js';
+import { withTimeout } from '../core/timeout.js';
 import * as identity from './identity.js';
 import * as interrupted from './interrupted.js';
 import * as order from './order.js';
@@ -107,6 +108,9 @@ export function conformanceCases(subject: GuardSubject, options: ConformanceOpti
     problems.push(`limitMs must be an integer from 1 to 2^31 - 1, not ${limitMs}`);
   if (problems.length > 0) throw new TypeError(`conformance of ${subject.name}: ${problems.join('; ')}`);
 
+  const hung = (): Error =>
+    new Error(`timed out after ${limitMs} ms: the guard or its store hangs, or retries forever`);
+
   return CASE_NAMES.map((name): ConformanceCase => {
     const skipped = skips[name];
     const title = `conformance of ${subject.name}, ${name}`;
@@ -117,7 +121,7 @@ export function conformanceCases(subject: GuardSubject, options: ConformanceOpti
         if (skipped !== undefined) throw new Error(`${title}: skipped, because ${skipped}`);
         const store = await subject.create();
         try {
-          await withTimeout(limitMs, RUNS[name](store, { rounds, seed, otherIssuers }));
+          await withTimeout(RUNS[name](store, { rounds, seed, otherIssuers }), limitMs, hung);
         } catch (error) {
           throw new Error(`${title}: ${errorMessage(error)}`, { cause: error });
         } finally {
@@ -150,18 +154,4 @@ export async function checkConformance(
     }
   }
   return results;
-}
-
-async function withTimeout(limitMs: number, work: Promise<void>): Promise<void> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      reject(new Error(`timed out after ${limitMs} ms: the guard or its store hangs, or retries forever`));
-    }, limitMs);
-  });
-  try {
-    await Promise.race([work, late]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

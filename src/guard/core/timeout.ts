@@ -41,12 +41,10 @@ export function workTimeoutError(
 
 /** Waits up to `limitMs` for `work`. On timeout, calls `onTimeout`, which may stop the work, and throws its result. */
 export async function withTimeout<T>(work: Promise<T>, limitMs: number, onTimeout: () => Error): Promise<T> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const timeout = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      reject(onTimeout());
-    }, limitMs);
-  });
+  const { promise: timeout, reject } = Promise.withResolvers<never>();
+  const timer = setTimeout(() => {
+    reject(onTimeout());
+  }, limitMs);
   try {
     return await Promise.race([work, timeout]);
   } finally {

@@ -127,7 +127,7 @@ export const CONTENTION: readonly string[] = [
 
 /** Returns the cancellation reason of each action of a cancelled transaction, or undefined for any other error. */
 export function reasonsOf(error: unknown): readonly { readonly Code?: string; readonly Item?: unknown }[] | undefined {
-  if (!(error instanceof Error) || error.name !== 'TransactionCanceledException') return undefined;
+  if (!Error.isError(error) || error.name !== 'TransactionCanceledException') return undefined;
   if (!('CancellationReasons' in error) || !Array.isArray(error.CancellationReasons)) return undefined;
   return error.CancellationReasons as readonly { readonly Code?: string; readonly Item?: unknown }[];
 }

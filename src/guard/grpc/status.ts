@@ -77,7 +77,7 @@ export function refusalError(refusal: GrpcRefusal, leases: readonly LeaseInput[]
 export function callErrorOf(error: unknown): Error {
   if (error instanceof SharedLeaseError)
     return statusError(status.FAILED_PRECONDITION, 'FENCING_LEASE_SHARED', error.message, {});
-  return error instanceof Error ? error : new Error(String(error));
+  return Error.isError(error) ? error : new Error(String(error));
 }
 
 function statusError(

@@ -23,7 +23,7 @@ export function isRedirection(error: unknown): boolean {
  * limit of redirections. The wrapper alone proves nothing: ioredis also wraps a lost connection on its last attempt.
  */
 function lastReply(error: unknown): string {
-  if (!(error instanceof Error)) return '';
+  if (!Error.isError(error)) return '';
   if (error.constructor.name === 'MaxCommandRedirectionsError') return lastReply(error.cause);
   return error.message.replace(/^Too many Cluster redirections\. Last error: \w+: /, '');
 }

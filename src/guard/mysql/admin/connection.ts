@@ -95,7 +95,7 @@ export class MysqlConnection {
       const advice = ADVICE[errnoOf(error) ?? 0] ?? '';
       throw new ResourceError('REFUSED', `${this.displayAddress} refused: ${driverMessage(error)}${advice}`, {
         // An error from the server means that the statement failed. Without a response, the outcome is unknown.
-        outcome: error instanceof Error && 'sqlState' in error ? 'not-done' : 'unknown',
+        outcome: Error.isError(error) && 'sqlState' in error ? 'not-done' : 'unknown',
         cause: error,
       });
     }

@@ -35,12 +35,10 @@ export async function withGrace<T>(
 
 /** Waits for `work`, but throws the signal's reason as soon as it aborts. */
 export async function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  let onAbort = (): void => undefined;
-  const aborted = new Promise<never>((_, reject) => {
-    onAbort = () => {
-      reject(signal.reason as Error);
-    };
-  });
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
+  const onAbort = (): void => {
+    reject(signal.reason);
+  };
   if (signal.aborted) onAbort();
   signal.addEventListener('abort', onAbort);
   try {

@@ -255,7 +255,7 @@ function fenceOf(row: unknown): StoredFence {
 }
 
 function isCorrupt(error: unknown): boolean {
-  const errcode = error instanceof Error && 'errcode' in error ? error.errcode : undefined;
+  const errcode = Error.isError(error) && 'errcode' in error ? error.errcode : undefined;
   // The lowest byte of an extended result code is the primary code.
   return typeof errcode === 'number' && (errcode & 0xff) === SQLITE_CORRUPT;
 }
