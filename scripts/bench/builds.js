@@ -6,17 +6,18 @@ import { root } from '../prepare.js';
 
 /**
  * Returns the directory of a built package. A commit is built once, into the cache of the compatibility tests.
- * @param {string} name a directory, a release or a commit
+ * @param {string} name a directory, the last release or a commit
  */
 export async function findBuild(name) {
   // npm runs a script in the package's root, and passes the caller's directory in INIT_CWD.
   const directory = resolve(process.env['INIT_CWD'] ?? '.', name);
   if (existsSync(join(directory, 'dist/cli/main.js'))) return directory;
   const history = await importTestModule('suites/compat/history.ts');
-  /** @type {{ RELEASES: { version: string, commit: string }[] }} */
-  const { RELEASES } = await importTestModule('suites/compat/releases.ts');
-  const commit = await history.findCommit(RELEASES.find(({ version }) => version === name)?.commit ?? name);
-  if (commit === undefined) throw new Error(`--against ${name} is not a release, a commit or a directory with a build`);
+  /** @type {{ LAST_RELEASE: { version: string, commit: string } }} */
+  const { LAST_RELEASE } = await importTestModule('suites/compat/releases.ts');
+  const commit = await history.findCommit(name === LAST_RELEASE.version ? LAST_RELEASE.commit : name);
+  if (commit === undefined)
+    throw new Error(`--against ${name} is not the last release, a commit or a directory with a build`);
   console.log(`Building ${name}, unless it is cached …`);
   return /** @type {string} */ ((await history.buildCommit(commit)).root);
 }

@@ -60,7 +60,7 @@ fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace,
   --settings NAME,…      for jobs, cycles, quiet, open-loop and contended: local, which is plain loopback, and network,
                          with mutual TLS and a round trip of 2 ms (default: both); follower needs network;
                          in the fleets and in halfway, network has TLS but no delay
-  --against REF|DIR      also measure the nodes and clients of a release, a commit or a built directory;
+  --against REF|DIR      also measure the nodes and clients of the last release, a commit or a built directory;
                          --systems may limit that to some of ${[...TWINS.values()].join(', ')};
                          in the fleets, its clients call the nodes of this build
   --clients N            the size of the fleets (default: ${SIZES.full.fleet.clients} at the full size)

@@ -1,7 +1,7 @@
 /** Fills the caches that test files share, so that no compiler runs beside a cluster with real timeouts. */
 import { availableParallelism } from 'node:os';
 import { buildCommit } from '../suites/compat/history.js';
-import { LAST_RELEASE, type Release, RELEASES } from '../suites/compat/releases.js';
+import { LAST_RELEASE } from '../suites/compat/releases.js';
 import { releaseFolder, serverArchive } from '../suites/package/release-tools.js';
 import { DRIVER_TESTS, MODULE, run, TELEMETRY } from '../suites/clients/go/toolchain.js';
 import { javaCommand } from '../suites/clients/java/toolchain.js';
@@ -22,10 +22,6 @@ async function buildWithMaven(): Promise<void> {
 
 type Build = readonly [name: string, build: () => Promise<unknown>];
 
-function releaseBuilds(releases: readonly Release[]): Build[] {
-  return releases.map(({ version, commit }) => [version, () => buildCommit(commit)]);
-}
-
 /** Lists the builds of a part of the full run, or else those of the gate. */
 function buildsOf(part: string | undefined): Build[] {
   // The test of the Spring Boot application installs a release too.
@@ -35,9 +31,8 @@ function buildsOf(part: string | undefined): Build[] {
     ['Go', compileGo],
     ['Python', wheelFolder],
   ];
-  if (part === undefined) return [...clients, ...releaseBuilds([LAST_RELEASE])];
   const archive: Build[] = part === 'releases' ? [['the server archive', serverArchive]] : [];
-  return [...clients, ...archive, ...releaseBuilds(RELEASES)];
+  return [...clients, ...archive, [LAST_RELEASE.version, () => buildCommit(LAST_RELEASE.commit)]];
 }
 
 export async function main([part]: readonly string[], print: (line: string) => void): Promise<number> {

@@ -23,8 +23,7 @@ import { Cluster, Server } from './cluster.js';
  * @property {readonly string[]} [bearerTokens] each is a principal that may do everything, and other callers are denied
  */
 
-/** Release 0.1.0 has no `apiAddress`. */
-const SETTINGS = { cluster: 'bench', logLevel: 'error', apiAddress: undefined };
+const SETTINGS = { cluster: 'bench', logLevel: 'error' };
 
 export class Fencepost {
   /**

@@ -66,8 +66,7 @@ export async function surgeDeploy(seed: number, other = createClient): Promise<v
     old.quit.abort();
   }
   await run(500);
-  // Workers of 0.3.0 adopt the surplus as the size, and their replacements may learn it from them.
-  expect(shards - served(fresh)).toBeLessThanOrEqual(other === createClient ? 0 : Math.ceil(shards / size));
+  expect(served(fresh)).toBe(shards);
   await expectSettled(fresh);
 }
 

@@ -3,13 +3,15 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { RELEASES } from '../compat/releases.js';
+import { LAST_RELEASE } from '../compat/releases.js';
 import { commandOf, fencepost } from '../../support/processes/package.js';
 import { ControlPlane, helm, NO_KUBERNETES } from '../../support/third-party/control-plane.js';
 import { parseManifests } from '../../support/third-party/kubernetes.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 
+/** With `--reuse-values`, a cluster keeps the values of this commit's chart through every upgrade. */
+const FIRST_CHART = 'c1168f4814b509097ed450d39c125de3ec410ecc';
 const PODS = '/api/v1/namespaces/default/pods';
 const SET = '/apis/apps/v1/namespaces/default/statefulsets/locks';
 const BUDGET = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/locks';
@@ -143,8 +145,7 @@ test('releases of earlier charts upgrade with their names and volumes', { timeou
   context.skip(NO_KUBERNETES !== undefined, NO_KUBERNETES);
   await using plane = await ControlPlane.start();
   const values = '--set=image=one,accessSecret=access,backup.schedule=@hourly,backup.claim=backups';
-  // The first release had no chart.
-  for (const { commit } of RELEASES.slice(1)) {
+  for (const commit of [FIRST_CHART, LAST_RELEASE.commit]) {
     const old = temporaryFolder();
     execFileSync('tar', ['-xC', old], { input: execFileSync('git', ['archive', `${commit}:cluster/chart`]) });
     for (const [at, flag] of [values, '--reuse-values'].entries()) {

@@ -2,8 +2,6 @@
 
 package main
 
-// The clients before release 0.4.0 lack Fenced, so ../drivers.js leaves this file out for them.
-
 import (
 	"context"
 

@@ -2,11 +2,8 @@
 
 package main
 
-// The client of release 0.2.0 lacks Observe, so ../drivers.js leaves this file out for it.
-
 import (
 	"errors"
-	"reflect"
 	"sync"
 
 	"fencepost.invalid/fencepost"
@@ -16,11 +13,7 @@ func init() { members["go"] = fencepostMember }
 
 func fencepostMember(c memberConfig) (member, error) {
 	client, err := fencepost.NewClient(fencepost.Config{Endpoints: c.endpoints, TLS: c.secure, BearerToken: c.bearerToken})
-	options := fencepost.Options{TTL: c.ttl, Wait: fencepost.Forever}
-	if c.crashGrace > 0 {
-		// The clients of releases before 0.5.0 lack this field, and must still compile.
-		reflect.ValueOf(&options).Elem().FieldByName("CrashGrace").SetInt(int64(c.crashGrace))
-	}
+	options := fencepost.Options{TTL: c.ttl, Wait: fencepost.Forever, CrashGrace: c.crashGrace}
 	return member{
 		hold: func(name string, started func()) error {
 			lease, err := client.Acquire(ctx, name, options)

@@ -35,8 +35,7 @@ it('the curl example of every edition takes, renews and releases a lease through
   );
 });
 
-// The page of 0.2.0 had no such example.
-it.for(EDITIONS.filter(({ version }) => version !== '0.2.0'))(
+it.for(EDITIONS)(
   'the curl example of $version waits for longer than one poll',
   { tags: ['full'] },
   async ({ text }, context) => {
