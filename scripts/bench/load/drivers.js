@@ -1,7 +1,7 @@
 /** A driver is the program of a load process. There is one for each language. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../prepare.js';
 import { importTestModule } from '../builds.js';
@@ -52,22 +52,8 @@ export function buildGo(name, build = root) {
   mkdirSync(home, { recursive: true });
   for (const file of ['go.mod', 'go.sum']) copyFileSync(join(cwd, file), join(home, file));
   go('mod', 'edit', `-replace=fencepost.invalid/fencepost=${client}`, modfile);
-  const lacks = [
-    ...(hasCode(client, '*Client) Observe(') ? [] : ['without_observe']),
-    ...(hasCode(join(client, 'sqlfence'), ') Fenced(') ? [] : ['without_fenced']),
-  ];
-  const tags = [`-tags=${lacks.join()}`];
-  go('build', '-buildvcs=false', ...tags, '-modfile', modfile, '-o', program, name === 'load' ? '.' : `./${name}`);
+  go('build', '-buildvcs=false', '-modfile', modfile, '-o', program, name === 'load' ? '.' : `./${name}`);
   return { program, version: go('env', 'GOVERSION') };
-}
-
-/**
- * @param {string} folder a package of a Go client
- * @param {string} code
- */
-function hasCode(folder, code) {
-  const files = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.go')) : [];
-  return files.some((name) => readFileSync(join(folder, name), 'utf8').includes(code));
 }
 
 /**

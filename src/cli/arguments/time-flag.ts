@@ -1,11 +1,14 @@
 /** Reads the flags `--at` and `--since`. */
+import { formatTime } from './format-time.js';
 import type { Input } from './input.js';
-import { formatTime, type Period, periodOf } from './times.js';
+import type { Period } from './times.js';
 
 /** Returns the period that a flag names, or undefined if it is absent or has a problem. Only `--at` takes a range. */
-export function readTime(input: Input, flag: 'at' | 'since'): Period | undefined {
+export async function readTime(input: Input, flag: 'at' | 'since'): Promise<Period | undefined> {
   const text = input.text(flag)?.trim();
   if (text === undefined) return undefined;
+  // The parser takes long to load, and most calls have no time.
+  const { periodOf } = await import('./times.js');
   const now = Date.now();
   const period = periodOf(text, now);
   const quoted = JSON.stringify(text);

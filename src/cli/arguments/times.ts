@@ -1,10 +1,8 @@
-/** Reads times as people, `date` and `journalctl` write them, and prints them with their zone. */
+/** Reads times as people, `date` and `journalctl` write them. */
 import { casual, type ParsedResult } from 'chrono-node/en';
 import { parseDuration } from '../../base/units.js';
 import { monthsProblem } from './durations.js';
-
-/** How a time is written, for help and error messages. */
-export const TIME_FORM = '03:12, "yesterday 11pm", "2026-05-04 03:12 UTC", "May 04 03:12:07", "2h ago" or a Unix time';
+import { formatTime, localOffsetMs, TIME_FORM } from './format-time.js';
 
 /** The time that a text names, in Unix milliseconds. `03:12` is a whole minute, and a date a whole day. */
 export interface Period {
@@ -56,14 +54,6 @@ export function periodOf(text: string, now: number): Period | TimeProblem {
   if (advice !== undefined) return ambiguous(advice);
   const period = countedPeriod(typed.toLowerCase(), now) ?? calendarPeriod(typed, now);
   return 'from' in period && period.from <= 0 ? NOT_A_TIME : period;
-}
-
-/** Formats a time in the local zone, such as `2026-05-04 03:12:07.250+02:00`. {@link periodOf} accepts the result. */
-export function formatTime(unixMs: number): string {
-  const offsetMs = localOffsetMs(unixMs);
-  const local = new Date(unixMs + offsetMs).toISOString().replace('T', ' ');
-  const offset = (offsetMs < 0 ? '-' : '+') + new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
-  return offsetMs === 0 ? local : local.replace('Z', offset);
 }
 
 function ambiguous(advice: string): TimeProblem {
@@ -142,8 +132,4 @@ function spanOf(time: ParsedComponents): Period {
 /** Returns the start of the date in UTC, whatever zone it is meant in. */
 function dayOf(time: ParsedComponents): number {
   return Date.UTC(time.get('year') ?? 0, (time.get('month') ?? 1) - 1, time.get('day') ?? 1);
-}
-
-function localOffsetMs(unixMs: number): number {
-  return -new Date(unixMs).getTimezoneOffset() * MINUTE_MS;
 }

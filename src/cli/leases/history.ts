@@ -6,7 +6,7 @@ import { FencepostError } from '../../client/errors.js';
 import type { CommandSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { readTime } from '../arguments/time-flag.js';
-import { formatTime, TIME_FORM } from '../arguments/times.js';
+import { formatTime, TIME_FORM } from '../arguments/format-time.js';
 import type { Cluster } from '../connection/cluster.js';
 import { CLUSTER_OPTIONS, runOnCluster } from '../connection/options.js';
 import { EXIT, type Io } from '../io.js';
@@ -83,7 +83,7 @@ The command rejects a time that has two meanings, such as 02:00-04:00 or 04/05/2
   exitCodes: `Exit codes: 0 success, even if no lease matches or the history has gaps; 2 usage error; 3 the cluster was
 unreachable or returned an error.`,
   async run(input, io) {
-    const query = readQuery(input);
+    const query = await readQuery(input);
     const limit = input.integer('limit', 1, MAX_LIMIT) ?? DEFAULT_LIMIT;
     return await runOnCluster(input, io, async (cluster) => {
       const found = await search(cluster, query, limit);
@@ -97,14 +97,14 @@ unreachable or returned an error.`,
   },
 };
 
-function readQuery(input: Input): Query {
+async function readQuery(input: Input): Promise<Query> {
   const domain = input.optionalLeasedDomain() ?? '';
   const prefix = input.text('prefix') ?? '';
   if (domain !== '' && input.has('prefix')) input.addProblem('give either a domain or --prefix, not both');
   else if (domain.endsWith('/') && prefixProblem(domain) === undefined)
     input.addProblem(`for all domains under ${domain}, use --prefix ${domain}`);
   if (input.has('at') && input.has('since')) input.addProblem('give either --at or --since, not both');
-  const [at, since] = [readTime(input, 'at'), readTime(input, 'since')];
+  const [at, since] = [await readTime(input, 'at'), await readTime(input, 'since')];
   const token = input.revision('token') ?? 0;
   return { type: 'getHistory', domain, prefix, token, sinceUnixMs: (at ?? since)?.from ?? 0, untilUnixMs: at?.to ?? 0 };
 }

@@ -1,5 +1,6 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { formatTime, periodOf } from '../../../src/cli/arguments/times.js';
+import { formatTime } from '../../../src/cli/arguments/format-time.js';
+import { periodOf } from '../../../src/cli/arguments/times.js';
 
 /** Berlin's clocks went forward on the day before. */
 const NOW = Date.parse('2026-03-30T09:00+02:00');

@@ -1,5 +1,3 @@
-//go:build !without_fenced
-
 package main
 
 import (

@@ -1,5 +1,3 @@
-//go:build !without_observe
-
 package main
 
 import (
