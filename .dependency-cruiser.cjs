@@ -155,17 +155,6 @@ module.exports = {
       'The gRPC guard also encodes error details.',
     ),
     {
-      name: 'legacy-is-set-apart',
-      comment:
-        'A folder named legacy serves only the programs of earlier releases. Only the file that creates a guard, and the list of commands, may import it.',
-      severity: 'error',
-      from: {
-        path: '^src/',
-        pathNot: '/legacy/|^src/guard/([^/]+/(index|adapter)|leveldb|memory)[.]ts|^src/cli/program[.]ts',
-      },
-      to: { path: '^src/.*/legacy/' },
-    },
-    {
       name: 'guards-reach-no-admin',
       comment: 'Only `fencepost fence` uses the admin code, which loads drivers and reads files.',
       severity: 'error',

@@ -30,8 +30,6 @@ const PARTS = new Map([
       vitest(['test/suites/deploy/year'], {
         ...LONG_AND_STRICT,
         FENCEPOST_YEAR_SEEDS: '137',
-        FENCEPOST_YEAR_INIT_SEEDS: '137',
-        FENCEPOST_YEAR_INIT_SSH_SEEDS: '137',
       }),
   ],
   ['bench', () => vitest(['test/suites/bench/bench'], { ...LONG_AND_STRICT, FENCEPOST_BENCH_SYSTEMS: 'all' })],

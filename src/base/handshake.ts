@@ -43,3 +43,6 @@ export function handshakeReason({ code, reason, message }: TlsError): string {
 export function handshakeError(error: TlsError): Error {
   return new Error(`${HANDSHAKE_FAILED}${handshakeReason(error)}`);
 }
+
+/** The oldest release whose nodes pass the peers' handshake. */
+export const OLDEST_PEER = '0.8.0';

@@ -31,8 +31,6 @@ export interface Io {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Prints a question, and returns the line that the user types. Undefined if standard input is not a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
-  /** Runs another command of this program in this process, and returns its exit code. */
-  readonly runCommand?: (args: readonly string[], io: Io) => Promise<number>;
   /** Opens a connection to the cluster. The caller must close it. `notice` replaces `err` for unreachable endpoints. */
   connect(
     endpoints: readonly string[],

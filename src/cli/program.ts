@@ -124,7 +124,6 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
       about: 'print a completion script for bash, zsh or fish',
       load: () => Promise.resolve({ spec: completionSpec(listWords) }),
     },
-    { name: 'init', about: 'the earlier form of deploy', load: () => import('./deploy/legacy/init.js') },
     { name: 'version', about: 'print the version and the commit', load: () => import('./version.js') },
   ],
 };
@@ -151,7 +150,6 @@ export async function runProgram(typed: readonly string[], given: Io): Promise<n
   const args = await normalised(typed);
   const hideSecrets = secretHider(args, given.environment);
   const io: Io = {
-    runCommand: runProgram,
     ...given,
     hideSecrets,
     err: (text) => {

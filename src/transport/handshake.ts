@@ -1,4 +1,5 @@
 /** Validates a peer's hello, which decides whether it may connect. The Raft core decides whether its votes count. */
+import { OLDEST_PEER } from '../base/handshake.js';
 import type { NodeId } from '../base/ids.js';
 import type { Hello } from '../replica/types.js';
 
@@ -19,7 +20,7 @@ export function helloProblem(self: Hello, other: Hello, expected?: NodeId): stri
   }
   // A leader writes entries of the baseline version without asking, and such a node might not be able to apply them.
   if (other.echoes !== true) {
-    return `release: node ${other.node} runs one before 0.8.0, which node ${self.node} cannot work with; upgrade all nodes to 0.8.0 first, or stop all nodes and start this release on each`;
+    return `release: node ${other.node} runs one before ${OLDEST_PEER}, which node ${self.node} cannot work with; upgrade all nodes to ${OLDEST_PEER} first, or stop all nodes and start this release on each`;
   }
   if (other.node === self.node) {
     return `node id: both ends are called ${self.node}; correct the peer addresses, or give each node an id of its own`;

@@ -4,11 +4,8 @@ import type { Input } from '../arguments/input.js';
 import { readDirectory } from '../cert/names.js';
 import type { Caller } from './caller.js';
 import { readSshUser } from './read.js';
-import type { Request } from './request.js';
 import { runTask } from './run-task.js';
 import { execOnHost } from './ssh/exec.js';
-import { deployLine } from './steps/shell.js';
-import { type Path, pathIn } from './steps/text.js';
 import { type Subcommand, SUBCOMMANDS, TASK_OPTIONS } from './subcommands.js';
 
 const EXEC = 'exec';
@@ -69,15 +66,8 @@ the cluster is not ready for the task, or a step failed. exec has the exit code 
       user,
       agreed: input.has('yes'),
       checksHosts: !input.has('skip-checks'),
-      succeedsWithoutHosts: true,
-      needsOnlySsh: true,
       command: commandOf(input, task),
-      commandOf: (later) =>
-        tasksOf(later)
-          .map((words) => `deploy ${words.join(' ')}`)
-          .join(' && '),
-      requestOf: () => request,
-      spell: (later) => spell(pathIn(dir), later, way === 'printed'),
+      request,
     };
     return await runTask(caller, input, io);
   },
@@ -104,19 +94,4 @@ function commandOf(input: Input, task: Subcommand | undefined): string {
     return (value === undefined ? input.texts(flag) : [value]).flatMap((each) => [`--${flag}`, each]);
   });
   return ['deploy', ...input.typedOperands, ...flags].map(shellWord).join(' ');
-}
-
-/** Returns the commands for a later run of a task. */
-function spell(path: Path, later: Request, isPrinted: boolean): string {
-  return tasksOf(later)
-    .map((words) => deployLine(path, ...words) + (isPrinted ? ' --print-steps' : ''))
-    .join(' && ');
-}
-
-function tasksOf({ task, droppedTokens = [], started }: Request): string[][] {
-  return [
-    ...(droppedTokens.length > 0 ? [['drop-old-token', ...droppedTokens]] : []),
-    ...(task === undefined ? [] : [[task.type]]),
-    ...(started === true ? [['mark-started']] : []),
-  ];
 }

@@ -69,11 +69,6 @@ const progress = z.object({
   /** What the operator typed, and what that asks for. Releases up to 0.7.0 recorded no request. */
   command: z.string(),
   request: request.optional(),
-  /** Those releases recorded the flags of a later run of the task instead. */
-  laterRun: z
-    .array(z.tuple([z.string(), z.string().optional()]).readonly())
-    .readonly()
-    .optional(),
   /** Whether the latest run repeated its predecessor, which changes its steps. */
   repeats: z.boolean(),
   /** The hash of the actions that `done` counts, and of what they install. */
@@ -91,7 +86,7 @@ const record = deployment.extend({
   /** The latest run and the deployment that it began with, from which the same command plans the same task. */
   latest: z
     .object({
-      /** The text of the command. Earlier releases require this name. */
+      /** The text of the command. */
       flags: z.string(),
       request: request.optional(),
       stamp: z.string().regex(/^[\dTZ.]+$/),

@@ -46,7 +46,7 @@ export async function fillFolders(problems: Problems, changes: Changes, run: Run
   removeFolders(changes, plan);
   listRun(changes, run);
   const before = run.plan.before && { ...run.plan.before, written: undefined };
-  const latest = { flags: run.recorded, request: plan.request, stamp: run.stamp, before };
+  const latest = { flags: run.command, request: plan.request, stamp: run.stamp, before };
   writeDeployment(changes, { ...plan.after, written, sshUser: run.sshUser, latest });
 }
 

@@ -53,7 +53,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
     former: [...nodes.former, ...nodes.earlier],
     unconfirmed: task === undefined ? [...nodes.unconfirmed, ...nodes.added].map(({ name }) => name) : [],
   };
-  const renews = request.renews === true && nodes.changed.length === 0 && clients.added.length === 0;
+  const renews = request.renews === true;
   const certified = renews || task?.type === 'switch-ca' ? nodes.all : nodes.changed;
   const restartsAll = task?.type === 'upgrade' || task?.type === 'apply';
   const overruled = [

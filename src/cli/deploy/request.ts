@@ -56,7 +56,7 @@ export const request = z.object({
     .optional(),
   /** Records that the cluster has run. */
   started: z.boolean().optional(),
-  /** Renews the certificates, unless the request adds a node or a client for the first time. */
+  /** Renews the certificates. */
   renews: z.boolean().optional(),
   /** Also installs the folder of the backups, even if it has not changed. */
   syncs: z.boolean().optional(),

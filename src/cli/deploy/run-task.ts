@@ -18,7 +18,7 @@ import type { Caller } from './caller.js';
 export async function runTask(given: Caller, problems: Problems, io: Io): Promise<number> {
   const { dir, way } = given;
   const work = async (changes: Changes): Promise<number> => {
-    const user = given.user ?? (given.needsOnlySsh ? readDeployment(changes)?.sshUser : undefined);
+    const user = given.user ?? readDeployment(changes)?.sshUser;
     const caller = { ...given, user };
     if (way === 'printed') return printSteps(caller, problems, io, changes);
     const remote = new Remote(io, user);
@@ -43,7 +43,7 @@ export async function runTask(given: Caller, problems: Problems, io: Io): Promis
 }
 
 async function printSteps(caller: Caller, problems: Problems, io: Io, changes: Changes): Promise<number> {
-  const run = await readRun(caller, caller.requestOf(readDeployment(changes)), problems, { changes, cwd: io.folder });
+  const run = await readRun(caller, problems, { changes, cwd: io.folder });
   await fillFolders(problems, changes, run);
   const steps = logSteps(changes, caller, run);
   changes.commit();

@@ -18,8 +18,6 @@ const RUNS_HEADER = '# The runs of fencepost deploy, oldest first. A host reject
 export interface Run {
   /** The words after `fencepost` that describe the task. */
   readonly command: string;
-  /** Those words as the directory records them. */
-  readonly recorded: string;
   /** The ssh user to remember. */
   readonly sshUser: string | undefined;
   /** Whether the previous run had the same request. */
@@ -34,28 +32,18 @@ export interface Run {
 
 type Place = Omit<Directory, 'before'>;
 
-/** Returns the directory's record as `caller` understands it. */
-export function recordFor(caller: Caller, changes: Changes): Recorded | undefined {
-  const recorded = readDeployment(changes);
-  return recorded && (caller.upgradeRecord?.(recorded) ?? recorded);
-}
-
 /** Whether `request` asks for the task of an `earlier` one again. */
 export function isRepetition(request: Request, earlier: Request | undefined): boolean {
   return earlier !== undefined && !isRenewal(request) && sameRequest(request, earlier);
 }
 
 /** Records all problems. The run is valid only without any. */
-export async function readRun(caller: Caller, request: Request, problems: Problems, place: Place): Promise<Run> {
+export async function readRun(caller: Caller, problems: Problems, place: Place): Promise<Run> {
+  const { command, request } = caller;
   const planFrom = (before: Deployment | undefined): Promise<Plan> =>
     readPlan(request, problems, before && { before, ...place });
-  const recorded = recordFor(caller, place.changes);
-  const { command } = caller;
-  const common = {
-    command,
-    recorded: caller.recorded?.(command) ?? command,
-    sshUser: caller.user ?? recorded?.sshUser,
-  };
+  const recorded = readDeployment(place.changes);
+  const common = { command, sshUser: caller.user ?? recorded?.sshUser };
   const newRun = (plan: Plan): Run => ({ ...common, repeats: false, stamp: timeStamp(), plan, remaining: plan });
   if (recorded === undefined) return newRun(await planFrom(undefined));
   const { latest, sshUser: _, ...current } = recorded;
@@ -88,7 +76,6 @@ export async function replanLatest(
   const repeats = progress?.repeats === true;
   return {
     command,
-    recorded: command,
     sshUser,
     repeats,
     stamp,

@@ -1,35 +1,9 @@
-/** The subcommands of `deploy`. The other files test the tasks themselves, through the flags of `init`. */
+/** The subcommands of `deploy`. The other files test the tasks themselves. */
 import { expect, it } from 'vitest';
 import { NOTHING, run } from '../kit.js';
 import { deployed, FIRST } from './kit.js';
 
 const titleIn = (out: string): string => out.split('\n')[0] ?? '';
-
-it.each([
-  ['add-node n4=d.test', '--node n4=d.test'],
-  ['remove-node n3', '--remove n3'],
-  ['replace-host n3=d.test', '--node n3=d.test'],
-  ['reinstall n3', '--replace n3'],
-  ['add-client a=a/,b/', '--client a=a/,b/'],
-  ['add-operator ann', '--operator ann'],
-  ['rotate-token billing', '--rotate billing'],
-  ['rotate-token billing --leaked', '--rotate billing --drop-old billing'],
-  ['revoke billing', '--revoke billing'],
-  ['renew', ''],
-  ['upgrade', '--upgrade'],
-  ['rotate-ca', '--rotate-ca'],
-  ['schedule-backups d.test --every 5m --keep 2', '--backup d.test --backup-every 5m --backup-keep 2'],
-  ['recover n1 --grant-freeze 1m --without n3', '--recover n1 --grant-freeze 1m --remove n3'],
-  ['bootstrap --grant-freeze 1m --node n3=d.test', '--bootstrap --grant-freeze 1m --node n3=d.test'],
-  ['move n1=d.test', '--move --node n1=d.test'],
-  ['readdress n1=d.test', '--readdress --node n1=d.test'],
-  ['mark-started', '--started'],
-])('deploy %s is the task of init %s, and names only new commands', async (words, flags) => {
-  const [later, earlier] = [await (await deployed()).deploy(words), await (await deployed()).init(flags)];
-  expect([later.code, later.err, titleIn(later.out)]).toEqual([0, earlier.err, titleIn(earlier.out)]);
-  expect(later.changed).toEqual(earlier.changed);
-  expect(later.out).not.toContain('fencepost init');
-});
 
 it('a task rejects what belongs to another task, and changes nothing', async () => {
   const { deploy } = await deployed();
@@ -72,17 +46,11 @@ it('printed steps use the remembered ssh address and user', async () => {
 });
 
 it('a repetition is found by its task, however it is spelled', async () => {
-  const { init, deploy } = await deployed();
-  await init('--remove n3');
-  const { code, out } = await deploy('remove-node n3');
-  expect([code, titleIn(out)]).toEqual([0, expect.stringContaining('remove n3')]);
-});
-
-it('init records its flags as 0.7.0 does, and tells a revoked client from an address of the same name', async () => {
-  const { init, read } = await deployed('--node n1=a.test,lb --client lb=x/');
-  await init('--revoke lb');
-  expect(JSON.parse(read('cluster.json'))).toHaveProperty('latest.flags', '--revoke lb');
-  expect([(await init('--drop-old lb')).code, (await init('--drop-old lb')).code]).toEqual([0, 0]);
+  const { deploy } = await deployed();
+  await deploy('add-client a=a/ b=b/');
+  const { code, out } = await deploy('add-client b=b/ a=a/');
+  expect([code, titleIn(out)]).toEqual([0, expect.stringMatching(/add [ab], [ab]/)]);
+  expect(out).toContain('repeats the previous run');
 });
 
 it('a new node repairs itself if the others were edited to do so, and not otherwise', async () => {
@@ -95,10 +63,10 @@ it('a new node repairs itself if the others were edited to do so, and not otherw
 });
 
 it('a repeated first run leaves the repairs off in a directory of an earlier release', async () => {
-  const { init, edit, read } = await deployed();
+  const { deploy, edit, read } = await deployed();
   edit('cluster.json', /"repairs": true,/, '');
   for (const node of ['n1', 'n2', 'n3']) edit(`${node}/node.yaml`, 'autoRepair: true\n', '');
-  expect((await init(FIRST)).code).toBe(0);
+  expect((await deploy(`create ${FIRST}`)).code).toBe(0);
   expect(read('n1/node.yaml') + read('cluster.json')).not.toMatch(/autoRepair|"repairs"/);
 });
 

@@ -21,7 +21,6 @@ export async function deployed(flags = FIRST) {
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter((name) => statSync(path(name), { throwIfNoEntry: false })?.isFile())
       .sort();
-  const init = (more: string) => command(`init --dir . ${more}`.trim());
   const deploy = (words: string) => command(`deploy ${words} --dir . --print-steps`);
   const command = async (line: string) => {
     const before = new Map(names().map((name) => [name, read(name)]));
@@ -37,7 +36,7 @@ export async function deployed(flags = FIRST) {
     expect(read(name)).toMatch(from);
     writeFileSync(path(name), read(name).replace(from, to));
   };
-  const first = await init(flags);
+  const first = await deploy(`create ${flags}`);
   expect(first.code, first.err).toBe(0);
-  return { folder, path, read, names, init, deploy, edit, first };
+  return { folder, path, read, names, deploy, edit, first };
 }

@@ -7,7 +7,6 @@ import { deployed } from '../../cli/deploy/kit.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { Child, execute, type Result } from '../../support/processes/child.js';
 import { requireRelease } from '../compat/history.js';
-import { RELEASES } from '../compat/releases.js';
 import { Host, installStandIns } from './host.js';
 
 /** Writes its second argument as the data. Like the real command, a move retires its source and rejects a retired one. */
@@ -58,15 +57,15 @@ async function site(context: TestContext) {
 }
 
 test('a host rejects an older copy, however many runs it has had, until the operator gives up the newer one', async (context) => {
-  const { init, install, backUp, host } = await site(context);
+  const { deploy, install, backUp, host } = await site(context);
   const useOlder = backUp();
-  await init('--revoke billing');
+  await deploy('revoke billing');
   await install();
   const useNewer = backUp();
   useOlder();
   for (const words of ['', '--check', '--empty']) {
-    await expect(install(words)).rejects.toThrow(/this host has:\n\n {2}\S+ init --revoke billing\n\n.*is lost/);
-    await init('');
+    await expect(install(words)).rejects.toThrow(/this host has:\n\n {2}\S+ deploy revoke billing\n\n.*is lost/);
+    await deploy('renew');
   }
   expect(readFileSync(host.path('etc/fencepost/access.yaml'), 'utf8')).not.toContain('billing');
   rmSync(host.path('etc/fencepost/runs.txt'));
@@ -76,8 +75,8 @@ test('a host rejects an older copy, however many runs it has had, until the oper
 });
 
 test('a host of 0.5.0 takes a new folder, and then rejects the access file of its old one', async (context) => {
-  const { init, install, backUp, path } = await site(context);
-  const release = RELEASES[4];
+  const { deploy, install, backUp, path } = await site(context);
+  const release = { version: '0.5.0', commit: 'f1b77961661b31966cafff6af7449177e0d7a281' };
   await requireRelease(release, context);
   const { stdout } = await execute('git', ['show', `${release.commit}:cluster/systemd/install.sh`]);
   writeFileSync(path('n1/install.sh'), stdout);
@@ -85,12 +84,12 @@ test('a host of 0.5.0 takes a new folder, and then rejects the access file of it
   await install();
   const useOlder = backUp();
   rmSync(path('n1/install.sh'));
-  await init('--revoke billing');
+  await deploy('revoke billing');
   await install();
   useOlder();
   await expect(install()).rejects.toThrow('access.yaml');
   rmSync(path('n1/install.sh'));
-  await init('');
+  await deploy('renew');
   await expect(install()).rejects.toThrow('out of date');
 });
 
@@ -114,14 +113,14 @@ test(
   'an installer that is killed at any rename can be run again, also with newer files',
   { tags: ['full'], timeout: 300_000 },
   async (context) => {
-    const { init, install, attempt, state, host } = await site(context);
+    const { deploy, install, attempt, state, host } = await site(context);
     await install('-- snapshot 0');
     let rename = 0;
     for (let wasKilled = true; wasKilled;) {
       rename++;
-      await init('');
+      await deploy('renew');
       wasKilled = (await attempt(`-- move ${rename}`, rename)).code !== 0;
-      await init('');
+      await deploy('renew');
       await install(`-- move ${rename}`);
       expect(state()).toBe(String(rename));
       // Each move sets one directory aside, and leaves nothing else.

@@ -1,4 +1,4 @@
-/** Follows the steps that `init` prints for loopback addresses, where a node runs from its folder. */
+/** Follows the steps that `deploy` prints for loopback addresses, where a node runs from its folder. */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
@@ -19,30 +19,26 @@ test('one node is marked as started, backed up, moved, restored and recovered by
     });
   const sh = async (line: string): Promise<string> => (await shell(line).success()).stdout;
   let node: Child | undefined;
-  const follow = async (flags: string): Promise<void> => {
-    for (const line of (await sh(`fencepost init --dir shop ${flags}`)).split('\n')) {
+  const follow = async (words: string): Promise<void> => {
+    for (const line of (await sh(`fencepost deploy ${words} --dir shop --print-steps`)).split('\n')) {
       if (/^\d+\. Stop/.test(line)) await node?.[Symbol.asyncDispose]();
       else if (line.startsWith('     fencepost start')) node = endWithTest(shell(`exec ${line}`));
-      else if (/^ {5}(?!fencepost init)/.test(line)) await sh(line);
+      else if (/^ {5}(?!fencepost deploy)/.test(line)) await sh(line);
     }
   };
   const acquire = async (): Promise<number> =>
     Number(await sh('fencepost acquire job --ttl 1h --wait 1m --token-only'));
 
-  await follow(`--node n1=${network}1`);
+  await follow(`create --node n1=${network}1`);
   expect(await sh('fencepost health')).toContain('deploy mark-started');
-  await follow(`--started --backup ${network}1`);
+  await follow('mark-started');
+  await follow(`schedule-backups ${network}1`);
   await until('the warning ends without a restart', async () => !(await sh('fencepost health')).includes('warning'));
-  const status = (request: object): Promise<string> =>
-    sh(`curl -fsS --cacert shop/admin/ca.pem --oauth2-bearer "$(cat shop/admin/token)" -H content-type:application/json \
-      -d '${JSON.stringify(request)}' https://${network}1:7401/fencepost.v1.ClusterService/GetStatus`);
-  expect(await status({ includeWarnings: true })).not.toContain('initRun');
-  expect(await status({ includeInitRun: true })).toContain('initRun');
   let token = await acquire();
-  await follow(`--move --node n1=${network}2`);
+  await follow(`move n1=${network}2`);
   await sh(`fencepost verify job ${token}`);
   const backup = readdirSync(join(cwd, 'shop')).find((name) => name.endsWith('.backup'));
-  for (const task of [`--restore shop/${backup ?? ''}`, '--recover n1']) {
+  for (const task of [`restore shop/${backup ?? ''}`, 'recover n1']) {
     await follow(`${task} --grant-freeze 0s`);
     const earlier = token;
     token = await acquire();
@@ -53,7 +49,9 @@ test('one node is marked as started, backed up, moved, restored and recovered by
 
 test('a node that boots before its clock is set waits, and then serves', async () => {
   const cwd = temporaryFolder();
-  await fencepost(['init', '--dir', 'shop', '--node', `n1=${loopbackNetwork()}1`], { cwd }).success();
+  await fencepost(['deploy', 'create', '--print-steps', '--dir', 'shop', '--node', `n1=${loopbackNetwork()}1`], {
+    cwd,
+  }).success();
   const clock = `const now = Date.now; Date.now = () => (require('fs').existsSync('clock-is-set') ? now() : 1e12);`;
   writeFileSync(join(cwd, 'clock.cjs'), clock);
   const env = { NODE_OPTIONS: '--require ./clock.cjs', FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };

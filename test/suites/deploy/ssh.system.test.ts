@@ -1,5 +1,5 @@
 /**
- * Tests the decisions of `deploy` and `init --ssh`. Scripts stand in for ssh, systemd and the server, and a list records the calls to the
+ * Tests the decisions of `deploy`. Scripts stand in for ssh, systemd and the server, and a file records the calls to the
  * cluster. `year` runs the real programs.
  */
 import { spawnSync } from 'node:child_process';
@@ -25,8 +25,12 @@ import { loopbackNetwork } from '../../support/loopback.js';
 import { Child, execute } from '../../support/processes/child.js';
 import { Host, installStandIns } from './host.js';
 
-const SERVER = `#!/bin/sh
-[ -z "$FENCEPOST_BEARER_TOKEN" ] || echo "$FENCEPOST_ENDPOINTS $*" >>/var/lib/calls
+const serverIn = (folder: string): string => `#!/bin/sh
+if [ -n "$FENCEPOST_BEARER_TOKEN" ]; then
+  echo "$FENCEPOST_ENDPOINTS $*" >>${folder}/calls
+  [ "$1" != snapshot ] || echo backup >"$3"
+  cd ${folder} && . ./result
+fi
 [ "$1" = start ] || exit 0
 echo started
 touch /var/lib/fencepost/MARK
@@ -34,6 +38,8 @@ trap '' HUP
 systemd-notify
 exec sleep 600`;
 const FIRST = '--cluster shop --node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
+const CREATE = `create ${FIRST}`;
+const FAILS_SECOND_CALL = '[ $(wc -l <calls) != 2 ] || exit 1';
 const ARCHIVE = archiveName(process.arch);
 
 async function emptySite(context: TestContext) {
@@ -45,35 +51,32 @@ async function emptySite(context: TestContext) {
   onTestFinished(() => {
     for (const host of Object.values(hosts)) host.powerOff();
   });
-  mkdirSync(join(folder, 'fencepost-0.0.1-linux-x64/bin'), { recursive: true });
-  writeFileSync(join(folder, 'fencepost-0.0.1-linux-x64/bin/fencepost'), SERVER, { mode: 0o755 });
-  await execute('tar', ['-czf', ARCHIVE, 'fencepost-0.0.1-linux-x64'], { cwd: folder });
+  mkdirSync(join(folder, 'fencepost-0.8.0-linux-x64/bin'), { recursive: true });
+  writeFileSync(join(folder, 'fencepost-0.8.0-linux-x64/bin/fencepost'), serverIn(folder), { mode: 0o755 });
+  await execute('tar', ['-czf', ARCHIVE, 'fencepost-0.8.0-linux-x64'], { cwd: folder });
 
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-  /** `answers` are typed at the terminal, and `exitCode` gives the result of each call to the cluster. */
-  const init = async (flags: string, answers?: string[], exitCode: (command: string) => number = () => 0) => {
-    const [commands, questions]: [string[], string[]] = [[], []];
+  /** `answers` are typed at the terminal. The shell code `result` runs at each call to the cluster, and may fail it. */
+  const deploy = async (words: string, answers?: string[], result = '') => {
+    writeFileSync(join(folder, 'calls'), '');
+    writeFileSync(join(folder, 'result'), result);
+    const questions: string[] = [];
     const ask = (question: string): Promise<string> => {
       questions.push(question);
       return Promise.resolve(answers?.shift() ?? '');
     };
-    const runCommand = (args: readonly string[]): Promise<number> => {
-      commands.push(args.join(' '));
-      return Promise.resolve(exitCode(args.join(' ')));
-    };
-    const io = { folder, environment, runCommand, ask: answers && ask };
-    return { ...(await run(`init --dir shop ${flags}`, NOTHING, io)), commands, questions };
+    const line = `deploy ${words.replace(/( -- |$)/, ' --dir shop$1')}`;
+    const outcome = await run(line, NOTHING, { folder, environment, ask: answers && ask });
+    return { ...outcome, commands: read('calls').match(/(?<= ).+/g) ?? [], questions };
   };
-  const deploy = (words: string) =>
-    run(`deploy ${words.replace(/( -- |$)/, ' --dir shop$1')}`, NOTHING, { folder, environment });
   const starts = (): number[] => Object.values(hosts).map(({ log }) => log.split('started').length - 1);
   const running = (): boolean[] => Object.values(hosts).map(({ runsNode }) => runsNode);
-  return { folder, environment, hosts, read, init, deploy, starts, running };
+  return { folder, environment, hosts, read, deploy, starts, running };
 }
 
 async function site(context: TestContext) {
   const empty = await emptySite(context);
-  const deployment = await empty.init(`${FIRST} --ssh`);
+  const deployment = await empty.deploy(`${CREATE} --skip-checks`);
   expect(deployment.code, deployment.out + deployment.err).toBe(0);
   return { ...empty, deployment };
 }
@@ -101,8 +104,9 @@ test('deploy checks all hosts first, keeps three addresses apart, and removes wh
   expect([created.code, created.out]).toEqual([0, expect.stringContaining('has no backups yet')]);
   expect(read('shop/billing/endpoints')).toBe('locks.test:7101\nn2.test:7101\nn3.test:7101\n');
   expect(read('b.test/etc/fencepost/node.yaml')).toContain('n1=n1.test:7201');
+  expect(created.commands).toContain('health --wait 2m');
   expect(await deploy('exec -- get a')).toMatchObject({ code: 0 });
-  expect(read('a.test/var/lib/calls')).toMatch(/^n1.test:7101,.* health.* get a\n$/s);
+  expect(read('calls')).toMatch(/^n1.test:7101,.* get a\n$/);
 
   expect(await deploy('remove-node n3 --yes')).toMatchObject({ code: 0 });
   expect(readdirSync(hosts.c.path('etc/fencepost')).filter((name) => name.includes('key'))).toEqual([]);
@@ -113,98 +117,96 @@ test('deploy checks all hosts first, keeps three addresses apart, and removes wh
 });
 
 test('one command deploys and records the start, and a task that cannot work changes nothing', async (context) => {
-  const { folder, hosts, read, init, deployment, starts } = await site(context);
+  const { folder, hosts, read, deploy, deployment, starts } = await site(context);
   expect(deployment.out).toMatch(/a.test has no node.*Left for you:\n\nGive each client its own folder.*task is done/s);
   expect(read('b.test/etc/fencepost/node.yaml')).toMatch(/nodeId: n2.*requireHold: true/s);
   expect(readdirSync(hosts.b.path('root')), 'no key stays in the home directory').toEqual([]);
 
-  const refuses = async (flags: string, problem: RegExp, exitCode?: () => number): Promise<void> => {
+  const refuses = async (words: string, problem: RegExp, result?: string): Promise<void> => {
     const record = read('shop/cluster.json');
-    const { code, err } = await init(`${flags} --ssh --yes`, undefined, exitCode);
-    expect(err, flags).toMatch(problem);
-    expect([code > 1, read('shop/cluster.json'), starts()], flags).toEqual([true, record, [1, 1, 1, 0]]);
+    const { code, err } = await deploy(`${words} --yes --skip-checks`, undefined, result);
+    expect(err, words).toMatch(problem);
+    expect([code > 1, read('shop/cluster.json'), starts()], words).toEqual([true, record, [1, 1, 1, 0]]);
   };
-  await refuses('--node n3=typo.test', /typo.test, the host of n3, cannot be asked.*Check the address/);
-  await refuses('--node n3=b.test', /n3 would share b.test with n2/);
-  await refuses('--node n2=d.test --node n3=e.test', /needs a majority/);
-  await refuses('--replace n3', /cannot spare n3/, () => 1);
+  await refuses('replace-host n3=typo.test', /typo.test, the host of n3, cannot be asked.*Check the address/);
+  await refuses('replace-host n3=b.test', /n3 would share b.test with n2/);
+  await refuses('replace-host n2=d.test n3=e.test', /needs a majority/);
+  await refuses('reinstall n3', /cannot spare n3/, 'exit 1');
   cpSync(hosts.b.path('etc/fencepost'), hosts.d.path('etc/fencepost'), { recursive: true, verbatimSymlinks: true });
-  await refuses('--node n4=d.test', /d.test is given for n4, but it has the stopped node n2/);
+  await refuses('add-node n4=d.test', /d.test is given for n4, but it has the stopped node n2/);
   hosts.d.reinstall();
   renameSync(join(folder, ARCHIVE), join(folder, 'elsewhere'));
-  await refuses('--upgrade', /archive fencepost-\S+ is missing/);
+  await refuses('upgrade', /archive fencepost-\S+ is missing/);
 
   writeFileSync(join(folder, 'shop/.fencepost-lock'), '');
-  await refuses('', /another task is using it/);
+  await refuses('renew', /another task is using it/);
   rmSync(join(folder, 'shop/.fencepost-lock'));
 
   cpSync(join(folder, 'shop'), join(folder, 'older'), { recursive: true });
-  expect(await init('--revoke billing --ssh')).toMatchObject({ code: 0 });
+  expect(await deploy('revoke billing')).toMatchObject({ code: 0 });
   expect(read('c.test/etc/fencepost/access.yaml')).not.toContain('billing');
   hosts.c.powerOff();
-  await refuses('--rotate-ca', /c.test, the host of n3, cannot be asked.*first run deploy replace-host n3=HOST/);
+  await refuses('rotate-ca', /c.test, the host of n3, cannot be asked.*first run deploy replace-host n3=HOST/);
   rmSync(join(folder, 'shop'), { recursive: true });
   renameSync(join(folder, 'older'), join(folder, 'shop'));
-  await refuses('', /this directory is out of date/);
+  await refuses('renew', /this directory is out of date/);
 });
 
 test('a node stops only with consent and after its guard, and a repeated command goes on from the failure', async (context) => {
-  const { read, init, starts, running } = await site(context);
+  const { read, deploy, starts, running } = await site(context);
   const record = read('shop/cluster.json');
-  const unasked = await init('--upgrade --ssh');
-  const declined = await init('--upgrade --ssh', ['n']);
+  const unasked = await deploy('upgrade');
+  const declined = await deploy('upgrade', ['n']);
   expect([unasked.code, unasked.err]).toEqual([1, expect.stringContaining('add --yes')]);
   expect([declined.code, declined.out]).toEqual([1, expect.stringContaining('n2 on b.test will restart.')]);
   expect(read('shop/cluster.json')).toBe(record);
 
-  let checks = 0;
-  const failed = await init('--upgrade --ssh', ['y'], () => (++checks === 2 ? 1 : 0));
+  const failed = await deploy('upgrade', ['y'], FAILS_SECOND_CALL);
   expect([failed.code, failed.err]).toEqual([3, expect.stringContaining('so n2 was left as it is')]);
   expect(starts()).toEqual([2, 1, 1, 0]);
-  expect(await init('--upgrade --ssh --yes')).toMatchObject({ code: 0 });
+  expect(await deploy('upgrade --yes')).toMatchObject({ code: 0 });
   expect(starts()).toEqual([2, 2, 2, 0]);
 
-  checks = 0;
-  expect(await init('--node n3=d.test --ssh --yes', undefined, () => (++checks === 2 ? 1 : 0))).toMatchObject({
+  expect(await deploy('replace-host n3=d.test --yes --skip-checks', undefined, FAILS_SECOND_CALL)).toMatchObject({
     code: 3,
   });
   expect(running()).toEqual([true, true, true, false]);
-  const { commands } = await init('--node n3=d.test --ssh --yes');
+  const { commands } = await deploy('replace-host n3=d.test --yes --skip-checks');
   expect(commands).toContain('member replace n3 d.test:7201 --timeout 2m');
   expect(running()).toEqual([true, true, false, true]);
 });
 
 test('a continued rebuild keeps its token floor, and a finished one gets a higher floor', async (context) => {
-  const { read, init, starts } = await site(context);
-  const rebuild = '--bootstrap --grant-freeze 1s --ssh --yes';
+  const { read, deploy, starts } = await site(context);
+  const rebuild = 'bootstrap --grant-freeze 1s --yes --skip-checks';
   const floors = (): string[] => read('a.test/etc/fencepost/installed.command').match(/\d+/g) ?? [];
-  expect((await init('--bootstrap --grant-freeze 1s --ssh', ['n'])).out).toMatch(
+  expect((await deploy('bootstrap --grant-freeze 1s --skip-checks', ['n'])).out).toMatch(
     /will stop.*As a time, that token floor/s,
   );
-  expect(await init(rebuild, undefined, () => 3)).toMatchObject({ code: 3 });
+  expect(await deploy(rebuild, undefined, 'exit 3')).toMatchObject({ code: 3 });
   const [floor] = floors();
-  const { code, out } = await init(rebuild);
+  const { code, out } = await deploy(rebuild);
   expect([code, out, starts()]).toEqual([0, expect.stringContaining(`above ${floor}`), [2, 2, 2, 0]]);
-  await init(rebuild);
+  await deploy(rebuild);
   expect(Number(floors()[1])).toBeGreaterThan(Number(floor));
 });
 
 test('one command changes the CAs, but only the operator can say that the clients are ready', async (context) => {
-  const { read, init } = await site(context);
+  const { read, deploy } = await site(context);
   const roots = (): string[] => read('a.test/etc/fencepost/ca.pem').match(/BEGIN[^-]*-+[^-]+/g) ?? [];
   const [old] = roots();
-  const paused = await init('--rotate-ca --ssh --yes', ['y']);
+  const paused = await deploy('rotate-ca --yes', ['y']);
   expect([paused.code, paused.questions, roots().length]).toEqual([0, [], 2]);
-  expect(paused.out).toMatch(/run: fencepost init --dir shop --switch-ca --ssh$/);
-  const { code, questions } = await init('--rotate-ca --ssh', ['yes', 'y']);
+  expect(paused.out).toMatch(/run: fencepost deploy switch-ca --dir shop$/);
+  const { code, questions } = await deploy('rotate-ca', ['yes', 'y']);
   expect([code, questions]).toEqual([0, ['Does every client have them? [y/N] ', 'Go on? [y/N] ']]);
   expect([roots().length, roots().includes(old ?? '')]).toEqual([1, false]);
 });
 
 test('the printed steps after a corrected address stop the node on its real host, and no other node', async (context) => {
-  const { folder, environment, init, running } = await site(context);
-  await init('--node n3=b.test');
-  const { out } = await init('--node n3=d.test');
+  const { folder, environment, deploy, running } = await site(context);
+  await deploy('replace-host n3=b.test --print-steps');
+  const { out } = await deploy('replace-host n3=d.test --print-steps');
   const stops = out.match(/ssh .*systemctl disable.*/g) ?? [];
   expect(stops).toHaveLength(2);
   await new Child('sh', ['-c', stops.join('\n')], { cwd: folder, env: environment }).result();
@@ -212,14 +214,14 @@ test('the printed steps after a corrected address stop the node on its real host
 });
 
 test('a host that responds is never taken for dead, and a later release is never replaced unasked', async (context) => {
-  const { hosts, init, starts } = await site(context);
-  const rebuild = '--bootstrap --grant-freeze 1s --node n3=d.test --ssh --yes';
+  const { hosts, deploy, starts } = await site(context);
+  const rebuild = 'bootstrap --grant-freeze 1s --node n3=d.test --yes --skip-checks';
   for (const refusal of [
     'Host key verification failed.',
     'ssh: connect to host jump.test port 22: No route to host\nConnection closed by UNKNOWN port 65535',
   ]) {
     writeFileSync(hosts.c.path('refusal'), `${refusal}\n`);
-    const { code, err } = await init(rebuild);
+    const { code, err } = await deploy(rebuild);
     expect([code, err, starts()]).toEqual([
       3,
       expect.stringMatching(/c\.test, the host of n3, cannot be asked.*--print-steps/s),
@@ -231,27 +233,24 @@ test('a host that responds is never taken for dead, and a later release is never
   const hung = 'Connection timed out during banner exchange\nConnection to c.test port 22 timed out\n';
   for (const failure of [behindJumpHost, hung]) {
     writeFileSync(hosts.c.path('refusal'), failure);
-    expect((await init(rebuild.replace(' --yes', ''))).out).toContain('c.test counts as down');
+    expect((await deploy(rebuild.replace(' --yes', ''))).out).toContain('c.test counts as down');
   }
 
   rmSync(hosts.c.path('refusal'));
   rmSync(hosts.b.path('usr/local/bin/fencepost'));
   symlinkSync('/opt/fencepost-10.0.0-linux-x64-0/bin/fencepost', hosts.b.path('usr/local/bin/fencepost'));
-  const downgrade = await init('--upgrade --ssh --yes');
+  const downgrade = await deploy('upgrade --yes');
   expect([downgrade.code, downgrade.err]).toEqual([3, expect.stringContaining('b.test has 10.0.0')]);
 });
 
 test('a bearer token is revoked while a host is down, and that host catches up later', async (context) => {
-  const { hosts, read, init } = await site(context);
+  const { hosts, read, deploy } = await site(context);
   hosts.c.powerOff();
-  expect(await init('--ssh --yes'), 'a renewal of an unattended script').toMatchObject({ code: 3 });
-  expect(await init('--revoke billing --ssh')).toMatchObject({ code: 1 });
-  const leaderless = await init('--revoke billing --ssh --yes', undefined, () => 3);
+  expect(await deploy('revoke billing')).toMatchObject({ code: 1 });
+  const leaderless = await deploy('revoke billing --yes', undefined, 'exit 3');
   expect([leaderless.code, leaderless.err]).toEqual([3, expect.stringContaining('has no leader')]);
-  const { code, out } = await init('--revoke billing --ssh --yes', undefined, (command) =>
-    Number(command.startsWith('health')),
-  );
-  expect(code, 'a script must not take the token for revoked everywhere').toBe(3);
+  const { code, out } = await deploy('revoke billing --yes', undefined, '[ $1 != health ] || exit 1');
+  expect(code).toBe(0);
   expect(out).toMatch(
     /Left for you:.*still accepts the revoked bearer tokens of billing.*run: fencepost deploy sync --dir shop/s,
   );
@@ -259,30 +258,69 @@ test('a bearer token is revoked while a host is down, and that host catches up l
     ['a', 'b', 'c'].map((host) => read(`${host}.test/etc/fencepost/access.yaml`).includes('billing'));
   expect(knowsBilling()).toEqual([false, false, true]);
   mkdirSync(hosts.c.path('run'));
-  expect(await init('--ssh')).toMatchObject({ code: 0 });
+  expect(await deploy('sync')).toMatchObject({ code: 0 });
   expect(knowsBilling()).toEqual([false, false, false]);
 });
 
 test('what a login prints reaches no data, and a failed guard leaves no keys behind', async (context) => {
-  const { hosts, read, init } = await site(context);
+  const { hosts, read, deploy } = await site(context);
   for (const host of Object.values(hosts)) writeFileSync(host.path('greeting'), 'Welcome!\n');
-  const failed = await init('--upgrade --ssh --yes', undefined, () => 1);
+  const failed = await deploy('upgrade --yes', undefined, 'exit 1');
   expect([failed.code, failed.commands]).toEqual([3, ['member can-stop --timeout 2m n1']]);
   expect(readdirSync(hosts.a.path('root'))).toEqual([]);
 
   writeFileSync(hosts.c.path('var/lib/fencepost/proof'), 'the data');
-  expect(await init('--move --node n3=d.test --ssh --yes')).toMatchObject({ code: 0 });
+  expect(await deploy('move n3=d.test --yes --skip-checks')).toMatchObject({ code: 0 });
   const [copy = ''] = readdirSync(hosts.d.path('root'));
   expect(read(`d.test/root/${copy}/proof`)).toBe('the data');
 });
 
 test("a restore leaves no backup on a host, and keeps a host's own file of that name", async (context) => {
-  const { folder, hosts, read, init } = await emptySite(context);
+  const { folder, hosts, read, deploy } = await emptySite(context);
   // The fixture is a backup of the cluster "test".
-  await init(`${FIRST.replace('shop', 'test')} --ssh`);
+  await deploy(`${CREATE.replace('shop', 'test')} --skip-checks`);
   cpSync('test/storage/backup/fixtures/format-1.backup', join(folder, 'shop.backup'));
   writeFileSync(hosts.a.path('root/shop.backup'), 'mine');
-  const { code, out, err } = await init('--restore shop.backup --grant-freeze 62s --ssh --yes');
+  const { code, out, err } = await deploy('restore shop.backup --grant-freeze 62s --yes --skip-checks');
   expect(code, out + err).toBe(0);
   expect([read('a.test/root/shop.backup'), readdirSync(hosts.b.path('root'))]).toEqual(['mine', []]);
+});
+
+test('nodes before 0.8.0 are upgraded only if all are stopped', async (context) => {
+  const { hosts, deploy, starts } = await site(context);
+  const { a, b, c } = hosts;
+  const [installed = ''] = readdirSync(b.path('opt'));
+  symlinkSync(installed, b.path('opt/fencepost-0.7.0-linux-x64'));
+  rmSync(b.path('usr/local/bin/fencepost'));
+  symlinkSync('/opt/fencepost-0.7.0-linux-x64/bin/fencepost', b.path('usr/local/bin/fencepost'));
+  for (const words of ['upgrade', 'add-node n4=d.test']) {
+    const { code, err } = await deploy(`${words} --yes --skip-checks`);
+    const advice = /b\.test runs 0\.7\.0.*command of 0\.8\.0, or stop all nodes/s;
+    expect([code, err, starts()]).toEqual([3, expect.stringMatching(advice), [1, 1, 1, 0]]);
+  }
+
+  for (const host of [a, b, c]) {
+    host.powerOff();
+    mkdirSync(host.path('run'));
+  }
+  const { code, commands } = await deploy('upgrade --yes');
+  expect([code, commands, starts()]).toEqual([0, ['health --wait 2m'], [2, 2, 2, 0]]);
+});
+
+test('a directory with an unfinished task of init opens, and says how to finish that task', async (context) => {
+  const { folder, read, deploy } = await site(context);
+  const record = JSON.parse(read('shop/cluster.json')) as { latest: object };
+  // This is how 0.7.0 recorded the pause in a change of the CAs.
+  const progress = {
+    command: '--rotate-ca',
+    laterRun: [['switch-ca']],
+    repeats: false,
+    fingerprint: '',
+    done: 1,
+    chores: [],
+  };
+  const latest = { ...record.latest, flags: '--rotate-ca', request: undefined, progress };
+  writeFileSync(join(folder, 'shop/cluster.json'), JSON.stringify({ ...record, latest }));
+  const { code, err } = await deploy('upgrade --dry-run');
+  expect([code, err]).toEqual([0, expect.stringMatching(/unfinished task: init --rotate-ca.*command of 0\.8\.0/)]);
 });

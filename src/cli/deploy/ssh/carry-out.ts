@@ -1,12 +1,12 @@
 /** Carries out a task through ssh. It may take several runs, such as a deployment and the record of its start. */
 import { EXIT } from '../../io.js';
-import type { Caller } from '../caller.js';
-import type { Progress } from '../deployment.js';
+import { type Progress, readDeployment } from '../deployment.js';
 import { fillFolders } from '../folders.js';
 import type { Plan } from '../plan.js';
 import { isRenewal, type Problems, type Request } from '../request.js';
-import { isRepetition, readRun, recordFor, replanLatest } from '../run.js';
+import { isRepetition, readRun, replanLatest } from '../run.js';
 import { heading, titleOf } from '../steps/heading.js';
+import { laterCaller, laterCommandLine } from '../steps/shell.js';
 import { fateOfHistory } from '../steps/report.js';
 import type { LaterRun } from '../steps/step.js';
 import { isRebuild } from '../task.js';
@@ -33,28 +33,25 @@ export async function carryOut(problems: Problems, context: Context): Promise<nu
       return EXIT.ok;
     }
     if (next.awaitsClients && !(await clientsAreReady(next, context))) return EXIT.ok;
-    const line = caller.spell(next.request);
+    const line = laterCommandLine(caller, next.request);
     io.out(`\nThe task goes on by itself, as if you had typed: ${line}\n`);
     const { command, request } = attempt.progress;
-    const later: Caller = { ...caller, command: caller.commandOf(next.request) };
-    attempt = await newAttempt(next.request, { command, request, chores: pauses ? [] : ending.chores }, problems, {
-      ...context,
-      caller: later,
-    });
+    const task = { command, request, chores: pauses ? [] : ending.chores };
+    attempt = await newAttempt(task, problems, { ...context, caller: laterCaller(caller, next.request) });
   }
 }
 
 /** Continues an unfinished task if the request is the one that began it, or that of its latest run. */
 async function firstAttempt(problems: Problems, context: Context): Promise<Attempt> {
   const { io, changes, caller } = context;
-  const recorded = recordFor(caller, changes);
-  const request = caller.requestOf(recorded);
+  const recorded = readDeployment(changes);
+  const { request } = caller;
   const { progress, request: ofLatestRun } = recorded?.latest ?? {};
   const continues = [progress?.request, ofLatestRun].some((earlier) => isRepetition(request, earlier));
   if (recorded === undefined || progress === undefined || ofLatestRun === undefined || !continues) {
     const isOpen = progress !== undefined && progress.command !== '' && !isRenewal(progress.request ?? {});
-    if (isOpen && !isLaterRun(request)) changes.warnings.push(`this run ends the unfinished task: ${progress.command}`);
-    return await newAttempt(request, { command: caller.command, request, chores: [] }, problems, context);
+    if (isOpen && !isLaterRun(request)) changes.warnings.push(endingOf(progress));
+    return await newAttempt({ command: caller.command, request, chores: [] }, problems, context);
   }
   const run = await replanLatest(recorded, problems, { changes, cwd: io.folder });
   problems.finish();
@@ -63,18 +60,24 @@ async function firstAttempt(problems: Problems, context: Context): Promise<Attem
   return { run, isRecorded: true, progress };
 }
 
+/** Warns of a task that another one ends. The record of a task of `init` has only its flags, and no `deploy` repeats it. */
+function endingOf({ command }: Progress): string {
+  if (command.startsWith('deploy ')) return `this run ends the unfinished task: ${command}`;
+  const flags = command.replace(/^init /, '');
+  return `this run ends the unfinished task: init ${flags}. To finish it instead, repeat it with the fencepost command of 0.8.0`;
+}
+
 /** Whether a task goes on with this request after a pause. */
 function isLaterRun({ task, droppedTokens = [], started }: Request): boolean {
   return task?.type === 'switch-ca' || task?.type === 'drop-old-ca' || droppedTokens.length > 0 || started === true;
 }
 
 async function newAttempt(
-  request: Request,
   task: Pick<Progress, 'command' | 'request' | 'chores'>,
   problems: Problems,
   { io, changes, caller }: Context,
 ): Promise<Attempt> {
-  const run = await readRun(caller, request, problems, { changes, cwd: io.folder });
+  const run = await readRun(caller, problems, { changes, cwd: io.folder });
   await fillFolders(problems, changes, run);
   io.out([...heading(run, meaningOfRepetition), ...fateOfHistory(run.plan.task)].join('\n\n'));
   const progress: Progress = { ...task, repeats: run.repeats, fingerprint: '', done: 0 };
@@ -91,6 +94,6 @@ function meaningOfRepetition({ task }: Plan): string {
 async function clientsAreReady({ request }: LaterRun, { io, caller }: Context): Promise<boolean> {
   io.out('\nThe rest of the task locks out any client that lacks its new files.');
   if (!caller.agreed && (await confirms(io, 'Does every client have them?'))) return true;
-  io.out(`Once every client has them, run: ${caller.spell(request)}`);
+  io.out(`Once every client has them, run: ${laterCommandLine(caller, request)}`);
   return false;
 }

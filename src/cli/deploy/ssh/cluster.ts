@@ -1,5 +1,4 @@
 /** Calls the cluster as an operator. A host has the program, so the operator's machine needs nothing but ssh. */
-import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { shellWord } from '../../../base/shell-word.js';
@@ -8,7 +7,6 @@ import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';
 import { addressOf, type Deployment, sshHostOf } from '../deployment.js';
 import { CONFIG, PROGRAM } from '../steps/on-host.js';
-import { OVERRIDES } from '../steps/report.js';
 import type { Command } from '../steps/step.js';
 import { operatorOf } from '../steps/steps.js';
 import { askHost } from './facts.js';
@@ -34,18 +32,6 @@ export function operatorProblem({ io, changes, deployment }: Omit<Surroundings, 
   const file = `${operatorOf(changes, deployment)}/token`;
   if (changes.read(file) !== undefined || io.environment[FOLDER_VARIABLE] !== undefined) return undefined;
   return `${changes.path(file)} is missing: put it back, or set ${FOLDER_VARIABLE} to an operator's folder`;
-}
-
-/** Calls the cluster from this machine. */
-export function callFromHere({ io, changes, deployment }: Surroundings): ClusterCall {
-  const operator = operatorOf(changes, deployment);
-  const others = Object.entries(io.environment).filter(([name]) => !OVERRIDES.includes(name));
-  const own = { ...Object.fromEntries(others), [FOLDER_VARIABLE]: changes.path(operator) };
-  const environment = changes.read(`${operator}/token`) === undefined ? io.environment : own;
-  return (command, output) => {
-    assert(io.runCommand !== undefined, 'the program gives every command this function');
-    return io.runCommand(command, { ...io, ...output, environment, colour: false });
-  };
 }
 
 /** Calls the cluster from the first node's host that has the program. Hosts that `survey` could not ask are left out. */

@@ -2,14 +2,14 @@
 import type { Io } from '../../io.js';
 import { printable } from '../../output/printable.js';
 import type { Caller } from '../caller.js';
-import { withLines } from '../steps/shell.js';
+import { laterCommandLine, withLines } from '../steps/shell.js';
 import type { Action, Step } from '../steps/step.js';
 import { describeAction } from './perform.js';
 
 /** Lists the steps, and marks the actions that an earlier attempt has done. */
 export function planOf(steps: readonly Step[], done: readonly Action[], caller: Caller): string {
   const lineOf = (action: Action): string => {
-    const text = action.type === 'later run' ? caller.spell(action.request) : describeAction(action);
+    const text = action.type === 'later run' ? laterCommandLine(caller, action.request) : describeAction(action);
     return printable(done.includes(action) ? `${text} (done)` : text);
   };
   const paragraphs = steps.map((step, at) => {

@@ -3,14 +3,14 @@ import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';
 import { printable } from '../../output/printable.js';
 import type { Caller } from '../caller.js';
-import { BACKUP, type Progress } from '../deployment.js';
+import { type Progress } from '../deployment.js';
 import type { Run } from '../run.js';
 import { dashboard, keeping, logSteps, warningsOf } from '../steps/report.js';
 import { withLines } from '../steps/shell.js';
 import type { Action, LaterRun, Step } from '../steps/step.js';
 import { listSteps, operatorOf } from '../steps/steps.js';
 import type { Path } from '../steps/text.js';
-import { callFromHere, callFromHost, operatorProblem } from './cluster.js';
+import { callFromHost, operatorProblem } from './cluster.js';
 import { confirms, planOf } from './consent.js';
 import { describeHost, hasNode } from './facts.js';
 import { callCluster, describeAction, perform, type Stage, StepFailure } from './perform.js';
@@ -74,7 +74,6 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
     survey,
     changes,
     cwd: io.folder,
-    succeedsWithoutHosts: caller.succeedsWithoutHosts,
   };
   const skipped = postponed(findings);
   const reminders = skipped.map((action) => describePostponed(action, findings, path));
@@ -87,7 +86,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
     cluster: plan.after.cluster,
     survey,
     skipped,
-    call: caller.needsOnlySsh ? callFromHost(surroundings, survey) : callFromHere(surroundings),
+    call: callFromHost(surroundings, survey),
     isLastRun: next === undefined,
   };
   const lacksOperator = plan.task?.type === 'destroy' ? undefined : operatorProblem(surroundings);
@@ -128,11 +127,7 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
   const chores = steps.flatMap((step) => (step.type === 'chore' ? withLines(step.title, step.lines) : []));
   const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path)]);
   const left = [...new Set([...attempt.progress.chores, ...reminders, ...unstopped(findings), ...chores, ...welcome])];
-  const hasSkippedNode = skipped.some(({ target }) => target.name !== BACKUP);
-  if (caller.succeedsWithoutHosts || !hasSkippedNode) return { type: 'done', chores: left, next };
-  io.out(`\nLeft for you:\n\n${left.join('\n\n')}`);
-  io.err('\nThe hosts that respond have their new files. The task is unfinished until the others have them too.');
-  return { type: 'ended', code: EXIT.failed };
+  return { type: 'done', chores: left, next };
 }
 
 function refuse(io: Io, problems: readonly string[], code: number): Ending {

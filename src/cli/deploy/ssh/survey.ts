@@ -1,8 +1,10 @@
 /** Compares what the hosts run with what the actions of a task expect, before the task records or changes anything. */
+import { OLDEST_PEER } from '../../../base/handshake.js';
 import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
 import { ownVersion } from '../../../node/version.js';
 import type { Changes } from '../../cert/changes.js';
 import { BACKUP, sshHostOf } from '../deployment.js';
+import { stopsCluster } from '../request.js';
 import type { Plan } from '../plan.js';
 import { quorumAdvice } from '../steps/nodes.js';
 import { archiveName, CONFIG, DATA } from '../steps/on-host.js';
@@ -25,7 +27,6 @@ export interface Findings {
   /** The directory, with the run's pending changes. */
   readonly changes: Changes;
   readonly cwd: string;
-  readonly succeedsWithoutHosts: boolean;
 }
 
 const LOGIN_ADVICE =
@@ -84,9 +85,8 @@ function isOptional(action: HostAction): boolean {
  * Whether an installation may wait until its host is back, so that a dead host blocks no revocation. A node must not miss a
  * task that involves every node, such as a stage of a change of the CAs.
  */
-function mayWait(action: HostAction, { plan, survey, actions, succeedsWithoutHosts }: Findings): action is Install {
+function mayWait(action: HostAction, { plan, survey, actions }: Findings): action is Install {
   if (action.type !== 'install' || action.effect !== 'none' || plan.before === undefined) return false;
-  if (plan.renews && !succeedsWithoutHosts) return false;
   // If no host responds, the fault is more likely on this machine.
   if (!actions.some(({ target }) => survey.get(target.host)?.type === 'known')) return false;
   if (action.target.name === BACKUP && !isNode(action, plan)) return !plan.schedules;
@@ -201,6 +201,9 @@ function installProblem(action: Install, facts: Facts, findings: Findings): stri
   if (newer !== undefined)
     return `${newer}, but this command would install the older ${ownVersion()}: use the fencepost command of the nodes' release, or run deploy upgrade --downgrade`;
   if (!isNode(action, findings.plan)) return undefined;
+  const older = action.program === true ? incompatibleHost(findings) : undefined;
+  if (older !== undefined)
+    return `${older}, and ${ownVersion()} cannot work beside a release before ${OLDEST_PEER}. First run deploy upgrade with the fencepost command of ${OLDEST_PEER}, or stop all nodes with systemctl stop fencepost and run deploy upgrade with this one`;
 
   const found = `${host} is given for ${name}, but it ${describeHost(facts)}`;
   if (facts.node === undefined) {
@@ -217,9 +220,23 @@ function installProblem(action: Install, facts: Facts, findings: Findings): stri
 function newerHost(survey: Survey, cluster: string): string | undefined {
   for (const [host, facts] of survey) {
     if (facts.type !== 'known' || facts.node?.cluster !== cluster || facts.version === undefined) continue;
-    if (facts.version.localeCompare(ownVersion(), 'en', { numeric: true }) > 0) return `${host} has ${facts.version}`;
+    if (isBefore(ownVersion(), facts.version)) return `${host} has ${facts.version}`;
   }
   return undefined;
+}
+
+/** Describes a host whose node would reject a node of this release, and would still run when that one starts. */
+function incompatibleHost({ survey, plan }: Findings): string | undefined {
+  if (stopsCluster(plan.request.task) || plan.after.nodes.length === 1) return undefined;
+  for (const [host, facts] of survey) {
+    if (facts.type !== 'known' || facts.node?.cluster !== plan.after.cluster || facts.version === undefined) continue;
+    if (facts.isRunning && isBefore(facts.version, OLDEST_PEER)) return `${host} runs ${facts.version}`;
+  }
+  return undefined;
+}
+
+function isBefore(version: string, other: string): boolean {
+  return version.localeCompare(other, 'en', { numeric: true }) < 0;
 }
 
 /** Whether the task stops the node that the host has now, and replaces its data. */

@@ -1,6 +1,7 @@
 /** Prints the steps as lines that an operator can paste into a shell. */
 import { shellWord } from '../../../base/shell-word.js';
 import type { Caller } from '../caller.js';
+import type { Request } from '../request.js';
 import {
   archiveName,
   hasNode,
@@ -51,7 +52,7 @@ function lineOf(action: Action, scene: Scene): string {
     case 'fencepost':
       return [action.command, ...(action.otherwise ? [action.otherwise] : [])].map(commandLine).join(' || ');
     case 'later run':
-      return caller.spell(action.request);
+      return laterCommandLine(caller, action.request);
     case 'install':
       return chain(action.guard && commandLine(action.guard), install(action, scene));
     case 'stop':
@@ -111,4 +112,27 @@ function isRoot({ caller: { user = 'root' } }: Scene): boolean {
 
 function remote(host: string, file: string, { caller: { user = 'root' } }: Scene): string {
   return shellWord(`${user}@${host.includes(':') ? `[${host}]` : host}:${file}`);
+}
+
+/** Returns the command line with which the operator asks for a later run. */
+export function laterCommandLine({ dir, way }: Caller, later: Request): string {
+  return tasksOf(later)
+    .map((words) => deployLine(pathIn(dir), ...words) + (way === 'printed' ? ' --print-steps' : ''))
+    .join(' && ');
+}
+
+/** Returns the caller of a later run that follows by itself. */
+export function laterCaller(caller: Caller, request: Request): Caller {
+  const command = tasksOf(request)
+    .map((words) => `deploy ${words.join(' ')}`)
+    .join(' && ');
+  return { ...caller, command, request };
+}
+
+function tasksOf({ task, droppedTokens = [], started }: Request): string[][] {
+  return [
+    ...(droppedTokens.length > 0 ? [['drop-old-token', ...droppedTokens]] : []),
+    ...(task === undefined ? [] : [[task.type]]),
+    ...(started === true ? [['mark-started']] : []),
+  ];
 }

@@ -12,6 +12,7 @@ import { nodeSteps } from './nodes.js';
 import { processHosts } from './processes.js';
 import { chore, fencepost, notice, type Step, step, WAIT } from './step.js';
 import { systemdHosts } from './systemd.js';
+import { laterCommandLine } from './shell.js';
 import { pathIn } from './text.js';
 
 export function listSteps(changes: Changes, caller: Caller, run: Run, { throughSsh = false } = {}): Step[] {
@@ -71,7 +72,7 @@ function laterRuns({ after, clients, task }: Plan, caller: Caller, reissues: boo
   const awaitsClients = droppedTokens.length > 0 || reissues || task?.type === 'rotate-ca';
   return [
     ...earlier.map((each) =>
-      chore(`An earlier task is unfinished. Once its steps are done, run: ${caller.spell(each)}`),
+      chore(`An earlier task is unfinished. Once its steps are done, run: ${laterCommandLine(caller, each)}`),
     ),
     ...step(
       goesOn

@@ -113,14 +113,13 @@ test(
   },
 );
 
-test('a cluster from the init of the last release is upgraded through the jump host', TIMEOUT, async (context) => {
+test('a cluster of the last release is upgraded through the jump host', TIMEOUT, async (context) => {
   await requireRelease(LAST_RELEASE, context);
   const { lab, laptop, jump, webs, unpack, deploy, acquire } = await cloud(context);
   const earlier = await unpack(
     await archiveOfBuild((await buildCommit(LAST_RELEASE.commit)).root, join(lab.folder, 'earlier')),
   );
-  // That release must reach the nodes itself, so it runs on the jump host.
-  const created = await jump.asUser(`${earlier} init --ssh --dir shop --cluster shop ${NODES} 2>&1`);
+  const created = await jump.asUser(`${earlier} deploy create --dir shop --cluster shop ${NODES} 2>&1`);
   expect(created.code, created.stdout).toBe(0);
 
   await deploy(`set-addresses ${ALIASES}`);

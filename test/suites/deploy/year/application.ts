@@ -1,7 +1,6 @@
 /** Two workers that compete for one domain all year, from a copy of a client's folder. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { resolveOptions } from '../../../../src/client/environment.js';
 import { throwIfRejected } from '../../../../src/client/errors.js';
@@ -16,13 +15,6 @@ const TTL_MS = 4800;
 const WORK_MS = 1000;
 /** Covers the workers' TTL. */
 export const GRANT_FREEZE = '5s';
-
-/** A folder of 0.4.0 has its endpoints only in a shell script. */
-function environment(): Record<string, string> {
-  if (existsSync(`${FOLDER}/endpoints`)) return { FENCEPOST_CLIENT_DIR: FOLDER };
-  const lines = execFileSync('sh', ['-c', `. ${FOLDER}/env && env`], { encoding: 'utf8' }).split('\n');
-  return Object.fromEntries(lines.map((line) => line.split('=') as [string, string]));
-}
 
 export class Application {
   /** Every version of the credentials, newest first. */
@@ -51,7 +43,9 @@ export class Application {
     if (!restart && this.#clients.length > 0) return;
     await this.#releaseKept();
     await Promise.all(this.#clients.splice(0).map((client) => client.close()));
-    this.#clients = ['first', 'second'].map((holder) => connect(resolveOptions({ holder }, environment())));
+    this.#clients = ['first', 'second'].map((holder) =>
+      connect(resolveOptions({ holder }, { FENCEPOST_CLIENT_DIR: FOLDER })),
+    );
     for (const client of this.#clients) throwIfRejected(this.#work(client));
   }
 

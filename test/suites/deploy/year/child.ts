@@ -1,6 +1,6 @@
 /**
- * Runs one year in the working directory. The arguments are JSON: the seed, the programs, the folder of OpenSSH or
- * null, and the command. The transcript goes to standard output, and a failure to standard error.
+ * Runs one year in the working directory. The arguments are JSON: the seed, the programs, and the folder of OpenSSH
+ * or null. The transcript goes to standard output, and a failure to standard error.
  */
 import { symlinkSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -12,10 +12,9 @@ import { type Programs, Year } from './year.js';
 const LOG_LINES = 15;
 
 const words = process.argv.slice(2).map((word): unknown => JSON.parse(word));
-const [seed, programs, openssh, command] = words as [number, Programs, string | null, string];
+const [seed, programs, openssh] = words as [number, Programs, string | null];
 for (const { archive } of [programs.current, programs.lastRelease]) symlinkSync(archive, basename(archive));
 const year = new Year(programs, openssh === null ? undefined : new Sshd(openssh));
-year.operator.usesInit = command === 'init';
 const begun: string[] = [];
 /** The length of each host's log before the present event. */
 let logged: number[] = [];

@@ -7,7 +7,7 @@ import { actionsIn, type Operator, SHOP } from './operator.js';
 import { credentialsIn } from './probe.js';
 
 const DAY_MS = 86_400_000;
-const REPLACE_TOKEN = '--rotate billing --drop-old billing';
+const REPLACE_TOKEN = 'rotate-token billing --leaked';
 
 /** One operator replaces a leaked token, and another renews the certificates from an earlier copy of the directory. */
 export async function useOlderCopy({ operator, members }: Site, checker: Checker, newerIsLost: boolean): Promise<void> {
@@ -17,8 +17,8 @@ export async function useOlderCopy({ operator, members }: Site, checker: Checker
   await untilWarning(operator, 'no node has the latest run');
   await operator.task(REPLACE_TOKEN);
 
-  if (operator.usesSsh) await operator.expectRefusal('older', '', 'out of date');
-  const installs = commandsWith('install.sh', await operator.run(operator.command('older', '')));
+  if (operator.usesSsh) await operator.expectRefusal('older', 'renew', 'out of date');
+  const installs = commandsWith('install.sh', await operator.run(operator.command('older', 'renew')));
   assert.equal(installs.length, members.size);
   for (const install of installs) {
     const { code, stdout } = await operator.try(`${install} 2>&1`);
@@ -38,7 +38,7 @@ export async function useOlderCopy({ operator, members }: Site, checker: Checker
 export async function ageCertificates({ operator, members }: Site, checker: Checker, expired: boolean): Promise<void> {
   cpSync(SHOP, 'last-year', { recursive: true });
   writeFileSync('last-year.cjs', `const now = Date.now; Date.now = () => now() - ${(expired ? 366 : 364) * DAY_MS};`);
-  await operator.run(`NODE_OPTIONS='--require ./last-year.cjs' ${operator.command('last-year', '')}`);
+  await operator.run(`NODE_OPTIONS='--require ./last-year.cjs' ${operator.command('last-year', 'renew')}`);
   for (const [node, machine] of members) {
     // The installer would reject expired certificates, so the files are placed as it did a year ago.
     await operator.run(`scp last-year/${node}/*.pem root@${machine.address}:/etc/fencepost`);
@@ -60,15 +60,15 @@ export async function replaceWrongNode({ operator, members }: Site, checker: Che
   for (const machine of down) await machine.ssh('systemctl stop fencepost');
   const { exits } = sound;
   if (operator.usesSsh)
-    await operator.expectRefusal(SHOP, `--replace ${node}`, others.length > 1 ? 'cannot spare' : 'majority');
+    await operator.expectRefusal(SHOP, `reinstall ${node}`, others.length > 1 ? 'cannot spare' : 'majority');
   else {
-    const printed = await operator.run(operator.command(SHOP, `--replace ${node}`));
+    const printed = await operator.run(operator.command(SHOP, `reinstall ${node}`));
     await Promise.all(commandsWith(`root@${sound.address} `, printed).map((command) => operator.try(command)));
   }
   assert.equal(sound.exits, exits, `a step has stopped ${node}, which the majority needs`);
   await checker.serves(sound);
   // The steps of a renewal start the stopped nodes.
-  await operator.task();
+  await operator.task('renew');
 }
 
 function commandsWith(text: string, printed: string): string[] {

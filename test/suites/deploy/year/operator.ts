@@ -1,10 +1,9 @@
-/** A person who lets `fencepost deploy` or `init` use ssh, or types the commands that it prints, and knows nothing else. */
+/** A person who lets `fencepost deploy` use ssh, or types the commands that it prints, and knows nothing else. */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellWord } from '../../../../src/base/shell-word.js';
 import { Child, type Result } from '../../../support/processes/child.js';
-import { deployWords } from './commands.js';
 import { note } from './note.js';
 import type { Outages } from './outages.js';
 import type { Interruption, Outage } from './plan.js';
@@ -19,7 +18,7 @@ export interface Program {
   /** The folder of the command `fencepost`. */
   readonly bin: string;
   readonly archive: string;
-  /** Whether it has `deploy`. The last release is used only with the printed steps of `init`. */
+  /** The last release is used only with printed steps. */
   readonly isCurrent: boolean;
 }
 
@@ -36,18 +35,14 @@ export interface Typo {
 const COMMAND_LIMIT_MS = 400_000;
 /** The exit code of ssh and scp. */
 const HOST_IS_DOWN = 255;
-const TASK = /^fencepost (init|deploy) /;
-const NEW_ADDRESS = /(?<=^--node \w+=).*/;
+const TASK = /^fencepost deploy /;
+const NEW_ADDRESS = /(?<=^(?:--node )?n\d+=).*/;
 
 export class Operator {
   program: Program;
   /** What happens during the next task. */
   interruption: Interruption | undefined;
   typo: Typo | undefined;
-  /** Whether the nodes of the next task are new. */
-  addsNodes = false;
-  /** Whether the operator stays with `init`, as a script of an earlier release does. */
-  usesInit = false;
   /** What strikes the attempts at the next task through ssh. */
   plannedOutages: readonly Outage[] = [];
   /** A copy of the directory from after each run, oldest first. */
@@ -66,45 +61,43 @@ export class Operator {
     return this.#outages !== undefined && this.program.isCurrent;
   }
 
-  /** Returns the command for a task, which is given in the flags of `init`. */
-  command(dir: string, flags: string, way: 'ssh' | 'printed' = 'printed'): string {
-    if (this.usesInit || !this.program.isCurrent)
-      return `fencepost init --dir ${dir} ${flags}${way === 'ssh' ? ' --ssh' : ''}`;
-    return `fencepost deploy ${deployWords(flags, this.addsNodes)} --dir ${dir}${way === 'ssh' ? '' : ' --print-steps'}`;
+  /** Returns the command for a task. `words` follow `fencepost deploy`. */
+  command(dir: string, words: string, way: 'ssh' | 'printed' = 'printed'): string {
+    return `fencepost deploy ${words} --dir ${dir}${way === 'ssh' ? '' : ' --print-steps'}`;
   }
 
   /** Does a whole task. */
-  async task(...flags: string[]): Promise<void> {
+  async task(...words: string[]): Promise<void> {
     const { typo } = this;
-    const at = flags.findLastIndex((flag) => NEW_ADDRESS.test(flag));
+    const at = words.findLastIndex((word) => NEW_ADDRESS.test(word));
     const corrections: string[] = [];
     if (typo !== undefined && at >= 0 && this.program.isCurrent) {
       this.typo = undefined;
-      const mistyped = flags.with(at, flags[at]?.replace(NEW_ADDRESS, typo.address) ?? '');
+      const mistyped = words.with(at, words[at]?.replace(NEW_ADDRESS, typo.address) ?? '');
       if (this.usesSsh) await this.expectRefusal(SHOP, mistyped.join(' '), typo.address);
       else corrections.push(...(await this.#mistype(mistyped, typo)));
     }
-    const command = this.command(SHOP, [...flags, ...corrections].join(' '), this.usesSsh ? 'ssh' : 'printed');
+    const command = this.command(SHOP, [...words, ...corrections].join(' '), this.usesSsh ? 'ssh' : 'printed');
     if (this.usesSsh) note(`TASK ${await this.#throughSsh(command)} commands: ${command}`);
     else note(`TASK ${await this.#byPrintedSteps(command)} printed commands: ${command}`);
   }
 
   /** Checks that a task through ssh is refused with `reason` in its error, and records nothing. */
-  async expectRefusal(dir: string, flags: string, reason: string): Promise<void> {
+  async expectRefusal(dir: string, words: string, reason: string): Promise<void> {
     const record = (): string | false =>
       existsSync(`${dir}/cluster.json`) && readFileSync(`${dir}/cluster.json`, 'utf8');
     const before = record();
-    const { code, stdout } = await this.try(`PATH=${REAL_SSH}:$PATH ${this.command(dir, flags, 'ssh')} --yes 2>&1`);
+    const { code, stdout } = await this.try(`PATH=${REAL_SSH}:$PATH ${this.command(dir, words, 'ssh')} --yes 2>&1`);
     const [, error = ''] = stdout.split('This run has changed nothing');
     assert.ok(code !== 0 && error.includes(reason), `the task was not refused because of ${reason}`);
     assert.equal(record(), before);
   }
 
   /** Returns the number of commands, without those that an outage has cut short. */
-  async #throughSsh(init: string): Promise<number> {
+  async #throughSsh(task: string): Promise<number> {
     const outages = [...this.plannedOutages];
     this.plannedOutages = [];
-    const attempt = (): Promise<Result> => this.try(`PATH=${REAL_SSH}:$PATH ${init} --yes`);
+    const attempt = (): Promise<Result> => this.try(`PATH=${REAL_SSH}:$PATH ${task} --yes`);
     let result: Result | undefined;
     let returnedHost: string | undefined;
     for (const outage of outages) {
@@ -114,7 +107,7 @@ export class Operator {
       returnedHost = struckHost;
       break;
     }
-    const printed = outputOf(init, result ?? (await attempt()));
+    const printed = outputOf(task, result ?? (await attempt()));
     this.#keepCopy();
     const chores = (printed.split('Left for you:')[1] ?? '').split('\n');
     if (returnedHost !== undefined) await this.#catchUp(returnedHost, chores);
@@ -135,29 +128,29 @@ export class Operator {
   }
 
   /** Returns the flags that the corrected command needs besides the right address. */
-  async #mistype(flags: readonly string[], { address, isPasted, isDropped }: Typo): Promise<string[]> {
+  async #mistype(words: readonly string[], { address, isPasted, isDropped }: Typo): Promise<string[]> {
     await using shell = this.#shell();
-    const printed = await this.#init(shell, this.command(SHOP, flags.join(' ')));
+    const printed = await this.#runTask(shell, this.command(SHOP, words.join(' ')));
     for (const { title, command } of isPasted ? actionsIn(printed) : []) {
       const { code } = await type(shell, command || ':');
       if (code !== 0 && !mayFail(title, code)) break;
     }
     // Without the flag, the corrected command would ask for it in these cases.
     const deploysOneNode = /deploy \w+\.\n/.test(printed);
-    return isDropped || deploysOneNode || flags.includes('--move') ? [`--drop-old ${address}`] : [];
+    return isDropped || deploysOneNode || words.includes('move') ? [`--mistyped ${address}`] : [];
   }
 
   /** Runs a task's command in a new shell, and follows its steps. Returns their number. */
-  async #byPrintedSteps(init: string): Promise<number> {
+  async #byPrintedSteps(task: string): Promise<number> {
     await using shell = this.#shell();
-    let printed = await this.#init(shell, init);
+    let printed = await this.#runTask(shell, task);
     const { interruption } = this;
     this.interruption = undefined;
     if (interruption !== undefined) {
       await this.#followPart(printed, interruption.share);
       if (interruption.resume === 'same command') {
         const [heading] = printed.split('\n');
-        printed = await this.#init(shell, init);
+        printed = await this.#runTask(shell, task);
         assert.equal(printed.split('\n')[0], heading);
       }
     }
@@ -185,8 +178,8 @@ export class Operator {
     return new Child('sh', [], { stdio: 'pipe', env });
   }
 
-  async #init(shell: Child, init: string): Promise<string> {
-    const printed = outputOf(init, await type(shell, init));
+  async #runTask(shell: Child, task: string): Promise<string> {
+    const printed = outputOf(task, await type(shell, task));
     this.#keepCopy();
     return printed;
   }
@@ -214,7 +207,7 @@ export class Operator {
         continue;
       }
       count++;
-      if (TASK.test(command)) count += await this.#follow(shell, actionsIn(await this.#init(shell, command)));
+      if (TASK.test(command)) count += await this.#follow(shell, actionsIn(await this.#runTask(shell, command)));
       else {
         const result = await type(shell, command);
         if (!mayFail(title, result.code)) outputOf(command, result);

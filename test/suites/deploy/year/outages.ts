@@ -11,7 +11,7 @@ type Repair = () => Promise<void> | void;
 /** The process ids of an ssh and of the command that started it, and the address of its host. */
 interface Connection {
   readonly ssh: string;
-  readonly init: string;
+  readonly command: string;
   readonly address: string;
 }
 
@@ -34,8 +34,8 @@ export class Outages {
       while (!ended.signal.aborted && connections().length < outage.connection) await sleep(20);
       await sleep(outage.delayMs);
       if (ended.signal.aborted) return undefined;
-      const [ssh = '', init = '', host = ''] = (connections().at(-1) ?? '').split(' ');
-      return { host, repair: this.#strike(outage.type, { ssh, init, address: host }) };
+      const [ssh = '', command = '', host = ''] = (connections().at(-1) ?? '').split(' ');
+      return { host, repair: this.#strike(outage.type, { ssh, command, address: host }) };
     };
     const struck = strikeInTime();
     const value = await attempt();
@@ -45,7 +45,7 @@ export class Outages {
     return { value, struckHost: strike?.host };
   }
 
-  #strike(type: Outage['type'], { ssh, init, address }: Connection): Repair {
+  #strike(type: Outage['type'], { ssh, command, address }: Connection): Repair {
     const machine = this.#network.machines.find((each) => each.address === address && existsSync(each.path('run')));
     if (machine !== undefined && type === 'host dies' && this.#canSpare(machine)) {
       note(`OUTAGE ${machine.address} dies`);
@@ -59,8 +59,8 @@ export class Outages {
         machine.signalAll('SIGCONT', 'sshd-session');
       };
     }
-    note(`OUTAGE ${type === 'init killed' ? 'init is killed' : `the connection to ${address} drops`}`);
-    for (const pid of type === 'init killed' ? [init, ssh] : [ssh])
+    note(`OUTAGE ${type === 'command killed' ? 'the command is killed' : `the connection to ${address} drops`}`);
+    for (const pid of type === 'command killed' ? [command, ssh] : [ssh])
       if (existsSync(`/proc/${pid}`)) process.kill(Number(pid), 'SIGKILL');
     return () => undefined;
   }

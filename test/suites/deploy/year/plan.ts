@@ -18,10 +18,10 @@ export interface Interruption {
   readonly resume: 'same command' | 'same steps';
 }
 
-/** What strikes a running `init --ssh`. */
+/** What strikes a running `deploy`. */
 export interface Outage {
   /** A silent connection stays open, but the host sends nothing. Its command goes on when the attempt has ended. */
-  readonly type: 'dropped' | 'silent' | 'host dies' | 'init killed';
+  readonly type: 'dropped' | 'silent' | 'host dies' | 'command killed';
   /** Counts from 1. An attempt with fewer connections is not struck. */
   readonly connection: number;
   /** The time from the start of that connection. The outage then strikes the newest one. */
@@ -32,7 +32,7 @@ export interface Outage {
 export interface Accidents {
   /** Applies to a task with a new address. `Typo` describes the last two fields. */
   readonly typo: { readonly hitsMember: boolean; readonly isPasted: boolean; readonly isDropped: boolean } | undefined;
-  /** Each strikes one attempt with `--ssh`. */
+  /** Each strikes one attempt through ssh. */
   readonly outages: readonly Outage[];
 }
 
@@ -108,7 +108,7 @@ export function drawYear(seed: number): Event[] {
     const sequels: readonly Type[] = SEQUELS[last.type] ?? [];
     const choices = weights(state).map(([type, weight]) => [type, weight * (sequels.includes(type) ? 4 : 1)] as const);
     last = draw(weighted(random, choices), state, random);
-    // The last release survives neither.
+    // The last release's own faults need no finding.
     const isInterrupted = !state.lastRelease && chance(luck, 350);
     events.push(isInterrupted ? { ...last, interruption: drawInterruption(last, luck) } : last);
     if (!state.lastRelease && chance(luck, (1000 * mishaps.length) / left)) events.push(...mishaps.splice(0, 1));
@@ -121,7 +121,7 @@ export function drawAccidents(seed: number, at: number): Accidents {
   const random = stream(seed, `accidents ${at}`);
   const typo = { hitsMember: chance(random, 500), isPasted: chance(random, 500), isDropped: chance(random, 300) };
   const drawOutage = (): Outage => ({
-    type: pick(random, ['dropped', 'dropped', 'dropped', 'host dies', 'host dies', 'init killed', 'silent']),
+    type: pick(random, ['dropped', 'dropped', 'dropped', 'host dies', 'host dies', 'command killed', 'silent']),
     connection: nextInt(random, 1, 14),
     delayMs: skewedInt(random, 30, 2_000),
   });
@@ -141,7 +141,7 @@ function drawMishaps(random: Random): Mishap[] {
 }
 
 function drawInterruption({ type }: Occurrence, random: Random): Interruption {
-  // A repeated `--recover` tells the operator to finish the earlier steps.
+  // A repeated `recover` tells the operator to finish the earlier steps.
   const resume = type === 'recover' || chance(random, 250) ? 'same steps' : 'same command';
   return { share: pick(random, [0, 0.4, 0.55, 0.7, 0.85, 1]), resume };
 }
@@ -155,7 +155,7 @@ function weights({
 }: State): [Exclude<Type, 'deploy'>, number][] {
   const hasPeers = nodes.length > 1;
   const grow = hasPeers ? Number(nodes.length < 5) * 2 : 20;
-  // The last release prints steps for few tasks, and its known faults need no finding.
+  // The last release only leaves a cluster and a directory for the upgrade.
   if (lastRelease)
     return [
       ['grow', grow],

@@ -16,10 +16,8 @@ import { writePrograms } from './programs.js';
 import type { Programs } from './year.js';
 
 const WAYS = [
-  { way: 'printed', command: 'deploy', variable: 'FENCEPOST_YEAR_SEEDS', otherwise: '' },
-  { way: 'ssh', command: 'deploy', variable: 'FENCEPOST_YEAR_SSH_SEEDS', otherwise: '339' },
-  { way: 'printed', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SEEDS', otherwise: '' },
-  { way: 'ssh', command: 'init', variable: 'FENCEPOST_YEAR_INIT_SSH_SEEDS', otherwise: '' },
+  { way: 'printed', variable: 'FENCEPOST_YEAR_SEEDS', otherwise: '' },
+  { way: 'ssh', variable: 'FENCEPOST_YEAR_SSH_SEEDS', otherwise: '339' },
 ];
 /** Any chosen seed turns the default year off. */
 const defaults = WAYS.filter(({ otherwise }) => otherwise !== '');
@@ -43,10 +41,10 @@ afterAll(async () => {
 });
 
 test.concurrent.for(YEARS)(
-  'a cluster from $command survives the year of seed $seed with $way steps',
+  'a cluster survives the year of seed $seed with $way steps',
   { timeout: 1_800_000 },
-  async ({ seed, way, command, variable }, context) => {
-    const name = `${command}-${way}-${seed}`;
+  async ({ seed, way, variable }, context) => {
+    const name = `${way}-${seed}`;
     const cwd = join(folder, name);
     const env = { PATH: `${standIns}:/usr/sbin:/usr/bin:/sbin:/bin`, HOSTS: cwd };
     const tools = spawnSync('unshare', [...ISOLATION, 'ip', 'link', 'add', 'type', 'veth'], { env });
@@ -73,7 +71,6 @@ test.concurrent.for(YEARS)(
       String(seed),
       JSON.stringify(programs),
       JSON.stringify(openssh),
-      JSON.stringify(command),
     ];
     const child = new Child('unshare', [...ISOLATION, 'sh', '-c', script, transcript, ...year], { cwd, env });
     context.onTestFinished(async () => {

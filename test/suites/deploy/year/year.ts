@@ -59,7 +59,6 @@ export class Year implements Site {
     this.#sizeBeforeEvent = this.members.size;
     operator.interruption = event.interruption;
     operator.plannedOutages = outages;
-    operator.addsNodes = event.type === 'grow';
     const [member] = this.members.values();
     // A member's address is wrong only while that member keeps it, and only for another node.
     const hitsMember =
@@ -83,9 +82,12 @@ export class Year implements Site {
     switch (event.type) {
       case 'deploy':
         if (event.lastRelease) operator.program = this.#programs.lastRelease;
-        return operator.task('--cluster shop --client billing=billing/', ...this.#onNewHosts(event.nodes));
+        return operator.task(
+          'create --cluster shop --client billing=billing/',
+          ...asFlags(this.#onNewHosts(event.nodes)),
+        );
       case 'grow':
-        return operator.task(...this.#onNewHosts(event.nodes));
+        return operator.task('add-node', ...this.#onNewHosts(event.nodes));
       case 'shrink':
         return this.#shrink(event.nodes, event.firstIsDown);
       case 'replace':
@@ -103,31 +105,31 @@ export class Year implements Site {
         return this.#renew();
       case 'certificates run out':
         await ageCertificates(this, this.#checker, event.expired);
-        return event.expired ? operator.task() : this.#seamlessTask();
+        return event.expired ? operator.task('renew') : this.#seamlessTask('renew');
       case 'use older copy':
         return useOlderCopy(this, this.#checker, event.newerIsLost);
       case 'replace wrong node':
         return replaceWrongNode(this, this.#checker);
       case 'add operator':
-        await this.#seamlessTask(`--operator ${event.name}`);
+        await this.#seamlessTask(`add-operator ${event.name}`);
         await operator.run(`fencepost snapshot save ${event.name}.backup`, event.name);
         return;
       case 'add client':
-        await this.#seamlessTask(`--client ${event.name}=${event.name}/`);
+        await this.#seamlessTask(`add-client ${event.name}=${event.name}/`);
         await operator.run(`fencepost acquire ${event.name}/job`, event.name);
         return;
       case 'revoke':
         this.#dropToken(event.name);
-        return this.#seamlessTask(`--revoke ${event.name}`);
+        return this.#seamlessTask(`revoke ${event.name}`);
       case 'rotate token':
         this.#dropToken(event.name);
         return event.leaked
-          ? operator.task(`--rotate ${event.name} --drop-old ${event.name}`)
-          : this.#seamlessTask(`--rotate ${event.name}`);
+          ? operator.task(`rotate-token ${event.name} --leaked`)
+          : this.#seamlessTask(`rotate-token ${event.name}`);
       case 'rotate CA':
         this.#checker.dropped.push({ ca: this.application.credentials.ca });
         this.#isolateOldHosts();
-        return this.#seamlessTask('--rotate-ca');
+        return this.#seamlessTask('rotate-ca');
       case 'schedule backups':
         return this.#scheduleBackups();
       case 'restore':
@@ -137,11 +139,11 @@ export class Year implements Site {
       case 'move':
         this.#isolateOldHosts();
         this.#oldHosts.push({ machines: [...members.values()], informants: [], successors: [] });
-        return operator.task('--move', ...this.#onNewHosts([...members.keys()]));
+        return operator.task('move', ...this.#onNewHosts([...members.keys()]));
       case 'readdress':
         this.#isolateOldHosts();
         for (const machine of members.values()) machine.setAddress(this.network.newAddress());
-        return operator.task('--readdress', ...[...members].map(([node, { address }]) => `--node ${node}=${address}`));
+        return operator.task('readdress', ...[...members].map(([node, { address }]) => `${node}=${address}`));
     }
   }
 
@@ -153,7 +155,7 @@ export class Year implements Site {
         await this.#checker.unhealthy();
       }
       this.members.delete(node);
-      await this.operator.task(`--remove ${node}`);
+      await this.operator.task(`remove-node ${node}`);
       assert.ok(!machine.runsNode, `the removed ${node} still runs`);
       this.#oldHosts.push({ machines: [machine], informants: [], successors: [] });
     }
@@ -166,7 +168,9 @@ export class Year implements Site {
     const repaired = this.#repairedAfter(losses);
     const emptied = Object.keys(losses).filter((node) => !successors.includes(node) && !repaired.includes(node));
     if (emptied.length + successors.length === 0) return;
-    await this.operator.task(...emptied.map((node) => `--replace ${node}`), ...this.#onNewHosts(successors));
+    if (successors.length === 0) return await this.operator.task('reinstall', ...emptied);
+    const reinstalled = emptied.map((node) => `--reinstall ${node}`);
+    await this.operator.task('replace-host', ...reinstalled, ...this.#onNewHosts(successors));
   }
 
   async #installOldFolder(node: string, age: number): Promise<void> {
@@ -185,7 +189,7 @@ export class Year implements Site {
       await this.#checker.idle([machine]);
       await this.#checker.unhealthy();
     }
-    await operator.task(`--replace ${node}`);
+    await operator.task(`reinstall ${node}`);
   }
 
   async #bootOldHosts(successorIsDown: boolean): Promise<void> {
@@ -224,7 +228,7 @@ export class Year implements Site {
   async #renew(): Promise<void> {
     const expiry = ({ address }: Machine): Promise<number> => certificateExpiry(address, this.application.credentials);
     const before = Math.max(...(await Promise.all([...this.members.values()].map(expiry))));
-    await this.#seamlessTask();
+    await this.#seamlessTask('renew');
     for (const [node, machine] of this.members)
       await until(`a later certificate from ${node}`, async () => (await expiry(machine)) > before, { everyMs: 500 });
   }
@@ -232,14 +236,14 @@ export class Year implements Site {
   async #upgrade(): Promise<void> {
     const { current } = this.#programs;
     this.operator.program = current;
-    await this.#seamlessTask('--upgrade');
+    await this.#seamlessTask('upgrade');
     for (const [node, machine] of this.members)
       assert.ok(machine.commandLine.includes(current.root), `${node} still runs ${machine.commandLine}`);
   }
 
   async #scheduleBackups(): Promise<void> {
     const machine = this.network.newMachine();
-    await this.#seamlessTask(`--backup ${machine.address} --backup-keep ${BACKUPS_KEPT}`);
+    await this.#seamlessTask(`schedule-backups ${machine.address} --keep ${BACKUPS_KEPT}`);
     machine.powerOff();
     await machine.boot();
     this.#backups = { machine, files: [] };
@@ -266,11 +270,11 @@ export class Year implements Site {
     if (successors.length > 0)
       this.#oldHosts.push({ machines: successors.map((node) => this.#hostOf(node)), informants: [], successors });
     const survivor = [...this.members.keys()].find((node) => !(node in losses)) ?? '';
-    const task = { restore: `--restore ${BACKUP}`, recover: `--recover ${survivor}`, bootstrap: '--bootstrap' }[type];
+    const task = { restore: `restore ${BACKUP}`, recover: `recover ${survivor}`, bootstrap: 'bootstrap' }[type];
     // An operator who distrusts the old clocks gives a floor. Later tasks must stay above it without being told.
     const floors = floorAhead ? [`--floor ${this.application.fence + MONTH_US}`] : [];
     this.#checker.dropLeases();
-    await this.operator.task(task, `--grant-freeze ${GRANT_FREEZE}`, ...floors, ...this.#onNewHosts(lost));
+    await this.operator.task(task, `--grant-freeze ${GRANT_FREEZE}`, ...floors, ...asFlags(this.#onNewHosts(lost)));
   }
 
   /** Causes the losses, and checks the time before the operator acts. Returns the nodes that need a new host. */
@@ -312,8 +316,8 @@ export class Year implements Site {
     return hasSetting && lost < this.members.size / 2;
   }
 
-  #seamlessTask(...flags: string[]): Promise<void> {
-    return this.#checker.admittedDuring(() => this.operator.task(...flags));
+  #seamlessTask(...words: string[]): Promise<void> {
+    return this.#checker.admittedDuring(() => this.operator.task(...words));
   }
 
   #dropToken(name: string): void {
@@ -327,7 +331,7 @@ export class Year implements Site {
   /** Gives each node an empty host, and returns the flags that say so. */
   #onNewHosts(nodes: readonly string[]): string[] {
     for (const node of nodes) this.members.set(node, this.network.newMachine());
-    return nodes.map((node) => `--node ${node}=${this.#hostOf(node).address}`);
+    return nodes.map((node) => `${node}=${this.#hostOf(node).address}`);
   }
 
   #hostOf(node: string): Machine {
@@ -343,4 +347,9 @@ function interruptsClients(event: Event): boolean {
   if (event.type === 'rotate token') return event.leaked && event.name === 'billing';
   if (event.type === 'certificates run out') return event.expired;
   return ['deploy', 'use older copy', 'restore', 'recover', 'bootstrap', 'move', 'readdress'].includes(event.type);
+}
+
+/** Most tasks take their nodes as operands, but a first deployment and a rebuild take them as flags. */
+function asFlags(nodes: readonly string[]): string[] {
+  return nodes.map((node) => `--node ${node}`);
 }

@@ -1,4 +1,4 @@
-/** Tests the files of `fencepost init`. `test/suites/deploy/three-hosts.full.system.test.ts` runs a cluster from them. */
+/** Tests the files of `fencepost deploy`. `test/suites/deploy/three-hosts.full.system.test.ts` runs a cluster from them. */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { execute } from '../../support/processes/child.js';
 import { fencepost } from '../../support/processes/package.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { NOTHING, run } from '../kit.js';
-import { configAt, deployed, FIRST, NODES } from './kit.js';
+import { configAt, deployed, NODES } from './kit.js';
 
 describe('the first run', () => {
   it('stores each secret once, for its owner only, and prints none', async () => {
@@ -63,29 +63,31 @@ describe('the first run', () => {
   it('lists every problem and writes nothing', async () => {
     const folder = temporaryFolder();
     const flags = '--node n1 --node n2=0.0.0.0 --node n3=localhost --client b= --client c=c/* --client admin=a/';
-    const { code, err } = await run(`init --dir a/b ${flags}`, NOTHING, { folder });
+    const { code, err } = await run(`deploy create --print-steps --dir a/b ${flags}`, NOTHING, { folder });
     expect(err).toMatch(/6 problems.*ID=HOST.*NAME=PREFIX.*"c\/\*".*cannot dial.*cannot reach.*creates admin/s);
     expect([code, readdirSync(folder)]).toEqual([2, []]);
   });
 });
 
 describe('a later run', () => {
-  it.each(['', FIRST])('with "%s" renews only the certificates, and readmits no revoked client', async (flags) => {
-    const { init, edit, read } = await deployed();
+  it('renews only the certificates, and readmits no revoked client', async () => {
+    const { deploy, edit, read } = await deployed();
     for (const node of NODES) edit(`${node}/access.yaml`, / {2}- name: billing.*/s, '');
     edit('n1/node.yaml', 'form: true', 'form: false');
     edit('n1/fencepost.service', 'TasksMax=256', 'TasksMax=512');
     const files = ['peer-key', 'peer', 'server-key', 'server'];
-    expect((await init(flags)).changed).toEqual(NODES.flatMap((node) => files.map((file) => `${node}/${file}.pem`)));
+    expect((await deploy('renew')).changed).toEqual(
+      NODES.flatMap((node) => files.map((file) => `${node}/${file}.pem`)),
+    );
     const root = new X509Certificate(read('billing/ca.pem'));
     expect(new X509Certificate(read('n1/server.pem')).verify(root.publicKey)).toBe(true);
   });
 
   it('adds a client to edited access files, without the CA keys', async () => {
-    const { path, init, edit, read } = await deployed();
+    const { path, deploy, edit, read } = await deployed();
     rmSync(path('ca'), { recursive: true });
     edit('n2/access.yaml', '- billing/', '- billing/eu/ # for now');
-    const { changed, err } = await init('--client orders=orders/');
+    const { changed, err } = await deploy('add-client orders=orders/');
     expect(changed).toEqual([
       ...NODES.map((node) => `${node}/access.yaml`),
       'orders/api-endpoints',
@@ -100,9 +102,9 @@ describe('a later run', () => {
   });
 
   it('lists a new node in every folder, and updates the endpoints unless they were edited', async () => {
-    const { path, init, edit, read } = await deployed();
+    const { path, deploy, edit, read } = await deployed();
     edit('billing/env', /ENDPOINTS='.*/, 'ENDPOINTS=locks.test:7101');
-    const { out, err } = await init('--node n4=d.test');
+    const { out, err } = await deploy('add-node n4=d.test');
     for (const node of ['n1', 'n4']) expect(configAt(path(node)).members).toHaveLength(4);
     expect(read('admin/endpoints')).toBe('a.test:7101\nb.test:7101\nc.test:7101\nd.test:7101\n');
     expect(read('n4/access.yaml')).toBe(read('n1/access.yaml'));
@@ -112,12 +114,12 @@ describe('a later run', () => {
   });
 
   it('updates and repairs the files that were saved on Windows', async () => {
-    const { init, edit, read } = await deployed();
+    const { deploy, edit, read } = await deployed();
     for (const file of ['billing/env', 'billing/endpoints', 'n1/install.sh']) {
       edit(file, /\n/g, '\r\n');
       edit(file, /^/, '\uFEFF');
     }
-    expect((await init('--node n4=d.test')).err).toBe('');
+    expect((await deploy('add-node n4=d.test')).err).toBe('');
     for (const file of ['env', 'endpoints']) expect(read(`billing/${file}`)).toBe(read(`admin/${file}`));
     expect(read('n1/install.sh')).toBe(read('n2/install.sh'));
   });
@@ -126,35 +128,55 @@ describe('a later run', () => {
     const { folder, path } = await deployed();
     // The run holds its lock while it waits for this file's writer.
     await execute('mkfifo', [path('slow')]);
-    await using child = fencepost(['init', '--dir', folder, '--restore', path('slow'), '--grant-freeze', '1s']);
+    await using child = fencepost([
+      'deploy',
+      'restore',
+      path('slow'),
+      '--dir',
+      folder,
+      '--grant-freeze',
+      '1s',
+      '--print-steps',
+    ]);
     await child.until('the lock', () => existsSync(path('.fencepost-lock')));
     await child.kill('SIGINT');
     expect([child.exit, existsSync(path('.fencepost-lock'))]).toEqual(['SIGINT', false]);
   });
 
   it('takes over the lock of a killed run', async () => {
-    const { folder, path, init } = await deployed();
+    const { folder, path, deploy } = await deployed();
     await execute('mkfifo', [path('slow')]);
-    await using child = fencepost(['init', '--dir', folder, '--restore', path('slow'), '--grant-freeze', '1s']);
+    await using child = fencepost([
+      'deploy',
+      'restore',
+      path('slow'),
+      '--dir',
+      folder,
+      '--grant-freeze',
+      '1s',
+      '--print-steps',
+    ]);
     await child.until('the lock', () =>
       statSync(path('.fencepost-lock'), { throwIfNoEntry: false })?.size ? true : undefined,
     );
     await child.kill();
-    expect(await init('')).toMatchObject({ code: 0, err: '' });
+    expect(await deploy('renew')).toMatchObject({ code: 0, err: '' });
   });
 
   it('moves a node to another host', async () => {
-    const { path, init, read } = await deployed();
-    expect((await init('--node n3=d.test')).out).toContain('fencepost member replace n3 d.test:7201');
+    const { path, deploy, read } = await deployed();
+    expect((await deploy('replace-host n3=d.test')).out).toContain('fencepost member replace n3 d.test:7201');
     expect(new X509Certificate(read('n3/server.pem')).checkHost('d.test')).toBe('d.test');
     expect(configAt(path('n1')).members[2]?.peerAddress).toBe('d.test:7201');
   });
 
   it('lists the problems of the flags and of the directory together, and changes nothing', async () => {
-    const { path, init, edit } = await deployed();
+    const { path, deploy, edit } = await deployed();
     for (const name of ['ca', 'n3']) rmSync(path(name), { recursive: true });
     edit('n2/access.yaml', 'holder', 'holders');
-    const { code, err, changed } = await init('--cluster other --client billing=b/ --client n1=n/ --node n4=d.test');
+    const { code, err, changed } = await deploy(
+      'create --cluster other --client billing=b/ --client n1=n/ --node n4=d.test',
+    );
     expect(err).toMatch(
       /belongs to.*created for billing\/.*n1 is already in use.*n3 is missing.*"holders".*not a valid CA/s,
     );
@@ -162,14 +184,18 @@ describe('a later run', () => {
   });
 
   it('changes nothing if a write fails', async () => {
-    const { path, init } = await deployed();
+    const { path, deploy } = await deployed();
     symlinkSync('nowhere/at/all', path('n4'));
-    expect(await init('--client orders=orders/ --node n4=d.test')).toMatchObject({ code: 2, changed: [] });
+    expect(await deploy('add-node n4=d.test')).toMatchObject({ code: 2, changed: [] });
   });
 
   it('waits for another run', async () => {
-    const { init, read } = await deployed();
-    const runs = await Promise.all([init('--node n4=d.test --client a=a/'), init('--client b=b/')]);
+    const { deploy, read } = await deployed();
+    const runs = await Promise.all([
+      deploy('add-node n4=d.test'),
+      deploy('add-client a=a/'),
+      deploy('add-client b=b/'),
+    ]);
     expect(runs.map(({ err }) => err).join()).toContain('waiting for another run');
     expect(read('n4/access.yaml').match(/name: [ab]$/gm)).toHaveLength(2);
   });
