@@ -18,7 +18,6 @@ const releasedPages = new Map<string, string>();
 
 /** The examples of some subjects lie in several places. A place is a page, or a page and one of its headings after ` # `. */
 const PLACES: Readonly<Record<string, readonly string[]>> = {
-  'docs/guards/mysql-orms.md': ['docs/guards/orms.md'],
   'docs/guards/other-issuers.md': ['docs/guides/coming-from.md # Take the token from etcd'],
   'docs/guides/one-job-per-key.md': [
     'docs/guides/one-job-per-key.md',

@@ -44,11 +44,6 @@ export async function releasedFiles(
   return files;
 }
 
-/** The examples of 0.4.0 and earlier name their guard `fence`. Today's name lets them share today's setup. */
-export function withGuardRenamed(page: string): string {
-  return page.replace(/\bfence(?=\.\w+\(| = )/g, 'guard');
-}
-
 /** Writes the files of a commit into an existing folder. */
 export async function extractCommit(commit: string, folder: string): Promise<void> {
   const archive = join(folder, 'source.tar');
