@@ -35,7 +35,7 @@ export interface Typo {
 const COMMAND_LIMIT_MS = 400_000;
 /** The exit code of ssh and scp. */
 const HOST_IS_DOWN = 255;
-const TASK = /^fencepost deploy /;
+const TASK = 'fencepost deploy ';
 const NEW_ADDRESS = /(?<=^(?:--node )?n\d+=).*/;
 
 export class Operator {
@@ -192,7 +192,7 @@ export class Operator {
 
   /** Stops before a later run, which is another task. */
   async #followPart(printed: string, share: number): Promise<void> {
-    const own = actionsIn(printed).filter(({ command }) => !TASK.test(command));
+    const own = actionsIn(printed).filter(({ command }) => !command.startsWith(TASK));
     await using shell = this.#shell();
     await this.#follow(shell, own.slice(0, Math.round(share * own.length)));
     note('the terminal is lost');
@@ -207,7 +207,7 @@ export class Operator {
         continue;
       }
       count++;
-      if (TASK.test(command)) count += await this.#follow(shell, actionsIn(await this.#runTask(shell, command)));
+      if (command.startsWith(TASK)) count += await this.#follow(shell, actionsIn(await this.#runTask(shell, command)));
       else {
         const result = await type(shell, command);
         if (!mayFail(title, result.code)) outputOf(command, result);

@@ -168,9 +168,9 @@ export class Year implements Site {
     const repaired = this.#repairedAfter(losses);
     const emptied = Object.keys(losses).filter((node) => !successors.includes(node) && !repaired.includes(node));
     if (emptied.length + successors.length === 0) return;
-    if (successors.length === 0) return await this.operator.task('reinstall', ...emptied);
     const reinstalled = emptied.map((node) => `--reinstall ${node}`);
-    await this.operator.task('replace-host', ...reinstalled, ...this.#onNewHosts(successors));
+    if (successors.length === 0) await this.operator.task('reinstall', ...emptied);
+    else await this.operator.task('replace-host', ...reinstalled, ...this.#onNewHosts(successors));
   }
 
   async #installOldFolder(node: string, age: number): Promise<void> {
