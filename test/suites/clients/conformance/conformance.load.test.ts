@@ -305,7 +305,7 @@ for (const { rule, fault, full } of LIFELINE_FAULTS)
 it("takeover: every client keeps its lease through a node's restart", (context) =>
   withEveryClient(context, completeSubjects, nodeRestart));
 
-it('takeover: every client warns once of an old cluster', (context) =>
+it('takeover: every client reports what an old cluster lacks', (context) =>
   withEveryClient(context, completeSubjects, oldCluster));
 
 it('takeover: every client replaces a killed holder over TLS', { tags: [FULL_TAG] }, (context) =>

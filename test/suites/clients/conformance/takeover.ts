@@ -161,10 +161,10 @@ export async function nodeRestart(subjects: readonly Subject[]): Promise<void> {
   }
 }
 
-/** A cluster of the last release is held below the version of lifelines, so its grants have no grace. */
+/** A cluster of the last release is held at a version that has neither lifelines nor shared leases. */
 export async function oldCluster(subjects: readonly Subject[]): Promise<void> {
   const { root } = await buildCommit(LAST_RELEASE.commit);
-  await using cluster = await ProcessCluster.started({ nodes: 1, package: root, config: { maxClusterVersion: 6 } });
+  await using cluster = await ProcessCluster.started({ nodes: 1, package: root, config: { maxClusterVersion: 4 } });
   await Promise.all(
     subjects.map(async (subject) => {
       await using stage = await Stage.start(cluster, subject);
@@ -177,6 +177,8 @@ export async function oldCluster(subjects: readonly Subject[]): Promise<void> {
         links.some(({ hasCarried }) => hasCarried),
         'a rejected lifeline must pause',
       ).toBe(false);
+      const reader = await adapter.send('acquire', { domain: `${domain}/3`, ...TERMS, shared: true }).result();
+      expect(reader.message).toContain('shared needs cluster version 5');
       adapter.process.stdin?.end();
       expect((await adapter.result()).stderr.match(/relies on its TTL/g), subject.command.join(' ')).toHaveLength(1);
     }),
