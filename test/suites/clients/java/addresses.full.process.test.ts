@@ -10,6 +10,13 @@ import { javaAdapter, javaMissing } from './toolchain.js';
 
 const TTL_MS = 15_000;
 
+/** Lists every spelling of `nodes.test`. The system's resolver ignores case, but the JDK's hosts file does not. */
+function entriesFor(address: string): string {
+  let names = [''];
+  for (const letter of 'nodes.test') names = names.flatMap((name) => [name + letter, name + letter.toUpperCase()]);
+  return [...new Set(names)].map((name) => `${address} ${name}\n`).join('');
+}
+
 it('the Java client keeps its lease when its endpoint gets a new IP address', async (context) => {
   context.skip(javaMissing !== undefined, javaMissing);
   const command = await javaAdapter();
@@ -20,11 +27,11 @@ it('the Java client keeps its lease when its endpoint gets a new IP address', as
   const after = await TcpProxy.start(nodePort, before.port, '127.0.0.2');
   onTestFinished(() => after.close());
   const hosts = join(temporaryFolder(), 'hosts');
-  writeFileSync(hosts, '127.0.0.1 nodes.test\n');
+  writeFileSync(hosts, entriesFor('127.0.0.1'));
   const variables = { JDK_JAVA_OPTIONS: `-Djdk.net.hosts.file=${hosts}` };
   await using adapter = await Adapter.start(command, [`nodes.test:${before.port}`], variables);
   const lease = await adapter.hold('a', TTL_MS);
   await before.close();
-  writeFileSync(hosts, '127.0.0.2 nodes.test\n');
+  writeFileSync(hosts, entriesFor('127.0.0.2'));
   await adapter.untilRenewed(lease, TTL_MS);
 });
