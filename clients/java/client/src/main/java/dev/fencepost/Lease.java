@@ -184,7 +184,7 @@ public final class Lease implements AutoCloseable, FencedLease {
    * own, so it may block. Its exception is logged.
    */
   public void onLost(Consumer<? super LeaseLostException> listener) {
-    loss.thenAcceptAsync(listener, Task.POOL).whenComplete((nothing, error) -> {
+    loss.thenAcceptAsync(listener, Task.POOL).whenComplete((_, error) -> {
       if (error != null) Task.warn("A listener of the " + this + " failed.", error.getCause());
     });
   }

@@ -125,6 +125,20 @@ final class FenceTest {
   }
 
   @Test
+  void aSchemaThatDoesNotReportThePreviousFenceNeedsAMigration() throws SQLException {
+    // MySQL's procedure has never reported it.
+    if (!url.startsWith("jdbc:postgresql")) return;
+    try (var connection = begin(url); var statement = connection.createStatement()) {
+      // The guard's rollback restores the function.
+      statement.execute("""
+          create or replace function fencing.advance(
+            domain text, token bigint, issuer text default null, incarnation text default null
+          ) returns bigint language sql as 'select token'""");
+      assertFails(IllegalStateException.class, "fence migrate", () -> Fence.advance(connection, grant(1), LIMIT));
+    }
+  }
+
+  @Test
   void theIssuerAndTheIncarnationAreCompared() throws SQLException {
     var own = grant(1);
     raise(own);

@@ -19,7 +19,7 @@ final class Deadline {
   Deadline(long endNanos, Action cancel) {
     this.endNanos = endNanos;
     expired.completeOnTimeout(true, endNanos - System.nanoTime(), NANOSECONDS).thenAccept(late -> {
-      if (late) inBackground(cancel).whenComplete((nothing, error) -> handled.complete(null));
+      if (late) inBackground(cancel).whenComplete((_, _) -> handled.complete(null));
       else handled.complete(null);
     });
   }
