@@ -13,7 +13,7 @@ export interface Worker extends AsyncDisposable {
   readonly kept: { readonly domain: string; readonly token: bigint };
   /** Waits for a domain, and holds it during `work`. It also checks the kept lease. */
   hold(domain: string, work: (token: bigint) => Promise<void>): Promise<void>;
-  /** Waits until the cluster has confirmed another renewal of the kept lease. */
+  /** Waits until the cluster has confirmed another renewal of the kept lease. It must not overlap `hold`. */
   untilRenewed(): Promise<void>;
 }
 

@@ -55,9 +55,9 @@ test(
       await callEveryNode(cluster, [old, CURRENT]);
     }
 
-    await Promise.all(load.workers.map((worker) => worker.untilRenewed()));
     await load.stop();
     expect(load.failures).toEqual([]);
+    await Promise.all(load.workers.map((worker) => worker.untilRenewed()));
     expect(load.tokens).toEqual([...new Set(load.tokens)].sort((a, b) => Number(a - b)));
     await untilReplicated(cluster, load);
     for (const node of cluster.nodes) {
