@@ -164,7 +164,9 @@ export async function nodeRestart(subjects: readonly Subject[]): Promise<void> {
 /** A cluster of the last release is held at a version that has neither lifelines nor shared leases. */
 export async function oldCluster(subjects: readonly Subject[]): Promise<void> {
   const { root } = await buildCommit(LAST_RELEASE.commit);
-  await using cluster = await ProcessCluster.started({ nodes: 1, package: root, config: { maxClusterVersion: 4 } });
+  await using cluster = await ProcessCluster.create({ nodes: 1, package: root, config: { maxClusterVersion: 4 } });
+  cluster.start(cluster.node(), '--api-address', cluster.node().apiAddress);
+  await cluster.untilAllServe();
   await Promise.all(
     subjects.map(async (subject) => {
       await using stage = await Stage.start(cluster, subject);
