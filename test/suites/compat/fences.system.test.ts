@@ -19,6 +19,8 @@ const KINDS = [
 const FIXTURES = readFixtures();
 /** The SQL schemas of earlier formats lack the routines of `fenced`. */
 const FIRST_FORMAT_WITH_FENCED = 8;
+/** The probe of PostgreSQL includes the outbox, whose dispatcher rejects the schemas of earlier formats. */
+const FIRST_FORMAT_FOR_DISPATCHER = 13;
 
 for (const fixture of FIXTURES) {
   describe(`fences of format ${fixture.format}`, { timeout: 180_000 }, () => {
@@ -35,7 +37,6 @@ for (const fixture of FIXTURES) {
       if (full && isBetween) continue;
       const options = runOf({ full: full || isBetween });
       const hasStoredRoutines = kind.schemaFolder !== undefined;
-      const isNewest = FIXTURES.findLast(({ stores }) => kind.name in stores) === fixture;
 
       if (hasStoredRoutines && fixture.format < FIRST_FORMAT_WITH_FENCED) {
         test(`${title}, as stored, asks for fence migrate`, options, async (context) => {
@@ -45,8 +46,9 @@ for (const fixture of FIXTURES) {
       } else {
         test(`${title}, as stored`, options, async (context) => {
           if (kind.missing !== undefined) context.skip(kind.missing);
-          // The probe includes the outbox, whose dispatcher rejects an older schema.
-          await checkStore(fixture, kind, { probes: isNewest || !hasStoredRoutines });
+          await checkStore(fixture, kind, {
+            probes: kind.name !== 'postgres' || fixture.format >= FIRST_FORMAT_FOR_DISPATCHER,
+          });
         });
       }
       if (kind.migrates === true) {

@@ -31,6 +31,7 @@ export async function main(args: readonly string[], say: (line: string) => void)
   say(`Building ${commit}`);
   const build = await buildCommit(commit);
   // The fixture appears by one rename, so a failed run leaves nothing that a test or a second run would mistake for it.
+  await mkdir(join(ROOT, '.cache'), { recursive: true });
   const scratch = await mkdtemp(join(ROOT, '.cache/fixture-'));
   try {
     const folder = join(scratch, 'fixture');
