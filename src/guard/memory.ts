@@ -290,7 +290,7 @@ class EffectRunner<R> {
   }
 
   async #act<T>(effect: Effect<R, T>): Promise<T> {
-    if (!this.#open) throw new Error('the run of this handle has ended: call `act` only inside the work');
+    if (!this.#open) throw new Error('the work of this handle has ended: call `act` only inside the work');
     this.#stored?.check();
     const running = (async () => effect(this.#resource, this.#abort.signal))();
     this.#running.add(running);

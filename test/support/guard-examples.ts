@@ -67,7 +67,7 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
     block: 'durableMemoryFence(valve',
     given: 'const valve = { turnTo: (percent: number) => console.log(percent) };\n',
     show: `const restarted = await durableMemoryFence(valve, fenceFile('state/valve.fences'));
-console.log((await restarted.open({ ...lease, token: 1n })).status);`,
+await restarted.fenced({ ...lease, token: 1n }, () => {}).catch((error) => console.log(error.outcome.status));`,
     prints: /^40\nstale$/,
   },
   {
@@ -126,7 +126,7 @@ await pool.query('create table seats as select 7 as id, null as buyer; create ta
   {
     block: 's3Fence(new S3(',
     given: `const before = s3Fence(new S3({}), { bucket: 'shop', prefix: 'orders/' });
-await before.run(lease, async (data) => {
+await before.fenced(lease, async (data) => {
   await data.put('stock.json', '{"qty":10}');
 });\n`,
     show: "console.log(new TextDecoder().decode(await guard.read(lease.domain, 'stock.json')));",

@@ -10,14 +10,14 @@ import { isStream, Source } from './source.js';
  * cannot be called with a plain client by mistake. The handle throws once the run has ended.
  */
 export interface FencedObjects {
-  /** Returns the names of all objects, including this run's changes. */
+  /** Returns the names of all objects, including the work's own changes. */
   names(): readonly string[];
   /** Reads an object, including one that this run has put. Resolves to undefined if the object does not exist. */
   get(name: string): Promise<Uint8Array | undefined>;
-  /** Like `get`, but returns a stream. Read it inside the work: the guard destroys it when the run ends. */
+  /** Like `get`, but returns a stream. Read it inside the work: the guard destroys it when the work ends. */
   getStream(name: string): Promise<Readable | undefined>;
   /**
-   * Uploads an object under a new key. The object becomes visible as `name`, which may be any string, when the run is
+   * Uploads an object under a new key. The object becomes visible as `name`, which may be any string, when the call is
    * applied. Rejects with a TypeError if `name` or `body` has the wrong type.
    *
    * `body` may be an unread Node.js stream, web stream or other async iterable of up to 156 GiB. The guard uploads it
@@ -25,7 +25,7 @@ export interface FencedObjects {
    * repeated: if another writer commits first, the outcome is `stale` or `retry`.
    */
   put(name: string, body: Uint8Array | string | AsyncIterable<Uint8Array | string>): Promise<void>;
-  /** Removes the object when the run is applied. The object need not exist. */
+  /** Removes the object when the call is applied. The object need not exist. */
   delete(name: string): void;
 }
 
@@ -114,7 +114,7 @@ export class Objects {
   }
 
   #usable(): this {
-    if (!this.#open) throw new Error('the run of this handle has ended: use the handle only inside the work');
+    if (!this.#open) throw new Error('the work of this handle has ended: use the handle only inside the work');
     return this;
   }
 

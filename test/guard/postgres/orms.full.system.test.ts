@@ -207,6 +207,11 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       token += 2;
     });
 
+    function directUrl(): string {
+      const { host, port, database } = server.connection;
+      return `postgres://app@${host}:${port}/${database}`;
+    }
+
     const stored = async () => (await admin.query<{ qty: number }>('select qty from stock')).rows[0]?.qty;
 
     /** Writes as the next holder. It waits long enough for the server to end a paused transaction. */
@@ -243,9 +248,8 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
     });
 
     it('let a single pg.Client under Drizzle lose its connection', async () => {
-      const { host, port, database } = server.connection;
       const client = `import pg from 'pg';
-        const client = new pg.Client('postgres://app@${host}:${port}/${database}');
+        const client = new pg.Client('${directUrl()}');
         await client.connect();\n`;
       const code = `${drizzleOn('node-postgres', client)}
         const ended = new Promise((resolve) => client.once('end', resolve));
@@ -259,13 +263,12 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
 
     /** Runs `body` with a `pool` of one connection, a `lease`, and `attempt`, which prints how a call has ended. */
     function withPool(body: string): Promise<string> {
-      const { host, port, database } = server.connection;
       const code = `import { drizzle } from 'drizzle-orm/node-postgres';
         import knex from 'knex';
         import pg from 'pg';
         import { postgresOrm } from 'fencepost/guard/postgres';
         ${DRIZZLE_TABLE}
-        const pool = new pg.Pool({ connectionString: 'postgres://app@${host}:${port}/${database}', max: 1 });
+        const pool = new pg.Pool({ connectionString: '${directUrl()}', max: 1 });
         const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
         const attempt = (call) => Promise.resolve(call).then(() => console.log('applied'), () => console.log('threw'));
         ${body}
@@ -332,8 +335,10 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         recipe = join(project.home, `recipe-${name}-${version}.mjs`);
         const compilerOptions = { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext };
         await writeFile(recipe, ts.transpileModule(code, { compilerOptions }).outputText);
+        // Prisma 8 sends the startup parameter `options`, which this version of PgBouncer rejects.
+        const url = name === 'Prisma 8' ? directUrl() : pooler.url('app');
         // With one connection, postgres.js reconnects the very object that an ended transaction still refers to.
-        const environment = { DATABASE_URL: pooler.url('app'), PGMAX: '1' };
+        const environment = { DATABASE_URL: url, PGMAX: '1' };
         holder = new IpcChild(join(project.home, 'child.mjs'), { recipe }, environment);
         await holder.next('ready');
       });
@@ -380,8 +385,7 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       if (version.startsWith(TODAY)) {
         it('survives the loss of its connections, in the work and while they are idle', async () => {
           // The pooler would hide the loss of an idle connection.
-          const { host, port, database } = server.connection;
-          const environment = { DATABASE_URL: `postgres://app@${host}:${port}/${database}`, PGAPPNAME: 'direct' };
+          const environment = { DATABASE_URL: directUrl(), PGAPPNAME: 'direct' };
           const direct = new IpcChild<Report, Task>(join(project.home, 'child.mjs'), { recipe }, environment);
           const perform = (which: string, qty: number) => {
             direct.tell({ step: which, token, qty });

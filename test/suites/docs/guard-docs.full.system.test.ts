@@ -65,6 +65,11 @@ function changedPart({ name, pages }: Edition): Edition[] {
 
 const EDITIONS = [CURRENT, ...changedPart(RELEASED)];
 
+/** The release's blocks that still run but no longer compile, each with the changelog's heading of its upgrade step. */
+const NO_LONGER_COMPILE: Readonly<Record<string, string>> = {
+  'docs/guards/custom.md:88': "The conformance kit's `open` returns no handle",
+};
+
 /** Declarations for drivers without types. */
 const SHIMS = "declare module 'pg';\ndeclare module 'better-sqlite3';\n";
 const NPM = resolve('test/support/third-party/node_modules');
@@ -228,9 +233,16 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
     if (stage === undefined) continue;
     const lacking = stage.needs === undefined ? undefined : missing[stage.needs];
     const withWhat = lacking === undefined ? '' : `, with ${lacking}`;
-    it.skipIf(lacking !== undefined)(`${page}:${line} compiles${withWhat}`, () => {
-      expect(faults.get(programOf(code, stage, lease))).toEqual([]);
-    });
+    const upgradeStep = edition === CURRENT ? undefined : NO_LONGER_COMPILE[`${page}:${line}`];
+    if (upgradeStep === undefined) {
+      it.skipIf(lacking !== undefined)(`${page}:${line} compiles${withWhat}`, () => {
+        expect(faults.get(programOf(code, stage, lease))).toEqual([]);
+      });
+    } else {
+      it(`${page}:${line} needs the upgrade step "${upgradeStep}"`, () => {
+        expect(faults.get(programOf(code, stage, lease))?.length).toBeGreaterThan(0);
+      });
+    }
     if (code.includes('declare const')) continue;
     it.skipIf(lacking !== undefined)(`${page}:${line} runs${withWhat}`, async () => {
       let here = programOf(code, stage, lease);

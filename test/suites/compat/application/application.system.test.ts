@@ -39,10 +39,12 @@ async function upgrade(database: Database): Promise<void> {
 }
 
 /** Lists the guard's functions on PostgreSQL with their languages. An open transaction keeps the language that it has seen. */
-async function languagesOf(database: Database): Promise<unknown[]> {
-  if (!database.address.startsWith('postgres')) return [];
-  const functions = "select oid::regprocedure::text, prolang from pg_proc where pronamespace = 'fencing'::regnamespace";
-  return [...(await database.asOwner(functions)).rows];
+async function languagesOf(database: Database): Promise<Map<unknown, unknown>> {
+  if (!database.address.startsWith('postgres')) return new Map();
+  const { rows } = await database.asOwner(
+    "select oid::regprocedure::text as name, prolang from pg_proc where pronamespace = 'fencing'::regnamespace",
+  );
+  return new Map(rows.map(({ name, prolang }) => [name, prolang]));
 }
 
 async function interruptUpgrade(database: Database, afterMs: number): Promise<void> {
@@ -102,7 +104,10 @@ describeEach(PRODUCTS)('$name', ({ isMissing, start }) => {
         await application.enter('before', [old, oldRun]);
         await interruptUpgrade(database, nextInt(createRandom(seed), 0, 400));
         await upgrade(database);
-        expect(await languagesOf(database)).toEqual(expect.arrayContaining(oldLanguages));
+        const inAnotherLanguage = [...(await languagesOf(database))].filter(
+          ([name, language]) => (oldLanguages.get(name) ?? language) !== language,
+        );
+        expect(inAnotherLanguage).toEqual([]);
         await application.enter('mixed', [old, oldRun, CURRENT]);
         await checkReplica(product, name, database, seed % 2 === 0 ? old : CURRENT, 'switchover');
         await checkCopy(product, name, product.dumps[(seed - 1) % product.dumps.length] ?? '');
