@@ -48,8 +48,8 @@ export interface PostgresPool {
 
 /** Throws a TypeError that names the remedy unless `pool` has `methods` and is not another library's object. */
 export function checkPool(guard: string, pool: unknown, methods: readonly (keyof PostgresPool)[]): void {
-  // These two libraries have methods of the same names, with other arguments and results.
-  const lookalike = ['TypeORM', 'Sequelize'].includes(libraryOf(pool) ?? '');
+  // These libraries have methods of the same names, with other arguments and results.
+  const lookalike = ['TypeORM', 'Sequelize', 'Prisma 8'].includes(libraryOf(pool) ?? '');
   if (lookalike || !methods.every((method) => hasMethod(pool, method)))
     throw new TypeError(`${guard} takes a pg.Pool. For an ORM, use postgresOrm: ${recipeFor(pool)}`);
   if (methods.includes('connect') && hasMethod(pool, 'escapeLiteral'))
