@@ -55,9 +55,9 @@ describe('the main export', () => {
 });
 
 describe('loading on demand', () => {
-  /** Runs `code` in a new process, and returns the names of the CommonJS packages that it loaded. */
+  /** Runs `code` in a new process, and returns the names of the packages that it loaded. */
   function packagesLoadedBy(code: string): string[] {
-    const report = `process.on('exit', () => console.error(Object.keys(require.cache).join('\\n')));`;
+    const report = `require('node:module').registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) });`;
     const { stderr: files } = spawnSync(process.execPath, ['-e', report + code], { encoding: 'utf8' });
     return files.match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+/g) ?? [];
   }
