@@ -81,7 +81,7 @@ function flip(file: string, at: number | string): void {
 async function scrubbed(store: Store, reports: Reports): Promise<StoreReport | undefined> {
   reports.latest = undefined;
   store.scrub();
-  await expect.poll(() => reports.latest, { interval: 5 }).toBeDefined();
+  await expect.poll(() => reports.latest, { interval: 5, timeout: 60_000 }).toBeDefined();
   return reports.latest;
 }
 

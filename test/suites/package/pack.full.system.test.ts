@@ -1,5 +1,5 @@
 /** Runs `npm run pack:server` and `npm run pack:client` in a fresh clone, without the other tools of a release. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
@@ -47,19 +47,26 @@ it('pack:server writes an archive that runs, and prints its path', SLOW, async (
   expect((await execute(join(home, server, 'bin/fencepost'), ['--version'])).stdout).toBe(`${version}\n`);
 });
 
-it('pack:server bundles an official Node 26, and says that the hosts need libatomic', SLOW, async (context) => {
-  if (archiveMissing !== undefined) context.skip(archiveMissing);
-  const { stdout: libraries } = await execute('ldd', [process.execPath]);
-  context.skip(!libraries.includes('libatomic') || libraries.includes('libnode'), 'needs an official build of Node 26');
-  // Not every installation keeps the licence of the official archive.
-  const prefix = join(home, 'official');
-  cpSync(process.execPath, join(prefix, 'bin/node'));
-  writeFileSync(join(prefix, 'LICENSE'), 'Node.js is licensed');
-  const args = ['run', 'pack:server', '--', join(prefix, 'archive'), '--runtime', join(prefix, 'bin/node')];
-  const { stderr } = await execute('npm', args, { cwd: clone, env, ...SLOW });
-  expect(stderr).toMatch(/WARNING: .* needs libatomic on each host/);
-  expect(readdirSync(join(prefix, 'archive'))).toHaveLength(1);
-});
+it(
+  'pack:server bundles an official Node without its licence, and says what the archive needs and lacks',
+  SLOW,
+  async (context) => {
+    if (archiveMissing !== undefined) context.skip(archiveMissing);
+    const { stdout: libraries } = await execute('ldd', [process.execPath]);
+    context.skip(
+      !libraries.includes('libatomic') || libraries.includes('libnode'),
+      'needs an official build of Node 26',
+    );
+    // Not every installation keeps the licence of the official archive.
+    const prefix = join(home, 'official');
+    cpSync(process.execPath, join(prefix, 'bin/node'));
+    const args = ['run', 'pack:server', '--', join(prefix, 'archive'), '--runtime', join(prefix, 'bin/node')];
+    const { stderr } = await execute('npm', args, { cwd: clone, env, ...SLOW });
+    expect(stderr).toMatch(/WARNING: .* needs libatomic on each host/);
+    expect(stderr).toMatch(/WARNING: The archive lacks the licence of Node\.js/);
+    expect(readdirSync(join(prefix, 'archive'))).toHaveLength(1);
+  },
+);
 
 it('pack:client writes the package into a new folder, and prints its path', SLOW, async () => {
   const tarball = await npmRun('pack:client', '../packages');

@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../support/cleanup.js';
 import { execute } from '../../support/processes/child.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';
 import { javaMissing } from '../clients/java/toolchain.js';
@@ -123,6 +124,16 @@ describe('npm run release', () => {
   it('rejects a runtime that is not Node.js', async () => {
     expect(await failedRelease('other', {}, '--runtime', '/bin/true')).toMatch(
       /\/bin\/true cannot be bundled.*Node 26/,
+    );
+  });
+
+  it('rejects a runtime without its licence', async (context) => {
+    const { stdout: libraries } = await execute('ldd', [process.execPath]);
+    context.skip(libraries.includes('libnode'), 'needs an official build of Node');
+    const node = join(temporaryFolder(), 'bin/node');
+    cpSync(process.execPath, node);
+    expect(await failedRelease('other', {}, '--runtime', node)).toMatch(
+      /cannot be released: a licence text is in none/,
     );
   });
 
