@@ -20,6 +20,7 @@ type ParsedComponents = ParsedResult['start'];
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
+const ZONE_ADVICE = 'write the zone like UTC-06:00';
 const NOT_A_TIME: TimeProblem = { problem: `is not a time: write it like ${TIME_FORM}` };
 
 /** The library would choose one meaning of these forms in silence. Each comes with the forms that work. */
@@ -31,6 +32,7 @@ const AMBIGUOUS_FORMS: readonly (readonly [form: RegExp, advice: string])[] = [
   [/:\d\d ?[+-]\d\d?(?: \d{4})?$/, 'write a range like "01:00 to 04:00", or a zone like "01:00 UTC-04:00"'],
   [/(?:^| )\d\d?(?:\/\d|[.-]\d\d?[.-]\d)/, 'write a date like 2026-05-04 or "May 4"'],
   [/\d{4}[-/.](?:1[3-9]|[2-9]\d)[-/.]/, 'write the month before the day, like 2026-05-14'],
+  [/\b[cemp]t\b/i, ZONE_ADVICE],
   [/. midnight|midnight ./i, 'write the day that begins then, with 00:00'],
   [/\b(?:(?:to)?night|morning|afternoon|evening|week|month|quarter|year)/i, `write it like ${TIME_FORM}`],
 ];
@@ -86,9 +88,12 @@ function calendarPeriod(typed: string, now: number): Period | TimeProblem {
 
 /** The library takes the occurrence nearest to a reference, so earlier references find the latest one up to `now`. */
 function latestOccurrence(typed: string, now: number): ParsedResult | undefined {
+  // "yesterday 23:00 UTC" means yesterday in UTC, so the reference needs the typed zone.
+  const typedStart = casual.parse(typed, new Date(now))[0]?.start;
+  const zone = typedStart?.isCertain('timezoneOffset') ? { timezone: typedStart.get('timezoneOffset') ?? 0 } : {};
   const readAt = (days: number): ParsedResult | undefined =>
     // The library skips words that it does not know, such as the name of a zone.
-    casual.parse(typed, new Date(now + days * DAY_MS)).find((result) => result.text === typed);
+    casual.parse(typed, { instant: new Date(now + days * DAY_MS), ...zone }).find((result) => result.text === typed);
   const nearest = readAt(0);
   if (nearest === undefined || nearest.start.isCertain('year')) return nearest;
   const { start } = nearest;
@@ -111,8 +116,11 @@ function problemOf(time: ParsedComponents, typed: string): TimeProblem | undefin
     if (!occursTwice || !time.isCertain('hour')) return undefined;
     return ambiguous(`the clocks showed it twice, so write "${formatTime(from)}" or "${formatTime(from + setBackMs)}"`);
   }
-  const isLocal = (time.get('timezoneOffset') ?? 0) * MINUTE_MS === localOffsetMs(from);
-  return SHARED_ABBREVIATION.test(typed) && !isLocal ? ambiguous('write the zone like UTC-06:00') : undefined;
+  const offsetMinutes = time.get('timezoneOffset') ?? 0;
+  const isLocal = offsetMinutes * MINUTE_MS === localOffsetMs(from);
+  // In summer the library reads CET as CEST, but a program that prints CET always means UTC+01:00.
+  const isSummerCet = /\bcet\b/i.test(typed) && offsetMinutes !== 60;
+  return isSummerCet || (SHARED_ABBREVIATION.test(typed) && !isLocal) ? ambiguous(ZONE_ADVICE) : undefined;
 }
 
 /** A time lasts as long as its smallest typed unit, and at least a minute if it has no seconds. */

@@ -88,6 +88,9 @@ it.each([
   ['2025-10-26 02:30', '"2025-10-26 02:30:00.000+02:00" or "2025-10-26 02:30:00.000+01:00"'],
   ['2025-10-26 01:30 to 02:30', 'showed it twice'],
   ['Jan 5 03:12 CST', 'UTC-06:00'],
+  ['2025-07-01 03:12 CET', 'UTC-06:00'],
+  ['2025-10-26 02:30:00 CET', 'UTC-06:00'],
+  ['2025-11-02 01:30 ET', 'UTC-06:00'],
   ['friday midnight', '00:00'],
   ['last night', '"yesterday 11pm"'],
   ['last week', '"yesterday 11pm"'],
@@ -95,6 +98,15 @@ it.each([
   const { problem } = periodOf(typed, NOW) as { problem: string };
   expect(problem).toMatch(/^is ambiguous: /);
   expect(problem).toContain(advice);
+});
+
+it.each([
+  ['yesterday 23:00 UTC', '2026-03-29T23:00Z'],
+  ['today 01:00 UTC', '2026-03-30T01:00Z'],
+  ['monday 01:00 UTC', '2026-03-30T01:00Z'],
+])('takes the date of %s from the typed zone', (typed, time) => {
+  vi.stubEnv('TZ', 'Pacific/Honolulu');
+  expect(periodOf(typed, NOW)).toMatchObject({ from: Date.parse(time) });
 });
 
 it('takes a shared abbreviation if it fits the local zone', () => {
