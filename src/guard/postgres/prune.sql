@@ -9,11 +9,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 10 then
-  if fencing.compatible_from(installed) <= 10 then return; end if;
+if installed > 11 then
+  if fencing.compatible_from(installed) <= 11 then return; end if;
 end if;
-if installed is distinct from 10 then
-  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 11 then
+  raise exception 'this file needs version 11 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.

@@ -6,6 +6,7 @@ import { addressOf, doctor, fence } from '../../cli/fence/support.js';
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { readCompressed } from '../../suites/compat/compressed.js';
 import { findCommit } from '../../suites/compat/history.js';
+import { LAST_RELEASE } from '../../suites/compat/releases.js';
 import { until } from '../../support/until.js';
 import { refused } from './database.js';
 import { describeEach } from '../../support/matrix.js';
@@ -44,6 +45,7 @@ describeEach(POSTGRES)('$name', (kind) => {
 
     beforeAll(async () => {
       server = await PostgresServer.start(kind);
+      await server.pool().query('create role old_copy');
     }, 120_000);
     afterAll(() => server[Symbol.asyncDispose]());
 
@@ -146,12 +148,15 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect((await pool.query(INSERT)).rowCount).toBe(1);
     });
 
-    it('upgrades version 8 beside a producer, and lets an old copy migrate again at its start', async (context) => {
-      const commit = (await findCommit(COMMIT_OF_VERSION_8)) ?? context.skip('this checkout has no history');
+    it.for([
+      { name: 'version 8', id: COMMIT_OF_VERSION_8 },
+      { name: 'the last release', id: LAST_RELEASE.commit },
+    ])('upgrades $name beside a producer, and lets an old copy migrate again at its start', async ({ id }, context) => {
+      const commit = (await findCommit(id)) ?? context.skip('this checkout has no history');
       const files = ['fencing', 'outbox', 'protect', 'prune'].map((name) => `${commit}:src/guard/postgres/${name}.sql`);
       const oldFiles = execFileSync('git', ['show', ...files], { encoding: 'utf8' });
       const oldMigration = `${oldFiles}; select fencing.grant_access('old_copy')`;
-      const { pool } = await create(`create role old_copy; ${oldMigration}`);
+      const { pool } = await create(oldMigration);
       const producer = await begin(pool, "select fencing.advance('a', 5), fencing.enqueue('mail', 'a', '1')");
       await pool.query(MIGRATION);
       await producer.query('commit; begin; set local role old_copy');

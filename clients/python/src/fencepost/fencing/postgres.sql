@@ -1,5 +1,5 @@
 -- Generated from src/guard by `npm run generate`. Do not edit.
--- Fencing for PostgreSQL 14 and later, for clients in any language. Version 10.
+-- Fencing for PostgreSQL 14 and later, for clients in any language. Version 11.
 --
 -- This file is idempotent: it creates missing objects and upgrades older ones, and otherwise runs no DDL. If a newer
 -- version is installed, it changes nothing, and fails unless that version is compatible. To make tables reject unfenced
@@ -36,7 +36,7 @@ if not exists (select from pg_catalog.pg_namespace n where n.nspname = 'fencing'
 end if;
 if pg_catalog.to_regprocedure('fencing.compatible_from(integer)') is not null
   and pg_catalog.to_regclass('fencing.settings') is not null then
-  if exists (select from fencing.settings s where s.version > 10 and fencing.compatible_from(s.version) <= 10) then
+  if exists (select from fencing.settings s where s.version > 11 and fencing.compatible_from(s.version) <= 11) then
     return;
   end if;
 end if;
@@ -45,7 +45,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('ca8e1b4e056a72b464826d39519ee213ecbadb2b5205d7e7963f85f822778b8a',
+  exit definitions when fencing.is_installed('ce63399c057364199a523d277cb2bc8f7b3832120f5973e748bfd41b6f58751e',
     'is_installed alter_briefly compatible_from tenure_id publish_deadline limit_transaction limit_work evict
     full_issuer floor_of rejects_raise flush rely_on try_advance check_snapshot add_snapshot_trigger
     drop_old_constraints claims_in store_claims set_claim claim_of connection_lease claim_for_write claims
@@ -71,7 +71,7 @@ declare
     order by 1);
 begin
   if encode(sha256(convert_to(array_to_string(descriptions, chr(10)), 'UTF8')), 'hex') <> digest then return false; end if;
-  return exists (select from fencing.settings s where s.version = 10 and jsonb_exists(to_jsonb(s), 'id'));
+  return exists (select from fencing.settings s where s.version = 11 and jsonb_exists(to_jsonb(s), 'id'));
 end
 $$;
 
@@ -100,11 +100,11 @@ create table if not exists fencing.settings (
   -- The largest allowed raise. Tokens count microseconds, so this is 20 years: twice the maximum lead of a floor.
   max_jump bigint not null default 631152000000000 check (max_jump > 0)
 );
-if exists (select from fencing.settings s where s.version > 10) then
+if exists (select from fencing.settings s where s.version > 11) then
   raise exception 'this database has a newer version of fencing than this file: apply the newer file';
 end if;
-insert into fencing.settings (version) select 10 where not exists (select from fencing.settings);
-update fencing.settings set version = 10 where version < 10;
+insert into fencing.settings (version) select 11 where not exists (select from fencing.settings);
+update fencing.settings set version = 11 where version < 11;
 -- `id` tells this database and its replicas from others. ALTER TABLE would lock the table even if the column exists.
 if not exists (select from pg_catalog.pg_attribute a where a.attrelid = 'fencing.settings'::regclass and a.attname = 'id') then
   perform fencing.alter_briefly('alter table fencing.settings add id uuid not null default pg_catalog.gen_random_uuid()');
@@ -113,7 +113,7 @@ end if;
 -- Returns the oldest version whose `migrate` may leave a schema of `version` as it is, or null if that is unknown. Each
 -- version replaces this function. A new column of the settings would make the upgrade wait for every holder.
 create or replace function fencing.compatible_from(version integer) returns integer language sql stable as $$
-  select case when version in (8, 9, 10) then 8 end
+  select case when version in (8, 9, 10, 11) then 8 end
 $$;
 
 -- The highest token accepted in each domain. A fence must outlive the data, so it has no foreign key and never expires.
@@ -1140,11 +1140,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 10 then
-  if fencing.compatible_from(installed) <= 10 then return; end if;
+if installed > 11 then
+  if fencing.compatible_from(installed) <= 11 then return; end if;
 end if;
-if installed is distinct from 10 then
-  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 11 then
+  raise exception 'this file needs version 11 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
@@ -1738,11 +1738,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 10 then
-  if fencing.compatible_from(installed) <= 10 then return; end if;
+if installed > 11 then
+  if fencing.compatible_from(installed) <= 11 then return; end if;
 end if;
-if installed is distinct from 10 then
-  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 11 then
+  raise exception 'this file needs version 11 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
@@ -2737,11 +2737,11 @@ begin
 
 perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 select s.version into installed from fencing.settings s;
-if installed > 10 then
-  if fencing.compatible_from(installed) <= 10 then return; end if;
+if installed > 11 then
+  if fencing.compatible_from(installed) <= 11 then return; end if;
 end if;
-if installed is distinct from 10 then
-  raise exception 'this file needs version 10 of fencing: apply fencing.sql of the same package first';
+if installed is distinct from 11 then
+  raise exception 'this file needs version 11 of fencing: apply fencing.sql of the same package first';
 end if;
 
 -- A run with nothing to change must run no DDL. `npm run generate` writes the arguments below from this file.
