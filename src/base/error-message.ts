@@ -1,4 +1,6 @@
+import { isError } from './is-error.js';
+
 /** Returns the message of any thrown value. */
 export function errorMessage(error: unknown): string {
-  return Error.isError(error) ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }

@@ -2,6 +2,7 @@
  * An in-memory implementation of the store. Its disk survives simulated crashes, and tests control when writes complete
  * or fail. One test suite runs against both this store and the real one.
  */
+import { isError } from '../base/is-error.js';
 import { digestHex } from '../base/digest.js';
 import type { LogWrite } from '../raft/types.js';
 import type { SnapshotReader, Store, StoreListener } from '../replica/ports.js';
@@ -239,7 +240,7 @@ export class MemoryStore implements Store {
       this.#disk.write(batch, this.#syncs(batch.type));
       return undefined;
     } catch (error) {
-      return Error.isError(error) ? error : new Error(String(error));
+      return isError(error) ? error : new Error(String(error));
     }
   }
 

@@ -1,4 +1,5 @@
 /** Leader election among clients: campaign, lead while the lease is held, and campaign again after a loss. */
+import { isError } from '../../base/is-error.js';
 import { codesOf } from '../../base/error-codes.js';
 import { CAMPAIGN_PAUSE_MS, LEADER_STOP_MS } from '../../base/protocol-times.js';
 import { follow, onAbort } from '../abort.js';
@@ -133,5 +134,5 @@ async function wasDeposed(lease: Lease): Promise<boolean> {
 /** Whether `error` comes from an operation that a signal aborted with `reason`. */
 export function isCausedByAbort(error: unknown, reason: unknown): boolean {
   if (error === reason) return true;
-  return Error.isError(error) && (error.name === 'AbortError' || error.cause === reason);
+  return isError(error) && (error.name === 'AbortError' || error.cause === reason);
 }

@@ -1,4 +1,5 @@
 /** Leases, assertions and pauses shared by the conformance cases. */
+import { isError } from '../../base/is-error.js';
 import type { FencedLease, Outcome, Rejected } from '../core/types.js';
 import type { Between, GuardedStore } from './subject.js';
 
@@ -22,7 +23,7 @@ export function leaseOf(token: bigint | number, more: Partial<FencedLease> = {})
 /** Formats a value, including bigints and errors, for a failure message. */
 export function show(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) =>
-    typeof part === 'bigint' ? `${part}n` : Error.isError(part) ? part.message : part,
+    typeof part === 'bigint' ? `${part}n` : isError(part) ? part.message : part,
   );
 }
 

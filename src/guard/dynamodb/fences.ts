@@ -1,4 +1,5 @@
 /** The DynamoDB guard's fence items, and the transaction actions that check and raise them. */
+import { isError } from '../../base/is-error.js';
 import { fullIssuer, shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { checkAwsClient } from '../core/aws-client.js';
@@ -127,7 +128,7 @@ export const CONTENTION: readonly string[] = [
 
 /** Returns the cancellation reason of each action of a cancelled transaction, or undefined for any other error. */
 export function reasonsOf(error: unknown): readonly { readonly Code?: string; readonly Item?: unknown }[] | undefined {
-  if (!Error.isError(error) || error.name !== 'TransactionCanceledException') return undefined;
+  if (!isError(error) || error.name !== 'TransactionCanceledException') return undefined;
   if (!('CancellationReasons' in error) || !Array.isArray(error.CancellationReasons)) return undefined;
   return error.CancellationReasons as readonly { readonly Code?: string; readonly Item?: unknown }[];
 }

@@ -1,5 +1,6 @@
 /** Converts rejections to and from a gRPC status with `google.rpc.ErrorInfo`. */
 import { Metadata, status } from '@grpc/grpc-js';
+import { isError } from '../../base/is-error.js';
 import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import { decode, encode } from '../../wire/codec/message.js';
@@ -77,7 +78,7 @@ export function refusalError(refusal: GrpcRefusal, leases: readonly LeaseInput[]
 export function callErrorOf(error: unknown): Error {
   if (error instanceof SharedLeaseError)
     return statusError(status.FAILED_PRECONDITION, 'FENCING_LEASE_SHARED', error.message, {});
-  return Error.isError(error) ? error : new Error(String(error));
+  return isError(error) ? error : new Error(String(error));
 }
 
 function statusError(

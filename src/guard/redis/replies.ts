@@ -1,4 +1,5 @@
 /** Recognises the error replies after which a script has certainly not run. Only those allow another attempt. */
+import { isError } from '../../base/is-error.js';
 
 /** Whether the server lacks the script. */
 export function isUnknownScript(error: unknown): boolean {
@@ -23,7 +24,7 @@ export function isRedirection(error: unknown): boolean {
  * limit of redirections. The wrapper alone proves nothing: ioredis also wraps a lost connection on its last attempt.
  */
 function lastReply(error: unknown): string {
-  if (!Error.isError(error)) return '';
+  if (!isError(error)) return '';
   if (error.constructor.name === 'MaxCommandRedirectionsError') return lastReply(error.cause);
   return error.message.replace(/^Too many Cluster redirections\. Last error: \w+: /, '');
 }

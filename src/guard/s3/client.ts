@@ -1,6 +1,7 @@
 /** The S3 guard's view of the AWS client: its methods and its errors. */
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isError } from '../../base/is-error.js';
 import { checkAwsClient } from '../core/aws-client.js';
 import { isStream } from './source.js';
 
@@ -103,7 +104,7 @@ const RESEND_PAUSE_MS = 20;
 
 /** Whether the connection was closed before a response arrived. */
 export function isConnectionReset(error: unknown): boolean {
-  return Error.isError(error) && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+  return isError(error) && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
 }
 
 /**
@@ -147,7 +148,7 @@ async function requestObject(
     return await resending(() => client.getObject(name));
   } catch (error) {
     // Test the name, not the status: a missing bucket is also a 404 and must not look like a missing object.
-    if (Error.isError(error) && error.name === 'NoSuchKey') return undefined;
+    if (isError(error) && error.name === 'NoSuchKey') return undefined;
     throw error;
   }
 }

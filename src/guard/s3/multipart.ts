@@ -1,4 +1,5 @@
 /** Uploads a stream of unknown length, one part at a time. */
+import { isError } from '../../base/is-error.js';
 import { type ClientWith, resending, type S3ObjectName, statusOf } from './client.js';
 import type { Source } from './source.js';
 
@@ -15,7 +16,7 @@ export const UPLOAD_METHODS = [
 
 /** Whether a multipart upload was already aborted or completed. */
 export function isUploadGone(error: unknown): boolean {
-  return Error.isError(error) && error.name === 'NoSuchUpload';
+  return isError(error) && error.name === 'NoSuchUpload';
 }
 
 /** Stores all of `source` under an unused key. After an error, the caller must delete that key. */

@@ -1,4 +1,5 @@
 /** The SQLite guard's driver interface, fence table and durability check. */
+import { isError } from '../../base/is-error.js';
 import { serializable } from '../../base/json.js';
 import { type Fence, isToken } from '../core/fence.js';
 import { hasMethod } from '../core/has-method.js';
@@ -105,7 +106,7 @@ function columnOf(row: unknown, name: string, position: number): unknown {
 
 /** Whether the error is SQLITE_BUSY, as reported by either driver. */
 export function isBusy(error: unknown): boolean {
-  if (!Error.isError(error)) return false;
+  if (!isError(error)) return false;
   const { code, errcode } = error as { readonly code?: unknown; readonly errcode?: unknown };
   if (typeof code === 'string' && code.startsWith('SQLITE_BUSY')) return true;
   // The lowest byte of an extended result code is the primary code.

@@ -112,6 +112,10 @@ describe('elect', () => {
   test.each([
     ['the reason of the signal', (reason: unknown) => reason],
     ['an AbortError', () => new DOMException('This operation was aborted', 'AbortError')],
+    [
+      'an AbortError that only inherits from Error.prototype',
+      () => Object.assign(Object.create(Error.prototype) as Error, { name: 'AbortError' }),
+    ],
     ['an error caused by the reason', (reason: unknown) => new Error('cut short', { cause: reason })],
   ])('campaigns again after a loss when lead throws %s', async (_, error) => {
     const world = candidate();

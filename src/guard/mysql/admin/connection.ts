@@ -1,3 +1,4 @@
+import { isError } from '../../../base/is-error.js';
 import { EXTRA_CA_ADVICE } from '../../admin/certificate-error.js';
 import { loadDriver, unusableDriverError } from '../../admin/driver.js';
 import { codeOf, ResourceError, driverMessage } from '../../admin/resource-error.js';
@@ -95,7 +96,7 @@ export class MysqlConnection {
       const advice = ADVICE[errnoOf(error) ?? 0] ?? '';
       throw new ResourceError('REFUSED', `${this.displayAddress} refused: ${driverMessage(error)}${advice}`, {
         // An error from the server means that the statement failed. Without a response, the outcome is unknown.
-        outcome: Error.isError(error) && 'sqlState' in error ? 'not-done' : 'unknown',
+        outcome: isError(error) && 'sqlState' in error ? 'not-done' : 'unknown',
         cause: error,
       });
     }

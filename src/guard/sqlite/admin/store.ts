@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
+import { isError } from '../../../base/is-error.js';
 import { fault, note } from '../../admin/findings.js';
 import { ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type {
@@ -255,7 +256,7 @@ function fenceOf(row: unknown): StoredFence {
 }
 
 function isCorrupt(error: unknown): boolean {
-  const errcode = Error.isError(error) && 'errcode' in error ? error.errcode : undefined;
+  const errcode = isError(error) && 'errcode' in error ? error.errcode : undefined;
   // The lowest byte of an extended result code is the primary code.
   return typeof errcode === 'number' && (errcode & 0xff) === SQLITE_CORRUPT;
 }
