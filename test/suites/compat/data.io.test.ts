@@ -50,7 +50,14 @@ for (const fixture of FIXTURES) {
       }
       const { failedTenure } = stored.tail;
       if (failedTenure !== undefined) {
-        const { tenures } = await cluster.api('n1').call('GetHistory', { domain: failedTenure.domain });
+        // A page ends after a second or a few outages, even if it is still empty.
+        const tenures = [];
+        let pageToken = '';
+        do {
+          const page = await cluster.api('n1').call('GetHistory', { domain: failedTenure.domain, pageToken });
+          tenures.push(...page.tenures);
+          pageToken = page.nextPageToken;
+        } while (pageToken !== '');
         expect(tenures).toMatchObject([failedTenure]);
       }
       await checkRequests(cluster, stored);
