@@ -20,16 +20,15 @@ type ParsedComponents = ParsedResult['start'];
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
-const ZONE_ADVICE = 'write the zone like UTC-06:00';
+/** It gives no example with numbers, because a reader would take those for the zone's own offset. */
+const ZONE_ADVICE = "remove the zone's name for local time, or replace it with its offset, as UTC+HH:MM or UTC-HH:MM";
+const RANGE_ADVICE = 'write a zone like "01:00 UTC-04:00", or give --at a range like "01:00 to 04:00"';
 const NOT_A_TIME: TimeProblem = { problem: `is not a time: write it like ${TIME_FORM}` };
 
 /** The library would choose one meaning of these forms in silence. Each comes with the forms that work. */
 const AMBIGUOUS_FORMS: readonly (readonly [form: RegExp, advice: string])[] = [
-  [
-    /(?:^| )\d\d?:\d\d-(?:(?:0?\d|1[0-2]):00|0?[239]:30)$/,
-    'write a range like "01:00 to 04:00", or a zone like "01:00 UTC-04:00"',
-  ],
-  [/:\d\d ?[+-]\d\d?(?: \d{4})?$/, 'write a range like "01:00 to 04:00", or a zone like "01:00 UTC-04:00"'],
+  [/(?:^| )\d\d?:\d\d-(?:(?:0?\d|1[0-2]):00|0?[239]:30)$/, RANGE_ADVICE],
+  [/:\d\d ?[+-]\d\d?$/, RANGE_ADVICE],
   [/(?:^| )\d\d?(?:\/\d|[.-]\d\d?[.-]\d)/, 'write a date like 2026-05-04 or "May 4"'],
   [/\d{4}[-/.](?:1[3-9]|[2-9]\d)[-/.]/, 'write the month before the day, like 2026-05-14'],
   [/\b[cemp]t\b/i, ZONE_ADVICE],
@@ -41,6 +40,10 @@ const SHARED_ABBREVIATION = /\b[abcip]st\b/i;
 
 /** Go prints the zone's name and a monotonic reading after the offset. The offset alone is exact. */
 const GO_SUFFIX = /(?<=:\d\d(?:\.\d+)?) ([+-]\d{4}) (?:[a-z]{3,5}|[+-]\d{2,4})(?: m=[+-][\d.]+)?$/i;
+/** In a zone without an abbreviation, `date` prints the offset's hours. The library needs the minutes too. */
+const HOURS_BEFORE_YEAR = /(?<=:\d\d(?: [ap]m)? [+-]\d\d)(?= \d{4}$)/i;
+/** The library reads a `Z` only after a date, and the table of tenures prints times without one. */
+const Z_WITHOUT_DATE = /(?<=^[\d:.]+)Z$/i;
 /** The library reads every fraction of a second only after a `T`, and {@link formatTime} prints a space. */
 const BEFORE_FRACTION = /(?<=\d{4}-\d\d-\d\d) (?=\d\d:\d\d:\d\d\.\d)/g;
 
@@ -51,6 +54,8 @@ export function periodOf(text: string, now: number): Period | TimeProblem {
     .replace(/\s+/g, ' ')
     .replace(/ ?\.\. ?/, ' to ')
     .replace(GO_SUFFIX, '$1')
+    .replace(HOURS_BEFORE_YEAR, '00')
+    .replace(Z_WITHOUT_DATE, ' UTC')
     .replace(BEFORE_FRACTION, 'T');
   const advice = monthsProblem(typed) ?? AMBIGUOUS_FORMS.find(([form]) => form.test(typed))?.[1];
   if (advice !== undefined) return ambiguous(advice);

@@ -75,7 +75,7 @@ If a node other than the leader responds, the result can lag slightly behind the
 
 Write a TIME like ${TIME_FORM}.
 Timestamps copied from date, journalctl or a Go program work too. The default time zone is the local one (TZ).
-A TIME may name a weekday or a zone, as in "friday 3am" or "03:12 UTC+09:00". Names of months and days must be English.
+A TIME may name a weekday or an offset, as in "friday 3am" or "03:12 UTC+09:00". Names of months and days must be English.
 A date alone means the whole day, and a time alone means its most recent occurrence. A Unix time is in seconds or
 milliseconds. Only --at takes a range, such as "yesterday 11pm..1am" or "May 3-4".
 

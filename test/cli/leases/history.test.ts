@@ -82,7 +82,7 @@ it.each([
   ['job --prefix j', 'either a domain or --prefix'],
   ['--at 1h --since 2h', 'either --at or --since'],
   ['h/', '--prefix h/'],
-  ['--at 01:00-04:00 --json', 'ambiguous: write a range like "01:00 to 04:00"'],
+  ['--at 01:00-04:00 --json', 'give --at a range like "01:00 to 04:00"'],
   ['--at 04/05/2020', 'ambiguous'],
   ['--since 02:00..04:00', 'give a range to --at'],
   ['--at soon', 'is not a time: write it like 03:12'],
