@@ -20,7 +20,7 @@ export function helloProblem(self: Hello, other: Hello, expected?: NodeId): stri
   }
   // A leader writes entries of the baseline version without asking, and such a node might not be able to apply them.
   if (other.echoes !== true) {
-    return `release: node ${other.node} runs one before ${OLDEST_PEER}, which node ${self.node} cannot work with; upgrade all nodes to ${OLDEST_PEER} first, or stop all nodes and start this release on each`;
+    return `release: node ${other.node} runs a release before ${OLDEST_PEER}, which node ${self.node} cannot work with; upgrade all nodes to ${OLDEST_PEER} first, or stop all nodes and start the release of node ${self.node} on each`;
   }
   if (other.node === self.node) {
     return `node id: both ends are called ${self.node}; correct the peer addresses, or give each node an id of its own`;

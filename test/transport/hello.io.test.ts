@@ -38,7 +38,11 @@ describe('the handshake', () => {
       ['incarnation', otherIncarnation, 'a'.repeat(32), 'data directory'],
     ],
     ['no incarnation', { incarnation: '' }, ['incarnation', 'n2 has none', 'must bootstrap or be added']],
-    ['a release before 0.8.0', { echoes: undefined }, ['n2 runs one before 0.8.0', 'to 0.8.0 first', 'stop all nodes']],
+    [
+      'a release before 0.8.0',
+      { echoes: undefined },
+      ['n2 runs a release before 0.8.0', 'to 0.8.0 first', 'stop all nodes'],
+    ],
     ['the id of this node', { node: 'n1' as NodeId }, ['node id', 'n1', 'id of its own']],
   ];
   test.each(cases)('rejects a hello with %s, and names the field and the next step', async (_name, wrong, parts) => {
