@@ -137,7 +137,7 @@ describe("a client's certificate", () => {
     expect(subjects(clients.warnings).slice(10)).toEqual(['over 10 certificates of clients']);
   });
 
-  it('is logged, and shown through a peer only on request, to its principal and to operators', async () => {
+  it('is logged, and shown through a peer, only to its principal and to operators', async () => {
     const principals = [
       { subject: 'CN=app', holder: ['a/'] },
       { subject: 'CN=other', reader: [''] },
@@ -145,12 +145,12 @@ describe("a client's certificate", () => {
     ];
     const cluster = await startCluster(principals, principals, true);
     onTestFinished(() => cluster.stop());
-    const statusAt = async (endpoint: string, tls: Files, includeWarnings = true): Promise<string> => {
+    const statusAt = async (endpoint: string, tls: Files): Promise<string> => {
       const connection = connectCluster([endpoint], 60_000, tls, {});
       onTestFinished(() => {
         connection.close();
       });
-      return JSON.stringify(await connection.ask(endpoint, { type: 'getStatus', allMembers: true, includeWarnings }));
+      return JSON.stringify(await connection.ask(endpoint, { type: 'getStatus', allMembers: true }));
     };
     const { leader, follower } = cluster;
     const warning = 'the client certificate of CN=app expires';
@@ -159,10 +159,8 @@ describe("a client's certificate", () => {
       warning,
     );
     await until('the relayed warning', async () => (await statusAt(leader.address, boss)).includes(warning));
-    for (const { address } of [leader, follower]) {
-      expect(await statusAt(address, boss, false)).not.toContain(warning);
+    for (const { address } of [leader, follower])
       expect(await statusAt(address, await cluster.certificate('other'))).not.toContain(warning);
-    }
     await until('the log', () => JSON.stringify(follower.lines).includes(warning));
   });
 });

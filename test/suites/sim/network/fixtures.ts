@@ -45,7 +45,7 @@ export class TestProcess {
       this.events.push(event);
       world.eventLog.push(`${scheduler.now.toFixed(6)} ${node} ${event.type}`);
     });
-    const hello = { cluster: 'test', incarnation, ...this.member, boot, format: 1 };
+    const hello = { cluster: 'test', incarnation, ...this.member, boot, format: 1, echoes: true };
     network.joined(hello);
     transport.activate(hello);
     const others = world.nodes.filter((other) => other !== node);
