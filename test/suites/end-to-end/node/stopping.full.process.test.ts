@@ -132,7 +132,7 @@ describe('a node that gets SIGTERM', () => {
     cluster.signal(node, 'SIGTERM');
     await untilReadyz(node, '503 draining: ');
     expect(await probe(node, '/livez')).toBe('200 ok');
-    const status = { type: 'getStatus', allMembers: true, includeStopping: true } as const;
+    const status = { type: 'getStatus', allMembers: true } as const;
     const { peers } = (await cluster.callUntilSuccess(cluster.other(node), status)).answer;
     expect(peers?.find((peer) => peer.node === node.name)).toMatchObject({ status: { stopping: true } });
     expect((await cluster.callUntilSuccess(node, acquireOf('draining', { ttlMs: 600_000 }))).answer.outcome.type).toBe(
