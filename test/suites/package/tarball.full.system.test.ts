@@ -225,7 +225,7 @@ describe('the package', () => {
     {
       tool: 'attw',
       // SQL and protos have no types.
-      args: [TARBALL, '--no-definitely-typed', '--entrypoints', ...MODULES],
+      args: [TARBALL, '--no-definitely-typed', '--profile', 'node16', '--entrypoints', ...MODULES],
       says: 'fencepost/testing',
     },
   ])('passes $tool', async ({ tool, args, says }, context) => {
