@@ -114,7 +114,12 @@ export class World {
     this.parameters = parameters;
     this.#checkers = checkers;
     const { nodes, spares, codecs, rates, wallOffsetsMs } = parameters;
-    this.tenures = new TenureChecker(this.report, this.coverage, stream(parameters.seed, 'tenures'));
+    this.tenures = new TenureChecker(
+      this.report,
+      this.coverage,
+      stream(parameters.seed, 'tenures'),
+      () => this.#revisions.tokensAreOrdered,
+    );
     this.#watches = new WatchChecker(this.report, this.coverage);
     this.#polls = new PollChecker(this.report, this.coverage);
     this.#queues = new QueueChecker(this.report, this.coverage);

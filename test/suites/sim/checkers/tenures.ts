@@ -48,6 +48,7 @@ export class TenureChecker implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #random: Random;
+  readonly #tokensAreOrdered: () => boolean;
   readonly #running = new Map<NodeId, Running>();
   /** The folders by directory id, so a wiped disk has none. */
   #folders = new Map<string, Block[]>();
@@ -57,7 +58,8 @@ export class TenureChecker implements Observer {
   #rolledBack = false;
   #isOff = false;
 
-  constructor(report: Report, coverage: Coverage, random: Random) {
+  constructor(report: Report, coverage: Coverage, random: Random, tokensAreOrdered: () => boolean) {
+    this.#tokensAreOrdered = tokensAreOrdered;
     this.#report = report;
     this.#coverage = coverage;
     this.#random = random;
@@ -137,6 +139,8 @@ export class TenureChecker implements Observer {
   async #check(running: Running): Promise<void> {
     const { holdings } = this.record;
     if (this.#isOff || holdings.length === 0 || this.#running.get(running.node) !== running) return;
+    // A rollback with slow clocks uses erased revisions again, and the history cannot tell their two uses apart.
+    if (!this.#tokensAreOrdered()) return;
     const alone = await this.#search(running, false, {});
     if (alone.gaps.some(({ reason }) => reason === 'behind')) return;
     if (running.hasSeenAll && alone.gaps.length > 0)
