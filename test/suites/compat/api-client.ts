@@ -81,7 +81,10 @@ interface Responses {
   Withdraw: object;
   Get: { readonly domain: Domain };
   List: { readonly domains: readonly Domain[] };
-  GetHistory: { readonly tenures: readonly { readonly domain: string; readonly note: string }[] };
+  GetHistory: {
+    readonly tenures: readonly { readonly domain: string; readonly note: string }[];
+    readonly nextPageToken: string;
+  };
   GetStatus: Status;
   GetStateHash: { readonly hash: Buffer };
   TransferLeadership: object;
