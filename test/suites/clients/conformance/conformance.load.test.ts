@@ -158,7 +158,7 @@ describe.concurrent('a connection breaks on a slow link', { tags: [FULL_TAG] }, 
 for (const [title, scenario] of [...Object.entries(transport), ...Object.entries({ tokenCallback })])
   describe.concurrent(
     `transport: ${title}`,
-    { tags: ['proxyRestart', 'silentWatch', 'initFolder'].includes(title) ? [] : [FULL_TAG] },
+    { tags: ['proxyRestart', 'silentWatch', 'deployedFolder'].includes(title) ? [] : [FULL_TAG] },
     () => {
       it.for(CANDIDATES)('$name', async ({ name, missing }, context) => {
         context.skip(OTHERS.length > 0, 'the scenario needs watches, elections and credential files');

@@ -196,9 +196,19 @@ export async function silentAddress(cluster: ProcessCluster, { command, port }: 
 }
 
 /** A client has no other settings than the folder from `fencepost deploy`, which has been moved and edited on Windows. */
-export async function initFolder(cluster: ProcessCluster, { command }: Subject): Promise<void> {
+export async function deployedFolder(cluster: ProcessCluster, { command }: Subject): Promise<void> {
   const [dir, moved] = [folderIn(cluster), join(folderIn(cluster), 'my app')];
-  await fencepost(['init', '--dir', dir, '--node', `n1=${loopbackNetwork()}1`, '--client', 'app=app/']).success();
+  await fencepost([
+    'deploy',
+    'create',
+    '--print-steps',
+    '--dir',
+    dir,
+    '--node',
+    `n1=${loopbackNetwork()}1`,
+    '--client',
+    'app=app/',
+  ]).success();
   renameSync(join(dir, 'app'), moved);
   for (const path of ENDPOINT_FILES.map((name) => join(moved, name))) {
     const address = readFileSync(path, 'utf8').trim();
