@@ -48,6 +48,7 @@ test('killing a process ends its streams and makes a probe report refused, but p
   const child = start(list);
   await until('n2 speaks', () => n1.messages.length > 0);
   await until('n2 is reached', () => n1.lines.some(({ message }) => message === 'connected to a peer'));
+  await until('every stream is open', () => n1.all('hello').length >= 4);
   const probe = async (): Promise<string> => {
     const before = n1.all('probed').length;
     n1.transport.perform({ type: 'probe', node: n2.node });
