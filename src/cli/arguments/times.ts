@@ -20,18 +20,24 @@ type ParsedComponents = ParsedResult['start'];
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
-/** It gives no example with numbers, because a reader would take those for the zone's own offset. */
+/** The advice has no example with numbers, because a reader would take those for the zone's own offset. */
 const ZONE_ADVICE = "remove the zone's name for local time, or replace it with its offset, as UTC+HH:MM or UTC-HH:MM";
 const RANGE_ADVICE = 'write a zone like "01:00 UTC-04:00", or give --at a range like "01:00 to 04:00"';
 const NOT_A_TIME: TimeProblem = { problem: `is not a time: write it like ${TIME_FORM}` };
 
 /** The library would choose one meaning of these forms in silence. Each comes with the forms that work. */
 const AMBIGUOUS_FORMS: readonly (readonly [form: RegExp, advice: string])[] = [
+  // 01:00-04:00, whose end is also the offset of a real zone
   [/(?:^| )\d\d?:\d\d-(?:(?:0?\d|1[0-2]):00|0?[239]:30)$/, RANGE_ADVICE],
+  // 03:12 -03
   [/:\d\d ?[+-]\d\d?$/, RANGE_ADVICE],
+  // 02/03/2026 and 5.1.2026
   [/(?:^| )\d\d?(?:\/\d|[.-]\d\d?[.-]\d)/, 'write a date like 2026-05-04 or "May 4"'],
+  // 2026-13-01
   [/\d{4}[-/.](?:1[3-9]|[2-9]\d)[-/.]/, 'write the month before the day, like 2026-05-14'],
+  // 01:30 ET, which does not say whether summer time applies
   [/\b[cemp]t\b/i, ZONE_ADVICE],
+  // friday midnight
   [/. midnight|midnight ./i, 'write the day that begins then, with 00:00'],
   [/\b(?:(?:to)?night|morning|afternoon|evening|week|month|quarter|year)/i, `write it like ${TIME_FORM}`],
 ];

@@ -1,5 +1,5 @@
 /**
- * The metrics of the process, under the names that all Prometheus clients use. the Prometheus client's own collectors also start a
+ * The metrics of the process, under the names that all Prometheus clients use. The Prometheus client's own collectors also start a
  * timer that wakes an idle node 100 times a second, and some of their names fail `promtool check metrics`.
  */
 import { readdir } from 'node:fs/promises';
