@@ -182,14 +182,15 @@ describe('a second process of a node', () => {
     const first = new TestNode('n2', addressOf(list, 'n2'), list);
     await first.start();
     await first.reach(n1);
+    await until('all lanes are open', () => n1.all('hello').length === 4);
     await first.transport.close();
     await until('its end is told', () => n1.all('streamEnded').length === 2);
     const again = track(await new TestNode('n2', addressOf(list, 'n2'), list).start());
     await again.reach(n1);
     await n1.reach(again);
     const told = n1.all('hello').map(({ boot }) => boot);
-    expect(told.slice(0, 3)).toEqual([first.hello.boot, first.hello.boot, first.hello.boot]);
-    expect(new Set(told.slice(3))).toEqual(new Set([again.hello.boot]));
+    expect(new Set(told.slice(0, 4))).toEqual(new Set([first.hello.boot]));
+    expect(new Set(told.slice(4))).toEqual(new Set([again.hello.boot]));
   });
 
   test('replaces a first process that has stopped responding', async () => {
