@@ -1,4 +1,4 @@
--- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 8.
+-- Fencing for MySQL 8.0.29 and later and MariaDB 10.6 and later, with InnoDB, for clients in any language. Version 9.
 --
 -- `fencepost fence migrate` applies this file to the database that holds the guarded tables. So can any client that
 -- supports `delimiter`. The file is idempotent and keeps existing grants. It fails if a newer version is installed
@@ -90,7 +90,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 8) then
+  if exists (select 1 from fencing_settings s where s.version > 9) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -112,9 +112,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 8 and s.id is not null) then
-    insert into fencing_settings (version, schema_version, id) values (5, 8, v_id) on duplicate key update
-      version = greatest(version, 5), schema_version = greatest(schema_version, 8), id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 9 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 9, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 9), id = coalesce(id, v_id);
   end if;
 end //
 call fencing_install() //
@@ -742,6 +742,90 @@ begin
   if not p_joined then select cast(@fencing_report as char character set utf8mb4) as report; end if;
 end /*!999999 " */ //
 
+-- Like fencing_leave, for a transaction that a library still treats as open. Until the library ends it, no statement can
+-- write, because such a write would be outside the fence.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_seal(p_commit boolean)
+begin
+  call fencing_leave(p_commit);
+  start transaction read only;
+end /*!999999 " */ //
+
+-- Stores in @fencing_used whether the open transaction has read or written a table. A savepoint raises the counter once
+-- for each storage engine that the transaction has used.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_probe()
+begin
+  declare v_before varchar(30);
+  select s.variable_value into v_before
+  from /*M! information_schema.session_status */ /*!80029 performance_schema.session_status */ s
+  where s.variable_name = 'Handler_savepoint';
+  savepoint fencing_probe;
+  select cast(s.variable_value as binary) <> cast(v_before as binary) into @fencing_used
+  from /*M! information_schema.session_status */ /*!80029 performance_schema.session_status */ s
+  where s.variable_name = 'Handler_savepoint';
+end /*!999999 " */ //
+
+-- Like fencing_start, for a transaction that a framework has begun and will end. The result is in @fencing_report. Its
+-- status is `unsafe` if the rest of that transaction would not be as safe as the work of `fenced`.
+--
+-- Nobody would restore a setting after the transaction, so the connection must already have the time limit.
+-- `p_session_level` says that the transaction has the session's isolation level. No variable shows that of SET TRANSACTION.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_advance_all(p_ms integer, p_leases longtext character set utf8mb4, p_session_level boolean)
+begin
+  declare v_seconds integer default (p_ms + 999) div 1000;
+  declare v_idle bigint unsigned default coalesce(
+    /*M! nullif(@@session.idle_write_transaction_timeout, 0), nullif(@@session.idle_transaction_timeout, 0), */
+    @@session.wait_timeout, 0);
+  declare v_level varchar(20) default /*M! @@session.tx_isolation */ /*!80029 @@session.transaction_isolation */;
+  declare v_status varchar(16) default 'unsafe';
+  declare v_database varchar(600);
+  declare v_fences, v_message, v_unused longtext character set utf8mb4;
+  declare v_earlier varbinary(512);
+  if p_ms is null or p_ms not between 1 and 86400000 or coalesce(json_length(p_leases), 0) = 0 then
+    signal sqlstate '22023' set message_text = 'fencing_advance_all: ms must be 1 to 86400000, and leases must not be empty';
+  end if;
+  if @@session.autocommit = 1 then
+    call fencing_require_transaction();
+  end if;
+
+  if not json_contains(coalesce(json_extract(p_leases, '$[*].shared'), '[false]'), 'false') then
+    set v_message = 'a shared lease cannot join a transaction on this server, which cannot make it read-only. Use fenced.';
+  elseif v_idle > v_seconds then
+    set v_message = concat('a paused holder would block the next one for ', v_idle, ' s, but the time limit is ', v_seconds,
+      ' s. Use fenced, or set ', /*M! 'idle_transaction_timeout' */ /*!80029 'wait_timeout' */, ' to at most ', v_seconds,
+      ' on these connections.');
+  elseif v_level = 'REPEATABLE-READ' or p_session_level is not true then
+    call fencing_probe();
+    -- A snapshot that has the raise has every commit of the earlier holders.
+    if cast(@fencing_used as unsigned) then begin
+      declare v_missing integer;
+      select count(*) into v_missing from json_table(p_leases, '$[*]' columns (
+        domain text character set utf8mb4 path '$.domain', token varchar(30) path '$.token')) l
+      left join fencing_fence f on f.domain = cast(l.domain as binary)
+      where coalesce(f.token, 0) < cast(l.token as signed);
+      if v_missing > 0 then
+        set v_message = concat('this transaction has used a table before the fence was raised, so its snapshot may miss the ',
+          'last commits of the previous holder. Use fenced, or join before the first statement.');
+      end if;
+    end; end if;
+  end if;
+
+  if v_message is null then
+    call fencing_tag_claims();
+    call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
+    -- Only a fence that already has the token gets its claim.
+    if v_status = 'raised' then
+      call fencing_start_locks(p_leases, true, v_unused, v_unused, v_unused, v_unused);
+    end if;
+  end if;
+  -- A locking read fixes no snapshot.
+  select concat_ws('/', max(s.id), hex(database())) into v_database from fencing_settings s lock in share mode;
+  set @fencing_report = json_object('status', v_status, 'fences', json_extract(coalesce(v_fences, '[]'), '$'),
+    'message', v_message, 'earlier', convert(v_earlier using utf8mb4), 'database', v_database);
+end /*!999999 " */ //
+
 -- Returns the fence of a domain, with hex-encoded names. Returns no row if the domain has no fence.
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_show(p_domain varchar(255) character set utf8mb4)
@@ -1036,5 +1120,5 @@ alter procedure fencing_allow_issuer sql security invoker;
 set session sql_mode = @fencing_mode, lock_wait_timeout = @fencing_ddl_wait, innodb_lock_wait_timeout = @fencing_row_wait;
 
 -- `fencepost fence migrate --grant USER` grants an application what it needs: EXECUTE on fencing_enter, fencing_join,
--- fencing_start, fencing_leave, fencing_advance, fencing_limit_transaction and fencing_show, and SELECT on fencing_fences
--- and fencing_settings. Reserve the other procedures and tables for the owner.
+-- fencing_start, fencing_leave, fencing_seal, fencing_probe, fencing_advance, fencing_advance_all, fencing_limit_transaction
+-- and fencing_show, and SELECT on fencing_fences and fencing_settings. Reserve the other procedures and tables for the owner.

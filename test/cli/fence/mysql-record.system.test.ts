@@ -173,13 +173,13 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
 
     it('keep the planner and the triggers of a newer schema that serves this version', async () => {
       await migrate();
-      server.apply(`update fencing_settings set version = 8, schema_version = 9; drop procedure fencing_plan_table;
+      server.apply(`update fencing_settings set version = 9, schema_version = 10; drop procedure fencing_plan_table;
         create procedure fencing_plan_table(a text, b text, c text, d int, e text, f int, out plan text) set plan =
           json_array('create trigger if not exists newer before insert on stock for each row do 8')`);
       server.apply(MIGRATION);
       await migrate('--protect stock=a');
       expect(triggers('action_statement')).toBe('do 8\n');
-      expect(server.apply('select version, schema_version from fencing_settings')).toBe('8\t9\n');
+      expect(server.apply('select version, schema_version from fencing_settings')).toBe('9\t10\n');
       expect(await findings()).toEqual(['note version-ahead fencing_settings']);
     });
   });

@@ -50,7 +50,7 @@ create procedure fencing_install()
 begin
   -- A replica that replays statements gets the value of a variable, but would call uuid() again.
   declare v_id char(36) default uuid();
-  if exists (select 1 from fencing_settings s where s.version > 8) then
+  if exists (select 1 from fencing_settings s where s.version > 9) then
     signal sqlstate '45000' set message_text = 'this database has a newer version of fencing: apply the newer file';
   end if;
   -- `id` tells this database and its replicas from others.
@@ -72,9 +72,9 @@ begin
   */
   insert ignore into fencing_prefix (prefix) values ('');
   -- Every raise holds a shared lock on this row.
-  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 8 and s.id is not null) then
-    insert into fencing_settings (version, schema_version, id) values (5, 8, v_id) on duplicate key update
-      version = greatest(version, 5), schema_version = greatest(schema_version, 8), id = coalesce(id, v_id);
+  if not exists (select 1 from fencing_settings s where s.version >= 5 and s.schema_version >= 9 and s.id is not null) then
+    insert into fencing_settings (version, schema_version, id) values (5, 9, v_id) on duplicate key update
+      version = greatest(version, 5), schema_version = greatest(schema_version, 9), id = coalesce(id, v_id);
   end if;
 end
 //
@@ -645,6 +645,81 @@ begin
 end /*!999999 " */
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_seal(p_commit boolean)
+begin
+  call fencing_leave(p_commit);
+  start transaction read only;
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_probe()
+begin
+  declare v_before varchar(30);
+  select s.variable_value into v_before
+  from /*M! information_schema.session_status */ /*!80029 performance_schema.session_status */ s
+  where s.variable_name = 'Handler_savepoint';
+  savepoint fencing_probe;
+  select cast(s.variable_value as binary) <> cast(v_before as binary) into @fencing_used
+  from /*M! information_schema.session_status */ /*!80029 performance_schema.session_status */ s
+  where s.variable_name = 'Handler_savepoint';
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_advance_all(p_ms integer, p_leases longtext character set utf8mb4, p_session_level boolean)
+begin
+  declare v_seconds integer default (p_ms + 999) div 1000;
+  declare v_idle bigint unsigned default coalesce(
+    /*M! nullif(@@session.idle_write_transaction_timeout, 0), nullif(@@session.idle_transaction_timeout, 0), */
+    @@session.wait_timeout, 0);
+  declare v_level varchar(20) default /*M! @@session.tx_isolation */ /*!80029 @@session.transaction_isolation */;
+  declare v_status varchar(16) default 'unsafe';
+  declare v_database varchar(600);
+  declare v_fences, v_message, v_unused longtext character set utf8mb4;
+  declare v_earlier varbinary(512);
+  if p_ms is null or p_ms not between 1 and 86400000 or coalesce(json_length(p_leases), 0) = 0 then
+    signal sqlstate '22023' set message_text = 'fencing_advance_all: ms must be 1 to 86400000, and leases must not be empty';
+  end if;
+  if @@session.autocommit = 1 then
+    call fencing_require_transaction();
+  end if;
+
+  if not json_contains(coalesce(json_extract(p_leases, '$[*].shared'), '[false]'), 'false') then
+    set v_message = 'a shared lease cannot join a transaction on this server, which cannot make it read-only. Use fenced.';
+  elseif v_idle > v_seconds then
+    set v_message = concat('a paused holder would block the next one for ', v_idle, ' s, but the time limit is ', v_seconds,
+      ' s. Use fenced, or set ', /*M! 'idle_transaction_timeout' */ /*!80029 'wait_timeout' */, ' to at most ', v_seconds,
+      ' on these connections.');
+  elseif v_level = 'REPEATABLE-READ' or p_session_level is not true then
+    call fencing_probe();
+    -- A snapshot that has the raise has every commit of the earlier holders.
+    if cast(@fencing_used as unsigned) then begin
+      declare v_missing integer;
+      select count(*) into v_missing from json_table(p_leases, '$[*]' columns (
+        domain text character set utf8mb4 path '$.domain', token varchar(30) path '$.token')) l
+      left join fencing_fence f on f.domain = cast(l.domain as binary)
+      where coalesce(f.token, 0) < cast(l.token as signed);
+      if v_missing > 0 then
+        set v_message = concat('this transaction has used a table before the fence was raised, so its snapshot may miss the ',
+          'last commits of the previous holder. Use fenced, or join before the first statement.');
+      end if;
+    end; end if;
+  end if;
+
+  if v_message is null then
+    call fencing_tag_claims();
+    call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
+    -- Only a fence that already has the token gets its claim.
+    if v_status = 'raised' then
+      call fencing_start_locks(p_leases, true, v_unused, v_unused, v_unused, v_unused);
+    end if;
+  end if;
+  -- A locking read fixes no snapshot.
+  select concat_ws('/', max(s.id), hex(database())) into v_database from fencing_settings s lock in share mode;
+  set @fencing_report = json_object('status', v_status, 'fences', json_extract(coalesce(v_fences, '[]'), '$'),
+    'message', v_message, 'earlier', convert(v_earlier using utf8mb4), 'database', v_database);
+end /*!999999 " */
+//
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
 fencing_show(p_domain varchar(255) character set utf8mb4)
 begin
   select cast(f.token as char) as token, hex(f.issuer) as issuer, hex(f.incarnation) as incarnation
@@ -929,10 +1004,10 @@ begin
   begin
     -- The table or its column does not exist if fencing.sql has not been applied.
     declare exit handler for sqlstate '42S02', sqlstate '42S22' begin end;
-    select count(*) into v_served from fencing_settings s where s.version between 5 and 8 and s.schema_version >= 8;
+    select count(*) into v_served from fencing_settings s where s.version between 5 and 9 and s.schema_version >= 9;
   end;
   if not v_served then
-    signal sqlstate '45000' set message_text = 'this file needs version 8 of fencing: apply fencing.sql of the same package first';
+    signal sqlstate '45000' set message_text = 'this file needs version 9 of fencing: apply fencing.sql of the same package first';
   end if;
   -- This file replaces no procedure with the comment `planner`, because it may be of a newer version. Those of this
   -- version must still follow the others to a new owner.
@@ -940,7 +1015,7 @@ begin
   for planner in (
     select r.routine_name as name from information_schema.routines r, fencing_settings s
     where r.routine_schema = database() and left(r.routine_name, 8) = 'fencing_' and r.routine_comment = 'planner'
-      and hex(r.definer) <> hex(current_user()) and s.schema_version = 8
+      and hex(r.definer) <> hex(current_user()) and s.schema_version = 9
   ) do
     execute immediate concat('drop procedure `', replace(planner.name, '`', '``'), '`');
   end for;

@@ -5,7 +5,18 @@ const ACCOUNT = /^(?<user>.*?)(?:@(?<host>[^@]*))?$/s;
 /** Command-line clients interpret a backslash even inside a quoted name. */
 const USABLE_PART = /^[^\p{Cc}\\]{1,255}$/u;
 
-const PROCEDURES = ['enter', 'join', 'start', 'leave', 'advance', 'limit_transaction', 'show'];
+const PROCEDURES = [
+  'enter',
+  'join',
+  'start',
+  'leave',
+  'seal',
+  'probe',
+  'advance',
+  'advance_all',
+  'limit_transaction',
+  'show',
+];
 /** `fence show` reads these. */
 const TABLES = ['fences', 'settings'];
 

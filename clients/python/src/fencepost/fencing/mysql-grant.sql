@@ -12,7 +12,13 @@ grant execute on procedure fencing_start to `ACCOUNT`
 //
 grant execute on procedure fencing_leave to `ACCOUNT`
 //
+grant execute on procedure fencing_seal to `ACCOUNT`
+//
+grant execute on procedure fencing_probe to `ACCOUNT`
+//
 grant execute on procedure fencing_advance to `ACCOUNT`
+//
+grant execute on procedure fencing_advance_all to `ACCOUNT`
 //
 grant execute on procedure fencing_limit_transaction to `ACCOUNT`
 //

@@ -18,6 +18,7 @@
 --   FT005  The token is too far above the fence.
 --   FT008  The work left the transaction of fencing.start.
 --   FT009  The fence does not match the lease of a batch.
+--   FT010  fencing.start found the transaction of an earlier call still open.
 
 -- The file is one block, so that it can skip itself.
 do $file$
@@ -45,13 +46,13 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('ce63399c057364199a523d277cb2bc8f7b3832120f5973e748bfd41b6f58751e',
+  exit definitions when fencing.is_installed('8430b850b8a53b1d88c6b8d63b72691778ebdb3222ad2501803fd10252c40223',
     'is_installed alter_briefly compatible_from tenure_id publish_deadline limit_transaction limit_work evict
     full_issuer floor_of rejects_raise flush rely_on try_advance check_snapshot add_snapshot_trigger
     drop_old_constraints claims_in store_claims set_claim claim_of connection_lease claim_for_write claims
-    error_code advance enter database_id add_fence start_short start_general start finish start_batch finish_batch
-    highest show reset allow_issuer rights_of grant_access own_like set_public_rights settings fence ended_tenure
-    ended_by highest_floor flushed history old_snapshot');
+    error_code advance enter database_id add_fence start_short start_general require_finish start finish
+    advance_all start_batch finish_batch highest show reset allow_issuer rights_of grant_access own_like
+    set_public_rights settings fence ended_tenure ended_by highest_floor flushed history old_snapshot');
 end if;
 
 -- Whether the schema has this version and the named objects, as a file defines them. `digest` covers the names of the
@@ -889,21 +890,82 @@ begin
 end
 $$;
 
+-- Makes a commit fail unless fencing.finish comes first, and returns `report`. The work itself may commit, and so may the
+-- next user of a connection whose rollback never reached the server. A commit runs every cursor WITH HOLD to its end, so
+-- this rule needs no write.
+create or replace function fencing.require_finish(report text, leases text) returns text
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  was text;
+begin
+  if current_setting('fencing.unfinished', true) = 'on' then
+    raise sqlstate 'FT010' using message = 'this connection is still in the transaction of another fenced call. Nothing '
+      'of either call was committed. Give each call a connection of its own, from a pool';
+  end if;
+  if report::json ->> 'status' = 'ready' and not leases::jsonb @> '[{"raise": true}]' then
+    execute 'declare fencing_unfinished no scroll cursor with hold for select fencing.finish(null)';
+    was := set_config('fencing.unfinished', 'on', true);
+  end if;
+  return report;
+end
+$$;
+
 -- The first statement of a transaction of `fenced`. docs/internals/fenced.md specifies the arguments, the JSON result and
 -- the client's part. The fences are locked and the limit is set in one statement, because the client may pause.
 --
 -- The planner inlines this function. It runs as its caller, with whose rights the general path ends stale sessions.
 create or replace function fencing.start(ms integer, leases text) returns text language sql as $$
-  select coalesce(fencing.start_short(ms, leases::pg_catalog.jsonb), fencing.start_general(ms, leases))
+  select fencing.require_finish(
+    coalesce(fencing.start_short(ms, leases::pg_catalog.jsonb), fencing.start_general(ms, leases)), leases)
 $$;
 
 -- The last statement before the commit of `fenced`. `started` is the `transaction` that fencing.start returned. The
 -- setting ends together with the fence's lock: at a commit, a rollback, or a rollback to an earlier savepoint.
 create or replace function fencing.finish(started text) returns boolean language plpgsql as $$
+declare
+  unfinished pg_catalog.refcursor := 'fencing_unfinished';
+  was pg_catalog.text;
 begin
-  if pg_catalog.current_setting('fencing.started', true) operator(pg_catalog.=) started then return true; end if;
-  raise sqlstate 'FT008' using message = 'the work left its fenced transaction by a commit or a rollback. Some of its '
+  if pg_catalog.current_setting('fencing.started', true) operator(pg_catalog.=) started then
+    -- A transaction that began before an upgrade has no cursor.
+    if pg_catalog.current_setting('fencing.unfinished', true) operator(pg_catalog.=) 'on' then
+      close unfinished;
+      was := pg_catalog.set_config('fencing.unfinished', '', true);
+    end if;
+    return true;
+  end if;
+  if started is null then
+    raise sqlstate 'FT008' using message = 'only the guard may commit a fenced transaction, and only after its work has '
+      'succeeded. The transaction was rolled back.';
+  end if;
+  raise sqlstate 'FT008' using message = 'the work left its fenced transaction by a commit or a rollback. Its later '
     'writes may be committed: check the data, and let fenced end the transaction.';
+end
+$$;
+
+-- Like fencing.start, for a transaction that a framework has begun and will end. The status is `unsafe` if the rest of
+-- that transaction would not be as safe as the work of `fenced`.
+create or replace function fencing.advance_all(ms integer, leases text) returns text
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+  report jsonb := coalesce(fencing.start_short(ms, leases::jsonb), fencing.start_general(ms, leases));
+  problem text;
+  was text;
+begin
+  if report ->> 'status' <> 'raised' then return report; end if;
+  if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+    problem := 'this transaction took its snapshot before the fence was raised, so it may miss the last commits of the '
+      'previous holder. Use fenced, or read committed. Or call fenced with empty work before the transaction begins, once '
+      'for each lease.';
+  -- A savepoint that has written holds a transaction id of its own.
+  elsif exists (select from pg_lock_status() l where l.pid = pg_backend_pid() and l.locktype = 'transactionid' offset 1) then
+    problem := 'the fence cannot be raised in a savepoint, whose rollback would remove it. Use fenced, or join the '
+      'outermost transaction.';
+  elsif not exists (select from jsonb_array_elements(leases::jsonb) l where l -> 'shared' is distinct from 'true') then
+    was := set_config('transaction_read_only', 'on', true);
+  end if;
+  if problem is null then return report; end if;
+  return report || jsonb_build_object('status', 'unsafe', 'message', problem);
 end
 $$;
 
@@ -911,7 +973,7 @@ $$;
 create or replace function fencing.start_batch(ms integer, leases text) returns text
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-  report text := fencing.start(ms, leases);
+  report text := coalesce(fencing.start_short(ms, leases::jsonb), fencing.start_general(ms, leases));
 begin
   if report::json ->> 'status' = 'ready' then return report; end if;
   raise sqlstate 'FT009' using message = 'the fence does not match the lease of this batch';
@@ -1029,7 +1091,7 @@ begin
         'limit_transaction', 'start', 'finish', 'evict', 'claims', 'highest', 'show', 'outbox_put', 'outbox_claim', 'outbox_mark',
         'limit_work', 'flush', 'claims_in', 'set_claim', 'start_batch', 'finish_batch',
         'start_short', 'start_general', 'store_claims', 'enqueue', 'outbox_queue_problem', 'outbox_status', 'outbox_failures',
-        'outbox_stalls', 'outbox_note', 'rejects_raise')
+        'outbox_stalls', 'outbox_note', 'rejects_raise', 'advance_all')
     union all select 'SELECT', 'table ' || c.oid::regclass from pg_class c
       where c.relnamespace = 'fencing'::regnamespace
         and c.relname in ('settings', 'fence', 'observation', 'observed', 'protected')
@@ -1079,7 +1141,7 @@ begin
           -- Work may end under any role, as with SET LOCAL ROLE for row-level security.
           'finish', 'finish_batch',
           -- The callers of the other functions may have grants for a fixed list, which lacks these helpers.
-          'publish_deadline', 'compatible_from', 'drop_old_constraints', 'rights_of', 'triggers', 'row_check',
+          'require_finish', 'publish_deadline', 'compatible_from', 'drop_old_constraints', 'rights_of', 'triggers', 'row_check',
           'trigger_changes', 'register', 'retired', 'drop_retired', 'protected_roots', 'trigger_args', 'has_random_value',
           'has_old_triggers', 'awaits_only_upgrade', 'holds_table_lock', 'upgrade_table', 'upgrade_sql', 'upgrade_tables')
       -- Every role can read the same settings in pg_trigger.
@@ -1103,11 +1165,11 @@ end definitions;
 perform fencing.own_like('fencing.try_advance', false, 'full_issuer', 'grant_access', 'tenure_id', 'check_snapshot',
   'ended_tenure', 'ended_by', 'highest_floor', 'flushed', 'floor_of', 'rely_on', 'claim_of', 'alter_briefly', 'own_like',
   'compatible_from', 'publish_deadline', 'connection_lease', 'claim_for_write', 'add_fence', 'database_id',
-  'add_snapshot_trigger', 'drop_old_constraints', 'set_public_rights', 'is_installed', 'rights_of');
+  'add_snapshot_trigger', 'drop_old_constraints', 'set_public_rights', 'is_installed', 'rights_of', 'require_finish');
 -- A role that was granted an older version may use `fenced` too.
 perform fencing.own_like('fencing.enter', true, 'start', 'finish', 'evict', 'claims');
 perform fencing.own_like('fencing.start', true, 'limit_work', 'flush', 'claims_in', 'set_claim',
-  'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims', 'rejects_raise');
+  'start_batch', 'finish_batch', 'start_short', 'start_general', 'store_claims', 'rejects_raise', 'advance_all');
 perform fencing.set_public_rights();
 
 end
