@@ -1,56 +1,89 @@
-/** Draws ORM programs from a seed, and writes them in the language that the interpreters read. */
+/** Draws ORM programs from a seed. README.md says how an interpreter runs each part. */
 import { createRandom, nextInt, type Random } from '../../../src/base/random.js';
 
-/** A table and an id. Only the table `versioned` is mapped with a version column. */
-export const ROWS = ['versioned 1', 'versioned 2', 'plain 1'] as const;
-export type Row = (typeof ROWS)[number];
+/** An ORM that has a version check maps `versioned` with it. */
+export const TABLES = ['plain', 'versioned'] as const;
+export type Table = (typeof TABLES)[number];
 
-export const COLUMNS = ['balance', 'state'] as const;
-export type Column = (typeof COLUMNS)[number];
+export type SessionKind = 'fresh' | 'kept' | 'expiring' | 'joined';
 
-/**
- * - `keeping` calls `fenced`, and keeps its entities after a commit.
- * - `expiring` calls `fenced`, and expires them, as SQLAlchemy does by default.
- * - `joined` owns its transactions, and calls `fence` or `advance` in them.
- */
-export type SessionKind = 'keeping' | 'expiring' | 'joined';
+/** What a library offers, and so what its programs may draw. */
+export interface Features {
+  readonly sessions: readonly SessionKind[];
+  /** Whether a session keeps the entities that it has loaded. */
+  readonly keepsEntities: boolean;
+  /** Whether the guard can tell where an entity was loaded. Otherwise an old object is like a value in a variable. */
+  readonly tracksEntities: boolean;
+  /** The kinds of sessions whose work gets a handle of its own, which a parallel branch can keep. */
+  readonly branches: readonly SessionKind[];
+  readonly hasCache: boolean;
+  readonly hasTimeout: boolean;
+}
 
-/**
- * How a program gets an entity. `held` takes the object that the program already has, and `get` asks for it by its key.
- * If the program has no object yet, `held` and `refresh` work like `get`.
- */
-export type Access = 'held' | 'get' | 'query' | 'refresh';
+export interface Session {
+  readonly kind: SessionKind;
+  readonly hasCache: boolean;
+  /** The driver's own limit for a statement, or 0. */
+  readonly timeoutMs: number;
+}
 
-/** Gets an entity, and then reads a column, adds `value` to it, or sets it to `value`. */
-export interface Use {
-  readonly row: Row;
-  readonly access: Access;
-  /** Whether the access reads `for update`. */
-  readonly locks: boolean;
-  readonly action: 'read' | 'add' | 'set';
-  readonly column: Column;
-  readonly value: number;
+export type Access = 'get' | 'query' | 'locked' | 'held';
+
+export type Action =
+  | { readonly do: 'read'; readonly table: Table; readonly access: Access }
+  | { readonly do: 'add'; readonly table: Table; readonly access: Access; readonly variant: number }
+  | { readonly do: 'sql'; readonly text: string }
+  | { readonly do: 'branch'; readonly when: 'racing' | 'late'; readonly text: string }
+  | { readonly do: 'nested'; readonly text: string }
+  | { readonly do: 'throw' };
+
+export interface Call {
+  readonly kind: 'call';
+  readonly session: number;
+  readonly lease: 'current' | 'stale' | 'shared';
+  readonly actions: readonly Action[];
+  /** The name of the fault that the actions inject. */
+  readonly fault: Fault;
 }
 
 export type Step =
   /** Takes the next lease. */
   | { readonly kind: 'acquire' }
-  /** Another writer adds 1 to a column, with plain SQL under the current lease. */
-  | { readonly kind: 'sql'; readonly row: Row; readonly column: Column; readonly raisesVersion: boolean }
-  /** A session reads between two calls. */
-  | { readonly kind: 'outside'; readonly session: number; readonly uses: readonly Use[] }
-  /** A session makes one guarded call. After a failure, it drops its entities. */
-  | { readonly kind: 'call'; readonly session: number; readonly uses: readonly Use[] };
+  /** Another writer adds 100 to the row, with plain SQL under the current lease. */
+  | { readonly kind: 'write'; readonly table: Table }
+  /** A session reads the row between two calls. */
+  | { readonly kind: 'read'; readonly session: number; readonly table: Table }
+  | Call;
 
 export interface Program {
+  /** Also the id of the program's row in each table. */
   readonly seed: number;
-  readonly sessions: readonly SessionKind[];
+  readonly isolation: 'read committed' | 'repeatable read';
+  readonly sessions: readonly Session[];
   readonly steps: readonly Step[];
 }
 
-export function isVersioned(row: Row): boolean {
-  return row.startsWith('versioned');
-}
+const TIMEOUT_MS = 60;
+const THROW: Action = { do: 'throw' };
+const sql = (text: string): Action => ({ do: 'sql', text });
+
+/** For each fault, the actions that follow the work's first use of a row. `stray` is a write that must never commit. */
+const FAULTS = {
+  none: () => [],
+  'an error of the work': () => [THROW],
+  'an error of the database': () => [sql('select 1 / 0')],
+  // The statement outlasts the rollback's timeout too.
+  'a timeout': () => [sql(`select pg_sleep(${(2.5 * TIMEOUT_MS) / 1_000}) is null`), THROW],
+  'a lost connection': () => [sql('select pg_terminate_backend(pg_backend_pid())')],
+  'a lost commit': () => [sql("insert into at_commit values ('terminate')")],
+  'a lost response': () => [sql("insert into at_commit values ('drop the response')")],
+  'a commit by the work': () => [sql('commit'), THROW],
+  'a nested call': (stray: string) => [{ do: 'nested', text: stray }, THROW],
+  'a racing branch': (stray: string) => [{ do: 'branch', when: 'racing', text: stray }, THROW],
+  'a late branch': (stray: string) => [{ do: 'branch', when: 'late', text: stray }],
+} satisfies Record<string, (stray: string) => Action[]>;
+
+export type Fault = keyof typeof FAULTS;
 
 /** A choice that is listed twice is twice as likely. */
 function pick<Choice>(random: Random, choices: readonly Choice[]): Choice {
@@ -59,65 +92,59 @@ function pick<Choice>(random: Random, choices: readonly Choice[]): Choice {
   return choice;
 }
 
-/** One row gets most of the work, so that the sessions meet. */
-function drawRow(random: Random, busyRow: Row): Row {
-  return pick(random, [busyRow, busyRow, busyRow, ...ROWS]);
+const oneIn = (random: Random, count: number): boolean => nextInt(random, 1, count) === 1;
+
+function drawSession(random: Random, features: Features): Session {
+  const kind = pick(random, features.sessions);
+  // A framework sends its own rollback, so no guard takes part in one that times out.
+  const hasTimeout = features.hasTimeout && kind !== 'joined' && oneIn(random, 8);
+  return { kind, hasCache: features.hasCache && oneIn(random, 8), timeoutMs: hasTimeout ? TIMEOUT_MS : 0 };
 }
 
-/** The uses of a call have different rows, so the time at which the ORM flushes does not matter. */
-function drawUses(random: Random, busyRow: Row): Use[] {
-  const rows = new Set(Array.from({ length: nextInt(random, 1, 2) }, () => drawRow(random, busyRow)));
-  return [...rows].map((row) => {
-    const access = pick<Access>(random, ['held', 'held', 'get', 'query', 'query', 'refresh']);
-    const locks = access !== 'held' && pick(random, [true, false]);
-    const action = pick(random, ['read', 'add', 'set'] as const);
-    // With so few values, an assignment often equals the entity's old value or the row's current one.
-    const value = action === 'set' ? nextInt(random, 0, 2) : 1;
-    return { row, access, locks, action, column: pick(random, COLUMNS), value };
-  });
+function drawFault(random: Random, features: Features, session: Session): Fault {
+  if (session.timeoutMs > 0 && oneIn(random, 2)) return 'a timeout';
+  if (!oneIn(random, 3)) return 'none';
+  const errors = ['an error of the work', 'an error of the database'] as const;
+  const losses = ['a lost connection', 'a lost commit', 'a lost response'] as const;
+  // A joined transaction belongs to the program, which may commit it and begin others.
+  const misuse = session.kind === 'joined' ? [] : (['a commit by the work', 'a nested call'] as const);
+  const branches = features.branches.includes(session.kind) ? (['a racing branch', 'a late branch'] as const) : [];
+  return pick<Fault>(random, [...errors, ...losses, ...misuse, ...branches]);
 }
 
-function drawSteps(random: Random, sessionCount: number, busyRow: Row): Step[] {
-  const session = nextInt(random, 0, sessionCount - 1);
-  const [row, column] = [drawRow(random, busyRow), pick(random, COLUMNS)];
-  const sql: Step = { kind: 'sql', row, column, raisesVersion: nextInt(random, 1, 4) > 1 };
-  const access = pick<Access>(random, ['held', 'get', 'query', 'refresh']);
-  const read: Use = { row, access, locks: false, action: 'read', column, value: 0 };
-  const outside: Step = { kind: 'outside', session, uses: [read] };
-  const call: Step = { kind: 'call', session, uses: drawUses(random, busyRow) };
-  const writeOfEarlierLease: Step[] = [{ kind: 'acquire' }, sql, { kind: 'acquire' }];
-  const calls = Array.from({ length: 7 }, () => [call]);
-  return pick(random, [...calls, [sql], [sql], [outside], [outside], writeOfEarlierLease]);
+function drawUse(random: Random, features: Features, table: Table): Action {
+  const access = pick<Access>(random, ['get', 'query', 'locked']);
+  if (oneIn(random, 4)) return { do: 'read', table, access };
+  const isHeld = features.tracksEntities && oneIn(random, 4);
+  return { do: 'add', table, access: isHeld ? 'held' : access, variant: nextInt(random, 0, 5) };
 }
 
-export function drawProgram(seed: number, kinds: readonly SessionKind[]): Program {
+function drawCall(random: Random, features: Features, seed: number, session: Session): Omit<Call, 'session'> {
+  const [first, second] = pick(random, [TABLES, ['versioned', 'plain'] as const]);
+  const fault = drawFault(random, features, session);
+  const stray = `update ${second} set balance = balance + 10000 where id = ${seed}`;
+  const last = oneIn(random, 2) ? [drawUse(random, features, second)] : [];
+  const actions = [drawUse(random, features, first), ...FAULTS[fault](stray), ...last];
+  const lease = oneIn(random, 8) ? pick(random, ['stale', 'shared'] as const) : 'current';
+  return { kind: 'call', lease, actions, fault };
+}
+
+function drawSteps(random: Random, features: Features, seed: number, sessions: readonly Session[]): Step[] {
+  const [session, settings] = pick(random, [...sessions.entries()]);
+  const table = pick(random, TABLES);
+  const call: Step = { ...drawCall(random, features, seed, settings), session };
+  const [read, write]: [Step, Step] = [
+    { kind: 'read', session, table },
+    { kind: 'write', table },
+  ];
+  const handoff: Step[] = [write, { kind: 'acquire' }];
+  return pick(random, [[call], [call], [call], [...handoff, call], [read, call], [read, ...handoff, call], [write]]);
+}
+
+export function drawProgram(seed: number, features: Features): Program {
   const random = createRandom(seed);
-  const sessions = Array.from({ length: nextInt(random, 1, 3) }, () => pick(random, kinds));
-  const busyRow = pick(random, ROWS);
-  const steps = Array.from({ length: nextInt(random, 4, 12) }, () => drawSteps(random, sessions.length, busyRow));
-  return { seed, sessions, steps: steps.flat() };
-}
-
-function textOf({ row, access, locks, action, column, value }: Use): string {
-  return [row, access, locks ? 'locked' : 'unlocked', action, column, value].join(' ');
-}
-
-function lineOf(step: Step): string {
-  if (step.kind === 'acquire') return 'acquire';
-  if (step.kind === 'sql') {
-    const [table, id] = step.row.split(' ');
-    const version = step.raisesVersion ? ', version = version + 1' : '';
-    return `sql update ${table} set ${step.column} = ${step.column} + 1${version} where id = ${id}`;
-  }
-  return `${step.kind} ${step.session} ${step.uses.map(textOf).join(', ')}`;
-}
-
-/**
- * Returns a line that starts the program, and then one line for each step:
- *
- *     start 17 keeping expiring
- *     call 0 versioned 1 get unlocked read balance 1, plain 1 query locked set state 2
- */
-export function linesOf({ seed, sessions, steps }: Program): string[] {
-  return [`start ${seed} ${sessions.join(' ')}`, ...steps.map(lineOf)];
+  const isolation = oneIn(random, 4) ? 'repeatable read' : 'read committed';
+  const sessions = Array.from({ length: nextInt(random, 1, 2) }, () => drawSession(random, features));
+  const steps = Array.from({ length: nextInt(random, 2, 5) }, () => drawSteps(random, features, seed, sessions));
+  return { seed, isolation, sessions, steps: steps.flat() };
 }
