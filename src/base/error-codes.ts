@@ -5,17 +5,27 @@ const WRAPPED = ['cause', 'parent', 'original', 'originalError', 'driverError', 
 /** The properties under which drivers keep an SQLSTATE, an error name or a MySQL error number. */
 const CODES = ['code', 'sqlState', 'state', 'originalCode', 'errno'];
 
-/** Returns the codes of `error` and of every error that it wraps. Numbers become decimal strings. */
-export function codesOf(error: unknown): ReadonlySet<string> {
-  const codes = new Set<string>();
+/** Returns `error` and every error that it wraps. */
+function errorsIn(error: unknown): Readonly<Record<string, unknown>>[] {
+  const found: Readonly<Record<string, unknown>>[] = [];
   // A set visits values that are added during the loop, and each only once, so cycles end.
-  const errors = new Set([error]);
-  for (const each of errors) {
+  const candidates = new Set([error]);
+  for (const each of candidates) {
     if (typeof each !== 'object' || each === null) continue;
     const fields = each as Readonly<Record<string, unknown>>;
-    for (const code of CODES.map((key) => fields[key]))
-      if (typeof code === 'string' || typeof code === 'number') codes.add(String(code));
-    for (const inner of WRAPPED.flatMap((key) => fields[key])) errors.add(inner);
+    found.push(fields);
+    for (const inner of WRAPPED.flatMap((key) => fields[key])) candidates.add(inner);
   }
-  return codes;
+  return found;
+}
+
+/** Returns the codes of `error` and of every error that it wraps. Numbers become decimal strings. */
+export function codesOf(error: unknown): ReadonlySet<string> {
+  const codes = errorsIn(error).flatMap((fields) => CODES.map((key) => fields[key]));
+  return new Set(codes.filter((code) => typeof code === 'string' || typeof code === 'number').map(String));
+}
+
+/** Whether the message of `error`, or of an error that it wraps, contains `text`. */
+export function mentions(error: unknown, text: string): boolean {
+  return errorsIn(error).some(({ message }) => typeof message === 'string' && message.includes(text));
 }

@@ -13,7 +13,6 @@ import {
   type AcquireAllOptions,
   runAndRelease,
   type SeveralPorts,
-  splitWorkOptions,
   type WithLeaseOptions,
   type WithLeasesOptions,
 } from './lease/several.js';
@@ -33,6 +32,7 @@ import {
   type ConnectOptions,
   type ObserveOptions,
   observeSettings,
+  requireObject,
 } from './options.js';
 import { createPorts, type Network } from './ports.js';
 import type { CallOutcome, ResponseTo } from './rpc/open-call.js';
@@ -105,14 +105,15 @@ export class Client implements AsyncDisposable {
   /**
    * Acquires a lease like {@link acquire}, runs `work`, and releases the lease when `work` returns or throws. Returns
    * the result of `work`. Losing the lease does not interrupt `work`, which must watch `lease.signal` itself.
-   * Set `options.throwIfLost` to learn of a loss afterwards. Throws {@link InvalidOptionsError} if `work` is a
-   * generator function, whose body would run after the release. A returned generator causes a process warning.
+   * Throws {@link LeaseLostError} in place of the result if the lease was lost before `work` returned. The work has then
+   * run, perhaps beside another holder. An error of the work takes precedence. Throws {@link InvalidOptionsError} if
+   * `work` returns a generator, whose body would run after the release.
    */
   async withLease<T>(domain: string, options: WithLeaseOptions, work: (lease: Lease) => Promise<T> | T): Promise<T> {
     checkWork('withLease', work);
-    const [throwIfLost, acquireOptions] = splitWorkOptions('withLease', options);
-    const lease = await this.acquire(domain, acquireOptions);
-    return await runAndRelease('withLease', [lease], throwIfLost, options.signal, () => work(lease));
+    requireObject('withLease', options);
+    const lease = await this.acquire(domain, options);
+    return await runAndRelease('withLease', [lease], options.signal, () => work(lease));
   }
 
   /**
@@ -137,9 +138,9 @@ export class Client implements AsyncDisposable {
     work: (leases: Lease[]) => Promise<T> | T,
   ): Promise<T> {
     checkWork('withLeases', work);
-    const [throwIfLost, acquireOptions] = splitWorkOptions('withLeases', options);
-    const leases = await this.acquireAll(domains, acquireOptions);
-    return await runAndRelease('withLeases', leases, throwIfLost, options.signal, () => work([...leases]));
+    requireObject('withLeases', options);
+    const leases = await this.acquireAll(domains, options);
+    return await runAndRelease('withLeases', leases, options.signal, () => work([...leases]));
   }
 
   /**

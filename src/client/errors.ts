@@ -281,6 +281,11 @@ function why(reason: NotGrantedReason, current: LeaseInfo | undefined): string {
   }
 }
 
+const NOT_HELD = {
+  jeopardy: 'may be lost: the process was paused, or its clock has jumped',
+  released: 'has been released',
+} as const;
+
 /**
  * The lease is lost, and its work must stop. This error is the `reason` of an aborted {@link Lease.signal}. Its `outcome`
  * is `unknown`, because the work may have committed. It is `not-done` only if {@link Client.acquireAll} lost one lease
@@ -303,7 +308,14 @@ export class LeaseLostError extends FencepostError {
   declare readonly noProgress?: true;
 
   /** `denial` is the error with which a node denied a renewal, if none has succeeded since. It becomes the `cause`. */
-  constructor(domain: string, token: bigint, ended: EndInfo | undefined, denial?: FencepostError, noProgress = false) {
+  constructor(
+    domain: string,
+    token: bigint,
+    ended: EndInfo | undefined,
+    denial?: FencepostError,
+    cause?: 'no_progress' | 'jeopardy' | 'released',
+  ) {
+    const noProgress = cause === 'no_progress';
     const denied = denial === undefined ? '' : `, because renewals were denied with ${denial.code}`;
     const own = noProgress
       ? 'its work did not call progress() within progressTimeoutMs'
@@ -312,10 +324,11 @@ export class LeaseLostError extends FencepostError {
       ended === undefined
         ? own
         : `the cluster ended it with reason ${ended.reason}${ended.note === '' ? '' : ` (${ended.note})`}`;
+    const found = cause === undefined || noProgress ? `is lost: ${why}` : NOT_HELD[cause];
     super(
       'LEASE_LOST',
       CLIENT_ERRORS.LEASE_LOST,
-      `The lease of ${domain} under token ${token} is lost: ${why}. Stop its work, and acquire a new lease to continue.`,
+      `The lease of ${domain} under token ${token} ${found}. Stop its work, and acquire a new lease to continue.`,
       { cause: denial },
     );
     this.domain = domain;

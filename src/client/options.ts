@@ -398,18 +398,6 @@ export function checkWork(method: string, work: unknown): void {
   rejectGenerator(method, work);
 }
 
-const warnedMethods = new Set<string>();
-
-/** Warns once for each method. An error would be wrong, because finished work may return a generator over loaded data. */
-export function warnOfGenerator(method: string, result: unknown): void {
-  if (!isGenerator(result) || warnedMethods.has(method)) return;
-  warnedMethods.add(method);
-  process.emitWarning(
-    `fencepost: the function of ${method} returned a generator, whose body runs after the release. ` +
-      'If the generator needs the lease, iterate it inside the function.',
-  );
-}
-
 /** Throws for a generator or a generator function. */
 export function rejectGenerator(method: string, value: unknown): void {
   if (!isGenerator(value) && !isGeneratorFunction(value)) return;
@@ -417,6 +405,15 @@ export function rejectGenerator(method: string, value: unknown): void {
     'the function returns a generator, whose body would run after the release; ' +
       'iterate it inside the function, or call acquire and release inside the generator',
   ]);
+}
+
+/** Throws if work has returned a generator. That work has run, so the error cannot say that nothing was done. */
+export function checkResult(method: string, result: unknown): void {
+  try {
+    if (isGenerator(result)) rejectGenerator(method, result);
+  } catch (error) {
+    throw Object.assign(error as Error, { outcome: 'unknown' });
+  }
 }
 
 /** Reports unknown options. Otherwise a typo such as `ttl` for `ttlMs` would silently select the default. */

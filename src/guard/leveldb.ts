@@ -19,6 +19,7 @@ import type { Applied, FencedLease, LeaseInput, Outcome, Rejected, Stale } from 
 export type { Fence } from './core/fence.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
 export { FenceMovedBackError } from './core/moved-back.js';
+export { GuardError, type GuardErrorCode } from './core/guard-error.js';
 export { FenceError, isStale } from './core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
@@ -223,7 +224,7 @@ function collectChanges<K, V, T>(
   };
   const call = async (): Promise<T> => {
     try {
-      return finished(work, await work(data));
+      return finished(await work(data));
     } finally {
       stop();
     }

@@ -29,6 +29,7 @@ import type { FencedLease, LeaseInput, Outcome } from './core/types.js';
 export { createFenceFile, fenceFile } from './fence-file/store.js';
 export type { Fence, FenceStore } from './core/fence.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from './core/types.js';
+export { GuardError, type GuardErrorCode } from './core/guard-error.js';
 export { FenceError, isStale } from './core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from './core/observer.js';
 export type { WorkTimeOptions } from './core/timeout.js';
@@ -198,7 +199,7 @@ function createGuard<R>(
       const result = 'no further effect starts. Effects in flight may still complete, and the next run waits for them';
       return workTimeoutError(leases, limitMs, result);
     });
-    return { status: 'applied', value: finished(work, value), earlierIncarnation: verdict.earlierIncarnation };
+    return { status: 'applied', value: finished(value), earlierIncarnation: verdict.earlierIncarnation };
   };
 
   const run = async <T>(call: FencedCall, work: MemoryWork<R, T>): Promise<Outcome<T>> => {

@@ -4,7 +4,7 @@ import { codesOf } from '../../base/error-codes.js';
 import { CAMPAIGN_PAUSE_MS, LEADER_STOP_MS } from '../../base/protocol-times.js';
 import { follow, onAbort } from '../abort.js';
 import { FencepostError } from '../errors.js';
-import { type AcquireOptions, warnOfGenerator } from '../options.js';
+import { type AcquireOptions, checkResult } from '../options.js';
 import { pause } from '../pause.js';
 import type { Runtime } from '../runtime.js';
 import { beginWork, isSelfReporting, type Lease, lossBeforeRelease, runUnder, setWorkFailure } from './lease.js';
@@ -110,7 +110,7 @@ async function leadOnce<T>(
   beginWork(lease, 'own');
   try {
     const value = await runUnder(lease, () => lead(lease, stop.signal));
-    warnOfGenerator('elect', value);
+    checkResult('elect', value);
     return lease.state === 'lost' && !quit.aborted ? undefined : { value };
   } catch (error) {
     if (stop.signal.aborted && isCausedByAbort(error, stop.signal.reason)) return undefined;

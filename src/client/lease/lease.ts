@@ -76,7 +76,8 @@ export function holdLease(ports: LeasePorts, granted: Granted, settings: Acquire
       tracked.workEnd = { outcome: cause.type === 'no_progress' ? 'no_progress' : 'abandoned' };
       ports.background(ports.sendRelease(tracked));
     }
-    const error = new LeaseLostError(lease.domain, token, endOf(cause), tracked.denial, cause.type === 'no_progress');
+    const ownCause = cause.type === 'no_progress' ? cause.type : undefined;
+    const error = new LeaseLostError(lease.domain, token, endOf(cause), tracked.denial, ownCause);
     if (tracked.selfReporting !== true) ports.warnOfLoss(error);
     abort.abort(error);
   };
@@ -93,6 +94,13 @@ export function holdLease(ports: LeasePorts, granted: Granted, settings: Acquire
     issuer: clusterIssuer(header.cluster),
     incarnation: header.incarnation,
     isHeld: () => isHeld(ports.renewer.check(tracked)),
+    check() {
+      const current = ports.renewer.check(tracked);
+      if (abort.aborted) throw abort.reason;
+      if (isHeld(current)) return;
+      const cause = current.type === 'released' ? 'released' : 'jeopardy';
+      throw new LeaseLostError(lease.domain, token, undefined, undefined, cause);
+    },
     leftMs: () => ports.renewer.leftMs(tracked),
     progress() {
       if (tracked.hungAtMs < Infinity) ports.renewer.progress(tracked, progressTimeoutMs);

@@ -2,7 +2,7 @@
 import type { LeaseLostError } from '../errors.js';
 import { CRASH_END } from '../../base/lifeline.js';
 import { follow } from '../abort.js';
-import { type AcquireOptions, acquireSettings, warnOfGenerator, requireObject, throwIfInvalid } from '../options.js';
+import { type AcquireOptions, acquireSettings, checkResult, requireObject, throwIfInvalid } from '../options.js';
 import { isCausedByAbort } from './elect.js';
 import {
   beginWork,
@@ -17,13 +17,7 @@ import {
 } from './lease.js';
 
 /** The options of {@link Client.withLease}. */
-export interface WithLeaseOptions extends AcquireOptions {
-  /**
-   * Throws {@link LeaseLostError} in place of the result if the lease was lost before the work returned. The work has
-   * then run, perhaps beside another holder. An error of the work takes precedence. Default: false.
-   */
-  readonly throwIfLost?: boolean;
-}
+export type WithLeaseOptions = AcquireOptions;
 
 /** The options of {@link Client.acquireAll}. They apply to each lease, but `waitMs` covers all of them together. */
 export type AcquireAllOptions = Omit<AcquireOptions, 'slots' | 'minHoldMs'>;
@@ -81,19 +75,10 @@ export async function acquireAll(
   }
 }
 
-/** Validates `throwIfLost`, and separates it from the options of the acquire. */
-export function splitWorkOptions(method: string, options: WithLeaseOptions): readonly [boolean, AcquireOptions] {
-  requireObject(method, options);
-  const { throwIfLost = false, ...acquireOptions } = options;
-  throwIfInvalid(method, typeof throwIfLost === 'boolean' ? [] : ['throwIfLost must be true or false']);
-  return [throwIfLost, 'throwIfLost' in options ? acquireOptions : options];
-}
-
-/** Runs `work`, and releases the leases when it returns or throws. */
+/** Runs `work`, and releases the leases when it returns or throws. Throws if a lease was lost meanwhile. */
 export async function runAndRelease<T>(
   method: string,
   leases: readonly Lease[],
-  throwIfLost: boolean,
   signal: AbortSignal | undefined,
   work: () => Promise<T> | T,
 ): Promise<T> {
@@ -102,8 +87,8 @@ export async function runAndRelease<T>(
   for (const lease of leases) beginWork(lease, 'lease');
   try {
     result = await runUnder(leases[0], work);
-    warnOfGenerator(method, result);
-    wereHeld = throwIfLost ? leases.map((lease) => lease.isHeld()) : [];
+    checkResult(method, result);
+    wereHeld = leases.map((lease) => lease.isHeld());
   } catch (error) {
     const stops = [signal, ...leases.map((lease) => lease.signal)];
     const obeyed = stops.some((stop) => stop?.aborted === true && isCausedByAbort(error, stop.reason));
@@ -115,7 +100,6 @@ export async function runAndRelease<T>(
   } finally {
     await releaseAll(leases);
   }
-  if (!throwIfLost) return result;
   throwIfAnyLost(leases);
   // A close may have cut the work short.
   for (const lease of leases) throwIfStopped(lease);

@@ -33,6 +33,8 @@ export interface Lease extends LeaseInfo, AsyncDisposable {
   readonly state: 'held' | 'jeopardy' | 'lost' | 'released';
   /** Reads the clocks and returns true if the state is `held`, or is `jeopardy` only because the lifeline broke. */
   isHeld(): boolean;
+  /** Throws a {@link LeaseLostError} unless {@link isHeld} is true and {@link signal} has not aborted. */
+  check(): void;
   /**
    * Reads the clocks and returns the milliseconds until the safe deadline, assuming no further renewal. Returns 0 if
    * the lease is lost or released. The value is not reliable in `jeopardy`.
@@ -40,9 +42,8 @@ export interface Lease extends LeaseInfo, AsyncDisposable {
   leftMs(): number;
   /**
    * Restarts the `progressTimeoutMs`. It sends nothing, and has no effect without that option or after the timeout.
-   * Every lease of a client has this method. It is optional only so that a program's own `Lease` objects compile.
    */
-  progress?(): void;
+  progress(): void;
   /**
    * Ends the lease, so that the next waiter gets the domain at once. Call it only after the work has finished. It has
    * no effect on a lease that is already released or lost.

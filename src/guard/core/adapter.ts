@@ -1,15 +1,22 @@
 /** The parts that the PostgreSQL and MySQL guards share for transactions of another library, such as an ORM. */
 import { errorMessage } from '../../base/error-message.js';
+import { GuardError } from './guard-error.js';
 import { hasMethod } from './has-method.js';
 import { sharedState } from './shared-state.js';
+import type { SqlStatement } from './statements.js';
 import type { LeaseInput } from './types.js';
 
 /** Tells a guard how to use your database library. `Tx` is the library's handle of a transaction. */
 export interface TransactionAdapter<Tx> {
-  /** Calls `work` in a new transaction. It must commit if `work` resolves, and roll back and reject if `work` rejects. */
+  /**
+   * Calls `work` in a new top-level transaction, on a connection that nothing else uses meanwhile. It must commit if
+   * `work` resolves, and roll back and reject if `work` rejects.
+   */
   readonly transaction: (work: (tx: Tx) => Promise<void>) => PromiseLike<unknown>;
   /** Runs one SQL statement without parameters on `tx`, and resolves to the library's result, which holds the rows. */
   readonly execute: (tx: Tx, sql: string) => PromiseLike<unknown>;
+  /** Runs one SQL statement with its values on `tx`, and resolves to its row count. Only the guard's `write` needs it. */
+  readonly write?: (tx: Tx, sql: string, values: readonly unknown[]) => PromiseLike<number>;
 }
 
 /** The work of a guarded transaction. It may be retried, so it must have no effects outside the transaction. */
@@ -24,22 +31,24 @@ export interface TransactionFence<Tx> {
    * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
    * holders. Under a shared lease it may only read. On PostgreSQL, contention restarts it up to four times.
    *
-   * It rolls back and throws the work's own error, or:
-   *
-   * - a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the database lost a raise;
-   * - an error with the code `WORK_TIMEOUT` after `limitMs`, whose default here is the lease's TTL;
-   * - a {@link NotAppliedError} after lasting contention or an unmet row condition;
-   * - a {@link SetupError} if the database needs `fencepost fence migrate`.
-   *
-   * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
+   * It rolls back and throws the work's own error, or a {@link GuardError}, whose `code` gives the reason. A driver's
+   * error during the commit leaves the result unknown. Once the work has ended, its `tx` rejects every statement.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>): Promise<T>;
   /**
-   * Fences a transaction that your code or framework has begun. Call it first in that transaction, and let its errors
-   * roll the transaction back. It retries nothing.
+   * Commits the statements in one transaction, and returns their row counts. A count of 0 does not roll back. It has the
+   * guarantees and the errors of {@link TransactionFence.fenced}, and throws a TypeError for an invalid statement.
+   */
+  write(
+    lease: LeaseInput | readonly LeaseInput[],
+    statements: readonly SqlStatement[],
+  ): Promise<{ readonly rowCount: number }[]>;
+  /**
+   * Fences a transaction that your code or framework has begun. Call it first in that transaction, and not in a nested
+   * one. It retries nothing.
    *
-   * It throws a {@link FenceError} if the lease is stale or rejected; test for the former with {@link isStale}. It
-   * throws a TypeError if `tx` is not in a transaction.
+   * It throws a {@link GuardError} if the lease is rejected, or if the transaction cannot be as safe as one of `fenced`.
+   * Nothing of the transaction can then commit. It throws a TypeError if `tx` is not in a transaction.
    */
   advance(tx: Tx, lease: LeaseInput | readonly LeaseInput[]): Promise<void>;
 }
@@ -85,7 +94,8 @@ export function recipeFor(value: unknown, library = libraryOf(value)): string {
 /** Throws if the work returned a Kysely or TypeORM query that was never sent. A commit would hide that mistake. */
 export function checkExecuted(value: unknown): void {
   if (hasMethod(value, 'execute') && (hasMethod(value, 'compile') || hasMethod(value, 'getQuery')))
-    throw new TypeError(
+    throw new GuardError(
+      'UNSAFE_USE',
       'the guarded work returned a query that has not run: end it with .execute(). Nothing was written',
     );
 }

@@ -3,23 +3,26 @@ import { codesOf } from '../../base/error-codes.js';
 import { serializable } from '../../base/json.js';
 import { checkExecuted, RECIPES, type TransactionWork, warnAfterCommit } from './adapter.js';
 import { issuerOf } from './fence.js';
-import { type FencedCall, FencedCalls, SharedLeaseError } from './fenced.js';
+import { type FencedCall, type FencedCalls, SharedLeaseError } from './fenced.js';
 import { finished } from './finished.js';
+import { GuardError } from './guard-error.js';
 import { checkReached } from './moved-back.js';
 import { checkNotNested, holding } from './nesting.js';
-import { observerOf, type ObserverOptions } from './observer.js';
+import { observerOf } from './observer.js';
 import { type Attempt, withRetries } from './retry.js';
+import type { Handle } from './revocable.js';
 import { FenceError } from './sql-errors.js';
-import { DEFAULT_LIMIT_MS, NoRowMatchedError } from './sql.js';
+import { limitOf, NoRowMatchedError, type SqlOptions } from './sql.js';
 import { WorkTimeoutError } from './timeout.js';
 import type { FencedLease, LeaseInput, Outcome, Rejected, Stale } from './types.js';
 
-/** The result of `fencing.start` and `fencing_start`. */
+/** The result of `start` and `advance_all`. Only the latter has the status `unsafe`. */
 export interface Report {
-  readonly status: 'ready' | 'raised' | 'stale' | Rejected['reason'];
+  readonly status: 'ready' | 'raised' | 'unsafe' | 'stale' | Rejected['reason'];
   readonly fences: readonly string[];
   readonly message: string;
   readonly earlier: string | null;
+  readonly database: string;
   readonly waited: number;
   readonly transaction: string;
   readonly cancel: string;
@@ -27,12 +30,12 @@ export interface Report {
 
 /** One transaction of a driver or library. */
 export interface Session<Tx> {
-  readonly tx: Tx;
+  readonly handle: Handle<Tx>;
   /** `leases` is the JSON for the server. With `raise`, the driver may first commit a `start` of that JSON. */
   start(limitMs: number, leases: string, raise: string | undefined): Promise<Report>;
   /** Throws if the work has left the transaction. Resolves to whether it has also committed. */
   finish(report: Report): Promise<boolean>;
-  /** Ends the transaction at its limit. Returns whether `tx` is revoked, so that the work may be abandoned. */
+  /** Ends the transaction at its limit. Returns whether the work may be abandoned. */
   cancel(report: Report): boolean;
 }
 
@@ -49,16 +52,15 @@ export interface Driver<Tx> {
 /** Returns a guard's `fenced`. The guard has validated the options. */
 export function fencedSql<Tx>(
   driver: Driver<Tx>,
-  options: ObserverOptions & { readonly limitMs?: number },
-  calls = new FencedCalls(),
+  options: SqlOptions,
+  calls: FencedCalls,
 ): <T>(given: LeaseInput | readonly LeaseInput[], work: TransactionWork<Tx, T>) => Promise<T> {
   const observe = observerOf(options);
   return (given, work) =>
     calls.call(given, async (call) => {
       if (typeof work !== 'function') throw new TypeError('the work must be a function: fenced(lease, (tx) => …)');
       checkNotNested(driver.source);
-      const limitMs = options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS;
-      return observe(call.leases, await fencedOutcome(driver, call, limitMs, work));
+      return observe(call.leases, await fencedOutcome(driver, call, limitOf(options, call), work));
     });
 }
 
@@ -76,7 +78,10 @@ export function fencedOutcome<Tx, T>(
 /** Throws if statements are still `pending` after the work. A commit would miss their errors and their sequels. */
 export function checkAwaited(pending: number): void {
   if (pending > 0)
-    throw new TypeError('the work ended while a statement was running, and was rolled back. Await every statement');
+    throw new GuardError(
+      'UNSAFE_USE',
+      'the work ended while a statement was running, and was rolled back. Await every statement',
+    );
 }
 
 /** Returns the leases in the form that the server takes. */
@@ -94,6 +99,18 @@ export function raiseJson({ leases, reached, readOnly }: FencedCall): string | u
   return isNew ? leasesJson(leases, true) : undefined;
 }
 
+/** Returns the outcome of a report that rejects a lease. */
+export function rejectionIn({ status, fences, message }: Report): Stale | Rejected | undefined {
+  if (status === 'ready' || status === 'raised' || status === 'unsafe') return undefined;
+  if (status === 'stale') return serializable({ status, fence: BigInt(fences.at(-1) ?? 0) });
+  return { status: 'rejected', reason: status, message };
+}
+
+/** Throws if a report that accepts the leases shows a fence that has moved back. */
+export function checkFences({ leases, reached }: FencedCall, { fences }: Report): void {
+  for (const [at, lease] of leases.entries()) checkReached(lease, BigInt(fences[at] ?? 0), reached);
+}
+
 /** Returns the error for work that was rolled back at its limit. */
 export function limitError(limitMs: number, options?: ErrorOptions): WorkTimeoutError {
   return new WorkTimeoutError(
@@ -108,7 +125,7 @@ const READ_ONLY = '25006';
 
 /** The library may wrap or replace an error, so a transaction keeps its own record. */
 interface Progress<T> {
-  rejection?: Stale | Rejected;
+  rejection?: Stale | Rejected | undefined;
   worked?: Report;
   /** The `performance.now()` at which the limit ends. It is set while the work runs. */
   deadline?: number;
@@ -172,22 +189,17 @@ class Operation<Tx, T> {
   }
 
   async #body(session: Session<Tx>, progress: Progress<T>): Promise<void> {
-    const { leases, reached, recall } = this.#call;
+    const { leases, recall } = this.#call;
     // The call may have waited for its connection.
     recall();
     const sent = performance.now();
     const report = await session.start(this.#limitMs, leasesJson(leases), raiseJson(this.#call));
-    const { status, fences, message } = report;
-    if (status !== 'ready' && status !== 'raised') {
-      progress.rejection =
-        status === 'stale'
-          ? serializable({ status, fence: BigInt(fences.at(-1) ?? 0) })
-          : { status: 'rejected', reason: status, message };
-      throw new FenceError(progress.rejection);
-    }
-    for (const [at, lease] of leases.entries()) checkReached(lease, BigInt(fences[at] ?? 0), reached);
+    checkNotNested(report.database);
+    progress.rejection = rejectionIn(report);
+    if (progress.rejection !== undefined) throw new FenceError(progress.rejection);
+    checkFences(this.#call, report);
     this.#earlierIncarnation ??= report.earlier ?? undefined;
-    if (status === 'ready') {
+    if (report.status === 'ready') {
       progress.worked = report;
       progress.deadline = sent + report.waited + this.#limitMs;
       progress.done = { value: await this.#runWork(session, report, progress.deadline) };
@@ -209,12 +221,13 @@ class Operation<Tx, T> {
       timer = setTimeout(expire, Math.max(deadline - performance.now(), 0));
     });
     try {
-      const working = holding(this.#driver.source, () => this.#work(session.tx));
-      const value = finished(this.#work, await Promise.race([working, abandoned]));
+      const working = holding([this.#driver.source, report.database], () => session.handle.run(this.#work));
+      const value = finished(await Promise.race([working, abandoned]));
       checkExecuted(value);
       if (performance.now() >= deadline) throw limitError(this.#limitMs);
       return value;
     } finally {
+      session.handle.revoke();
       clearTimeout(timer);
     }
   }

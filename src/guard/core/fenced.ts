@@ -1,6 +1,7 @@
 /** The part of `fenced` that all guards share. `docs/internals/fenced.md` has the design. */
 import { brandError } from '../../base/error-brand.js';
 import { issuerOf, leasesOf } from './fence.js';
+import { GuardError } from './guard-error.js';
 import type { Reached } from './moved-back.js';
 import { FenceError } from './sql-errors.js';
 import type { Applied, FencedLease, LeaseInput, Missing, Outcome, Retry } from './types.js';
@@ -8,8 +9,8 @@ import type { Applied, FencedLease, LeaseInput, Missing, Outcome, Retry } from '
 /** The number of domains whose committed token a guard remembers. */
 const REMEMBERED = 10_000;
 
-/** The work of `fenced` changed nothing, although the lease may be valid. */
-export class NotAppliedError extends Error {
+/** A guarded call changed nothing, although the lease may be valid. */
+export class NotAppliedError extends GuardError {
   static {
     brandError(this, 'NotAppliedError');
   }
@@ -20,6 +21,7 @@ export class NotAppliedError extends Error {
   /** Creates the error for `outcome`. */
   constructor(outcome: Missing | Retry) {
     super(
+      outcome.status === 'missing' ? 'NO_MATCH' : 'CONTENTION',
       outcome.status === 'missing'
         ? 'a condition of the work matched no row: nothing was written'
         : `other transactions blocked all ${outcome.attempts} attempts: nothing was written. Try again after a pause`,
@@ -104,12 +106,18 @@ export class FencedCalls {
   }
 }
 
-/** Ends a call: returns the value of an outcome that is `applied`, and throws for any other. */
-export function valueOf<T>(call: FencedCall, outcome: Outcome<T>): T {
+/** Returns an outcome that is `applied`, and throws for any other. */
+export function requireApplied<T>(outcome: Outcome<T>): Applied<T> {
   if (outcome.status === 'missing' || outcome.status === 'retry') throw new NotAppliedError(outcome);
   if (outcome.status !== 'applied') throw new FenceError(outcome);
+  return outcome;
+}
+
+/** Ends a call: returns the value of an outcome that is `applied`, and throws for any other. */
+export function valueOf<T>(call: FencedCall, outcome: Outcome<T>): T {
+  const { value } = requireApplied(outcome);
   call.remember();
-  return outcome.value;
+  return value;
 }
 
 /** Runs `operation` once the fences are known to be raised. `raise` runs empty work. */
@@ -131,16 +139,16 @@ function shortestTtl(leases: readonly object[]): number | undefined {
   return ttls.length === 0 ? undefined : Math.ceil(Math.min(...ttls));
 }
 
-/** The error for a write under shared leases. Programs know it as a plain TypeError. */
-export class SharedLeaseError extends TypeError {
-  static {
-    brandError(this, 'SharedLeaseError');
-  }
-
+/** The error for a write under shared leases. */
+export class SharedLeaseError extends GuardError {
   /** `readWith` names the method for reads, if the guard has a separate one. */
   constructor(options: ErrorOptions & { readonly readWith?: string } = {}) {
     const how = options.readWith === undefined ? '' : `, with ${options.readWith}`;
-    super(`the lease is shared, so its work may only read${how}. Acquire an exclusive lease to write`, options);
+    super(
+      'SHARED_LEASE',
+      `the lease is shared, so its work may only read${how}. Acquire an exclusive lease to write`,
+      options,
+    );
   }
 }
 

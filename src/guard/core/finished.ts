@@ -1,29 +1,23 @@
-/** Detects work whose body would run outside the guard. */
-import { isGenerator, isGeneratorFunction } from '../../base/generator.js';
+/** Rejects work that has left a part of itself to run outside the guard. */
+import { isGenerator } from '../../base/generator.js';
+import { GuardError } from './guard-error.js';
+import { hasMethod } from './has-method.js';
 
-let hasWarned = false;
-
-/**
- * Returns the result of `work`. Throws a TypeError if `work` is a generator function, because none of its body has run.
- * Another function may have finished, and return a generator over the rows that it loaded. That causes one warning.
- */
-export function finished<T>(work: unknown, result: T): T {
-  if (!isGenerator(result)) return result;
-  if (isGeneratorFunction(work)) rejectGenerator(result);
-  if (!hasWarned) {
-    hasWarned = true;
-    process.emitWarning(
-      'fencepost: guarded work returned a generator, whose body runs outside the guard. ' +
-        'If the generator uses the resource, iterate it inside the work.',
+/** Returns the result of guarded work. Throws a {@link GuardError} if it is a generator, or an array with a promise. */
+export function finished<T>(result: T): T {
+  if (isGenerator(result))
+    throw new GuardError(
+      'UNSAFE_USE',
+      'the function returns a generator, whose body would run outside the guard. Iterate it inside the function, and ' +
+        'return an array',
+    );
+  if (Array.isArray(result) && result.some((each) => hasMethod(each, 'then'))) {
+    // The guard is about to make their statements fail, and nobody else will get the promises.
+    for (const each of result) if (each instanceof Promise) each.catch(() => undefined);
+    throw new GuardError(
+      'UNSAFE_USE',
+      'the function returns an array of promises, which would finish outside the guard. Return Promise.all of the array',
     );
   }
   return result;
-}
-
-/** Throws a TypeError if `result` is a generator. */
-export function rejectGenerator(result: unknown): void {
-  if (!isGenerator(result)) return;
-  throw new TypeError(
-    'the function returns a generator, whose body would run outside the guard; iterate it inside the function',
-  );
 }

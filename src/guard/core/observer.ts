@@ -16,8 +16,8 @@ export interface GuardEvent {
 export interface ObserverOptions {
   /**
    * Called once for each operation that ends with an outcome, after any retries and before the caller gets the outcome.
-   * Use it to count stale and rejected writes. It is not called for an operation that throws, except that `fenced` and
-   * `advance` report their outcome. `advance` reports `applied` before the caller's transaction commits.
+   * Use it to count stale and rejected writes. It is not called for an error without an outcome, such as a lost
+   * connection. `advance` reports `applied` before the caller's transaction commits.
    *
    * The guard does not wait for a returned promise. A failure of the observer becomes a process warning and does not
    * change the outcome.

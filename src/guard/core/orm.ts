@@ -3,8 +3,9 @@
  * by its methods, and describe it with structural types.
  */
 import { ABANDONABLE, type LibraryName, libraryOf, recipeFor, RECIPES, type TransactionAdapter } from './adapter.js';
-import { ENTITY_KIND, withRevocable } from './drizzle-handle.js';
+import { drizzleKindsOf } from './drizzle.js';
 import { hasMethod } from './has-method.js';
+import { checkNoHazard } from './hazards.js';
 import { sharedWeakMap } from './shared-state.js';
 
 /** The main object of Drizzle, Kysely, Knex, TypeORM, Sequelize, Prisma or postgres.js, described by a few of its members. */
@@ -53,7 +54,7 @@ interface Library<Db> {
 }
 
 /** Hides a library's transaction type, which only its own adapter needs. */
-function adapter<Tx>(functions: TransactionAdapter<Tx>): TransactionAdapter<never> {
+function adapter<Tx>(functions: Required<TransactionAdapter<Tx>>): TransactionAdapter<never> {
   return functions as unknown as TransactionAdapter<never>;
 }
 
@@ -63,24 +64,33 @@ function databaseNamed(name: string): Database | 'other' {
   return /mysql|mariadb/i.test(name) ? 'MySQL' : 'other';
 }
 
+/** Returns the row count in a result of `pg`, postgres.js or `mysql2`. */
+function rowCountOf(result: unknown): number {
+  const { rowCount, count } = result as { readonly rowCount?: number; readonly count?: number };
+  if (rowCount !== undefined || count !== undefined) return rowCount ?? count ?? 0;
+  const [rowsOrHeader] = result as readonly [readonly unknown[] | { readonly affectedRows: number }];
+  return 'affectedRows' in rowsOrHeader ? rowsOrHeader.affectedRows : rowsOrHeader.length;
+}
+
+/**
+ * Returns the parts of a template that binds `count` values to a statement which already has `$1`, `$2` and so on. The
+ * library's own placeholders end up in a comment.
+ */
+function bindingTemplate(text: string, count: number): string[] {
+  return count === 0 ? [text] : [`${text}\n/* `, ...Array.from({ length: count - 1 }, () => ' '), ' */'];
+}
+
 interface Drizzle {
   readonly $client?: unknown;
   /** Set by `withReplicas`, whose result is a plain object. */
   readonly $primary?: Drizzle;
   transaction(work: Work<Drizzle>): Result;
-  execute(text: string): Result;
+  execute(query: string | object): Result;
 }
 
 /** Returns the names of the classes of a Drizzle database, from its driver's class to its dialect's. */
 function kindsOf(db: Drizzle): string[] {
-  const kinds: string[] = [];
-  for (
-    let type: unknown = (db.$primary ?? db).constructor;
-    typeof type === 'function';
-    type = Object.getPrototypeOf(type)
-  )
-    if (ENTITY_KIND in type) kinds.push(String(type[ENTITY_KIND]));
-  return kinds;
+  return drizzleKindsOf(db.$primary ?? db);
 }
 
 function drizzleClientOf(db: Drizzle): unknown {
@@ -108,8 +118,10 @@ const drizzle: Library<Drizzle> = {
   poolOf: drizzleClientOf,
   adapterOf: (db) =>
     adapter<Drizzle>({
-      transaction: (work) => db.transaction((tx) => withRevocable(tx, work)),
+      transaction: (work) => db.transaction(work),
       execute: (tx, text) => tx.execute(text),
+      // The argument is an `SQLWrapper` whose query is already built.
+      write: (tx, sql, params) => tx.execute({ getSQL: () => ({ toQuery: () => ({ sql, params }) }) }).then(rowCountOf),
     }),
 };
 
@@ -118,7 +130,13 @@ interface Kysely {
   withoutPlugins(): Kysely;
   deleteFrom(table: string): { where(column: string, is: '=', value: number): { compile(): { readonly sql: string } } };
   transaction(): { execute(work: Work<Kysely>): Result };
-  executeQuery(query: object): Result;
+  executeQuery(query: object): PromiseLike<{ readonly rows: readonly unknown[]; readonly numAffectedRows?: bigint }>;
+}
+
+/** Returns a `CompiledQuery`, as `CompiledQuery.raw` would make it. */
+function compiledQuery(sql: string, parameters: readonly unknown[]): object {
+  const query = { kind: 'RawNode', sqlFragments: [sql], parameters: [] };
+  return { sql, parameters, query, queryId: { queryId: 'fencepost' } };
 }
 
 const kysely: Library<Kysely> = {
@@ -132,14 +150,11 @@ const kysely: Library<Kysely> = {
   adapterOf: (db) =>
     adapter<Kysely>({
       transaction: (work) => db.transaction().execute(work),
-      // The argument is a `CompiledQuery`, as `CompiledQuery.raw` would make it.
-      execute: (tx, sql) =>
-        tx.executeQuery({
-          sql,
-          parameters: [],
-          query: { kind: 'RawNode', sqlFragments: [sql], parameters: [] },
-          queryId: { queryId: 'fencepost' },
-        }),
+      execute: (tx, sql) => tx.executeQuery(compiledQuery(sql, [])),
+      async write(tx, sql, values) {
+        const { rows, numAffectedRows } = await tx.executeQuery(compiledQuery(sql, values));
+        return Number(numAffectedRows ?? rows.length);
+      },
     }),
 };
 
@@ -147,21 +162,36 @@ interface Knex {
   readonly isTransaction?: boolean;
   readonly client: { readonly dialect: string; readonly config?: { readonly connectionPool?: unknown } };
   transaction(work: Work<Knex>): Result;
-  raw(text: string): Result;
+  raw(text: string, values?: readonly unknown[]): Result;
 }
 
 const knex: Library<Knex> = {
   isTransaction: (db) => db.isTransaction === true,
   databaseOf: (db) => databaseNamed(db.client.dialect),
   poolOf: (db) => db.client.config?.connectionPool,
-  adapterOf: (db) =>
-    adapter<Knex>({ transaction: (work) => db.transaction(work), execute: (tx, text) => tx.raw(text) }),
+  adapterOf: (db, database) =>
+    adapter<Knex>({
+      transaction: (work) => db.transaction(work),
+      execute: (tx, text) => tx.raw(text),
+      write(tx, text, values) {
+        // Knex takes every `?` for a placeholder, also an operator of `jsonb`.
+        const forPostgres = bindingTemplate(text.replaceAll('?', String.raw`\?`), values.length).join('?');
+        return tx.raw(database === 'MySQL' ? text : forPostgres, values).then(rowCountOf);
+      },
+    }),
 };
 
 interface TypeOrm {
   readonly options: { readonly type: string };
   transaction(work: Work<TypeOrm>): Result;
   query(text: string): Result;
+  readonly queryRunner: {
+    query(
+      text: string,
+      values: readonly unknown[],
+      isStructured: true,
+    ): PromiseLike<{ readonly affected?: number; readonly records: readonly unknown[] }>;
+  };
 }
 
 const typeOrm: Library<TypeOrm> = {
@@ -169,7 +199,14 @@ const typeOrm: Library<TypeOrm> = {
   isTransaction: (db) => !hasMethod(db, 'createQueryRunner'),
   databaseOf: (db) => databaseNamed(db.options.type),
   adapterOf: (db) =>
-    adapter<TypeOrm>({ transaction: (work) => db.transaction(work), execute: (tx, text) => tx.query(text) }),
+    adapter<TypeOrm>({
+      transaction: (work) => db.transaction(work),
+      execute: (tx, text) => tx.query(text),
+      async write(tx, text, values) {
+        const { affected, records } = await tx.queryRunner.query(text, values, true);
+        return affected ?? records.length;
+      },
+    }),
 };
 
 interface Sequelize {
@@ -190,14 +227,31 @@ const sequelize: Library<Sequelize> = {
       // Without the type, Sequelize takes the first row of a `call`, and the guard's procedures return none.
       execute: (transaction, text) =>
         db.query(text, database === 'MySQL' ? { transaction, type: 'RAW' } : { transaction }),
+      async write(transaction, text, values) {
+        const parameters = database === 'MySQL' ? { replacements: values } : { bind: values };
+        const [rows, metadata] = (await db.query(text, { transaction, type: 'RAW', ...parameters })) as unknown[];
+        if (typeof metadata === 'number') return metadata;
+        return rowCountOf(database === 'MySQL' ? [rows] : metadata);
+      },
     }),
 };
 
 interface Prisma8 {
   readonly contract: { readonly target: string };
-  readonly raw: { sql(parts: TemplateStringsArray): { returnsRow(codecs: object): { build(): object } } };
+  readonly raw: {
+    sql(
+      parts: TemplateStringsArray,
+      ...values: readonly unknown[]
+    ): { returnsRow(codecs: object): { build(): object }; affectedCount(): { build(): object } };
+  };
   transaction(work: Work<Prisma8>, options: { readonly timeout: null }): Result;
   query(plan: object): Result;
+  execute(plan: object): PromiseLike<{ readonly affectedRows: number }>;
+}
+
+/** Prisma 8 takes raw SQL only as a template. */
+function templateOf(parts: string[]): TemplateStringsArray {
+  return Object.assign(parts, { raw: [...parts] });
 }
 
 const prisma8: Library<Prisma8> = {
@@ -211,10 +265,17 @@ const prisma8: Library<Prisma8> = {
     const made = adapter<Prisma8>({
       // Prisma's timeout would count the wait for the fence as well as the work, and the guard already limits both.
       transaction: (work) => db.transaction(work, { timeout: null }),
-      execute(tx, text) {
-        // Prisma takes raw SQL only as a template, and returns only the columns that it has been told of.
-        const template = Object.assign([text], { raw: [text] });
-        return tx.query(tx.raw.sql(template).returnsRow({ report: 'pg/text@1' }).build());
+      // Prisma returns only the columns that it has been told of.
+      execute: (tx, text) =>
+        tx.query(
+          tx.raw
+            .sql(templateOf([text]))
+            .returnsRow({ report: 'pg/text@1' })
+            .build(),
+        ),
+      async write(tx, text, values) {
+        const statement = tx.raw.sql(templateOf(bindingTemplate(text, values.length)), ...values);
+        return (await tx.execute(statement.affectedCount().build())).affectedRows;
       },
     });
     ABANDONABLE.add(made);
@@ -223,13 +284,14 @@ const prisma8: Library<Prisma8> = {
 };
 
 interface Prisma7 {
-  $transaction(work: Work<Prisma7>, options: { readonly timeout: number }): Result;
+  $transaction(work: Work<Prisma7>, options: { readonly timeout: number; readonly maxWait: number }): Result;
   $queryRawUnsafe(text: string): Result;
+  $executeRawUnsafe(text: string, ...values: readonly unknown[]): PromiseLike<number>;
 }
 
 /**
  * The longest delay of a timer. Prisma 7's own timeout, 5 s by default, cannot be turned off. It would count the wait for
- * the fence as well as the work, and the guard already limits both.
+ * the fence as well as the work, and the guard already limits both. Its `maxWait` would fail a call where a pool lets it wait.
  */
 const PRISMA_TIMEOUT_MS = 2 ** 31 - 1;
 
@@ -238,8 +300,9 @@ const prisma7: Library<Prisma7> = {
   databaseOf: () => undefined,
   adapterOf(db) {
     const made = adapter<Prisma7>({
-      transaction: (work) => db.$transaction(work, { timeout: PRISMA_TIMEOUT_MS }),
+      transaction: (work) => db.$transaction(work, { timeout: PRISMA_TIMEOUT_MS, maxWait: PRISMA_TIMEOUT_MS }),
       execute: (tx, text) => tx.$queryRawUnsafe(text),
+      write: (tx, text, values) => tx.$executeRawUnsafe(text, ...values),
     });
     ABANDONABLE.add(made);
     return made;
@@ -248,7 +311,7 @@ const prisma7: Library<Prisma7> = {
 
 interface PostgresJs {
   begin(work: Work<PostgresJs>): Result;
-  unsafe(text: string): Result;
+  unsafe(text: string, values?: readonly unknown[]): Result;
 }
 
 const postgresJs: Library<PostgresJs> = {
@@ -256,7 +319,11 @@ const postgresJs: Library<PostgresJs> = {
   isTransaction: (db) => !hasMethod(db, 'end'),
   databaseOf: () => 'PostgreSQL',
   adapterOf: (db) =>
-    adapter<PostgresJs>({ transaction: (work) => db.begin(work), execute: (tx, text) => tx.unsafe(text) }),
+    adapter<PostgresJs>({
+      transaction: (work) => db.begin(work),
+      execute: (tx, text) => tx.unsafe(text),
+      write: (tx, text, values) => tx.unsafe(text, values).then(rowCountOf),
+    }),
 };
 
 const LIBRARIES: Readonly<Record<LibraryName, Library<unknown>>> = {
@@ -328,5 +395,6 @@ function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
     );
   const obstacle = library.obstacleOf?.(db);
   if (obstacle !== undefined) throw new TypeError(`${guard} cannot use this ${name} object: ${obstacle}`);
+  checkNoHazard(db);
   return library;
 }

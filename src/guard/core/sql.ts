@@ -1,19 +1,34 @@
 /** Code shared by the PostgreSQL and MySQL guards. */
 import { serializable } from '../../base/json.js';
 import type { Fence } from './fence.js';
+import type { Rules } from './fenced.js';
+import type { ObserverOptions } from './observer.js';
 
-/** The default of the option `limitMs`: the minimum lease TTL. */
-export const DEFAULT_LIMIT_MS = 3_000;
+/** The limit for a lease without a TTL: the lowest TTL. */
+const DEFAULT_LIMIT_MS = 3_000;
 const MAX_LIMIT_MS = 3_600_000;
 const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 
+/** An isolation level of SQL. Each is safe, because the guard raises the fence before the work takes its snapshot. */
+export type Isolation = 'read committed' | 'repeatable read' | 'serializable';
+
+export interface SqlOptions extends ObserverOptions {
+  readonly limitMs?: number;
+  readonly isolation?: Isolation;
+}
+
+/** Returns the time limit of a call, in milliseconds. */
+export function limitOf({ limitMs }: SqlOptions, { ttlMs }: Rules): number {
+  return limitMs ?? ttlMs ?? DEFAULT_LIMIT_MS;
+}
+
 /** Throws a TypeError that lists every problem if an option is invalid. `minLimitMs` depends on the database. */
-export function checkOptions(limitMs: number, isolation: string, minLimitMs: number): void {
+export function checkOptions({ limitMs = DEFAULT_LIMIT_MS, isolation }: SqlOptions, minLimitMs: number): void {
   const problems: string[] = [];
   if (!Number.isInteger(limitMs) || limitMs < minLimitMs || limitMs > MAX_LIMIT_MS) {
     problems.push(`limitMs must be an integer from ${minLimitMs} to ${MAX_LIMIT_MS}, not ${limitMs}`);
   }
-  if (!ISOLATIONS.includes(isolation))
+  if (isolation !== undefined && !ISOLATIONS.includes(isolation))
     problems.push(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
   if (problems.length > 0) throw new TypeError(problems.join('; '));
 }

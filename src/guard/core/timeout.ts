@@ -1,4 +1,5 @@
 /** The time limit for the work of a guarded operation. Without it, a hung holder would block its successor. */
+import { GuardError } from './guard-error.js';
 
 const DEFAULT_WORK_MS = 10_000;
 const MAX_WORK_MS = 3_600_000;
@@ -22,8 +23,10 @@ export function workTimeoutOf({ workTimeoutMs = DEFAULT_WORK_MS }: WorkTimeOptio
 }
 
 /** The work exceeded its time limit. One of its statements may still be running. */
-export class WorkTimeoutError extends Error {
-  readonly code = 'WORK_TIMEOUT';
+export class WorkTimeoutError extends GuardError {
+  constructor(message: string, options?: ErrorOptions) {
+    super('WORK_TIMEOUT', message, options);
+  }
 }
 
 /** Returns the error for work that exceeded its limit. `result` says what became of its changes. */

@@ -35,6 +35,7 @@ export type { DynamoAction, DynamoClient, DynamoWrite } from './fences.js';
 export type { Fence } from '../core/fence.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
+export { GuardError, type GuardErrorCode } from '../core/guard-error.js';
 export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
@@ -246,7 +247,7 @@ async function collectWrites<W extends DynamoWrite, T>(
     writes.push(action);
   };
   try {
-    return { value: finished(work, await work({ write })), writes };
+    return { value: finished(await work({ write })), writes };
   } finally {
     isOpen = false;
   }

@@ -3,9 +3,19 @@ import { ABANDONABLE, type TransactionAdapter } from '../core/adapter.js';
 import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { showsReadOnly } from '../core/read-only.js';
-import { commitError, hasCode, joinThrough, RETRYABLE } from './enter.js';
-import { borrow, warnIfNested } from './open-transaction.js';
-import { type FencedTransaction, literal, type MysqlPool, rowsOf, TIMEOUTS, TransactionHandle } from './transaction.js';
+import { withHandle } from '../core/revocable.js';
+import type { Isolation } from '../core/sql.js';
+import { commitError, hasCode, reportThrough, RETRYABLE } from './enter.js';
+import { borrow, checkUnused } from './open-transaction.js';
+import {
+  type FencedTransaction,
+  literal,
+  type MysqlPool,
+  rowsOf,
+  TIMEOUTS,
+  TransactionHandle,
+  withSetupAdvice,
+} from './transaction.js';
 
 const ignore = (): undefined => undefined;
 
@@ -25,7 +35,7 @@ function mustDisconnect(error: unknown, call: FencedCall): boolean {
   return showsReadOnly(error) && !isOwnRule;
 }
 
-export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTransaction> {
+export function poolDriver(pool: MysqlPool, isolation: Isolation): Driver<FencedTransaction> {
   return {
     source: pool,
     mayRepeat,
@@ -35,7 +45,7 @@ export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTra
       const state = { reusable: true };
       try {
         await body({
-          tx: handle.tx,
+          handle,
           async start(limitMs, leases) {
             const [row] = await rowsOf(
               connection,
@@ -44,7 +54,6 @@ export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTra
             return JSON.parse(String(row?.['report'])) as Report;
           },
           async finish() {
-            handle.close();
             if (handle.failure !== undefined) throw handle.failure;
             checkAwaited(handle.pending);
             await rowsOf(connection, 'call fencing_leave(true)').catch(commitError);
@@ -58,7 +67,6 @@ export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTra
           },
         });
       } catch (error) {
-        handle.close();
         if (state.reusable) await rowsOf(connection, 'call fencing_leave(false)').catch(() => (state.reusable = false));
         if (mustDisconnect(error, call)) state.reusable = false;
         throw error;
@@ -70,7 +78,12 @@ export function poolDriver(pool: MysqlPool, isolation: string): Driver<FencedTra
   };
 }
 
-export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
+/** `mayBeNested` is false if the adapter is known to begin a top-level transaction. */
+export function adapterDriver<Tx>(
+  adapter: TransactionAdapter<Tx>,
+  { isolation, mayBeNested }: { readonly isolation: Isolation | undefined; readonly mayBeNested: boolean },
+): Driver<Tx> {
+  const level = isolation === undefined ? 'null' : `'${isolation}'`;
   const execute = async (tx: Tx, sql: string): Promise<void> => {
     await adapter.execute(tx, sql);
   };
@@ -79,18 +92,14 @@ export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>): Driver<Tx> {
     source: adapter,
     mayRepeat,
     transaction: (body, call) =>
-      adapter.transaction(async (tx) => {
-        await warnIfNested(adapter, tx);
+      withHandle(adapter, async (tx, handle) => {
+        if (mayBeNested) await checkUnused(adapter, tx);
         await body({
-          tx,
+          handle,
           start: (limitMs, leases) =>
-            joinThrough(
-              adapter,
-              tx,
-              `call fencing_start(${limitMs}, ${literal(leases)}, null, true)`,
-            ) as Promise<Report>,
+            reportThrough(adapter, tx, `call fencing_start(${limitMs}, ${literal(leases)}, ${level}, true)`),
           // If the library committed later, a holder that paused in between would lock the fence without a limit.
-          finish: () => execute(tx, 'call fencing_leave(true)').then(() => true, commitError),
+          finish: () => withSetupAdvice(execute(tx, 'call fencing_seal(true)')).then(() => true, commitError),
           cancel({ cancel }) {
             // This connection may be in a long write, and the pool may have no other.
             execute(tx, cancel).catch(ignore);

@@ -17,26 +17,39 @@
  *
  * @packageDocumentation
  */
+import { advanceSql } from '../core/advance.js';
 import { checkLease, type Fence, issuerOf, namedIssuer } from '../core/fence.js';
 import { FencedCalls } from '../core/fenced.js';
 import { fencedSql } from '../core/fenced-sql.js';
 import type { ObserverOptions } from '../core/observer.js';
-import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
+import { checkOptions, type Isolation, storedFence } from '../core/sql.js';
+import { checkStatements, sendEach, type SqlStatement } from '../core/statements.js';
 import type { LeaseInput } from '../core/types.js';
-import { MIN_LIMIT_MS } from './enter.js';
+import { joinerOf, MIN_LIMIT_MS } from './enter.js';
 import { poolDriver } from './fenced.js';
 import { checkPool } from './pool.js';
-import { literal, type MysqlPool, type MysqlWork, rowsOf, decodeHex } from './transaction.js';
+import {
+  FLAT_ROWS,
+  literal,
+  type MysqlConnection,
+  type MysqlPool,
+  type MysqlResult,
+  type MysqlWork,
+  rowsOf,
+  decodeHex,
+} from './transaction.js';
 
 export type { TransactionAdapter, TransactionFence, TransactionWork } from '../core/adapter.js';
 export type { Fence } from '../core/fence.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
+export { GuardError, type GuardErrorCode } from '../core/guard-error.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
 export type { Orm, OrmTransaction } from '../core/orm.js';
-export { mysqlOrm } from './orm.js';
-export { mysqlTransactions } from './adapter.js';
+export type { Isolation } from '../core/sql.js';
+export type { SqlStatement } from '../core/statements.js';
+export { mysqlOrm, mysqlTransactions } from './adapter.js';
 export type { MysqlTransactionsOptions } from './adapter.js';
 export type {
   FencedTransaction,
@@ -64,7 +77,7 @@ export interface MysqlFenceOptions extends ObserverOptions {
    * The isolation level of guarded transactions. Default: `repeatable read`, as in the server. Every level is safe: the
    * fence is locked before the work reads, so the work sees all commits of earlier holders.
    */
-  readonly isolation?: 'read committed' | 'repeatable read' | 'serializable';
+  readonly isolation?: Isolation;
 }
 
 /** A guard for one MySQL or MariaDB database, with one fence per domain. Create it with {@link mysqlFence}. */
@@ -73,16 +86,23 @@ export interface MysqlFence {
    * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
    * holders. Under a shared lease it may only read. It never runs twice, so a deadlock in it is thrown.
    *
-   * It rolls back and throws the work's own error, or:
-   *
-   * - a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the database lost a raise;
-   * - an error with the code `WORK_TIMEOUT` after `limitMs`, whose default here is the lease's TTL;
-   * - a {@link NotAppliedError} after lasting contention or an unmet row condition;
-   * - a {@link SetupError} if the database needs `fencepost fence migrate`.
-   *
-   * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
+   * It rolls back and throws the work's own error, or a {@link GuardError}, whose `code` gives the reason. A driver's
+   * error during the commit leaves the result unknown.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: MysqlWork<T>): Promise<T>;
+  /**
+   * Commits the statements in one transaction, and returns their results. A row count of 0 does not roll back. It has the
+   * guarantees and the errors of {@link MysqlFence.fenced}, and throws a TypeError for an invalid statement.
+   */
+  write(lease: LeaseInput | readonly LeaseInput[], statements: readonly SqlStatement[]): Promise<MysqlResult[]>;
+  /**
+   * Fences a transaction that your code or framework has begun on `connection`. Call it first in that transaction, and
+   * not in a savepoint. It retries nothing.
+   *
+   * It throws a {@link GuardError} if the lease is rejected, or if the transaction cannot be as safe as one of `fenced`.
+   * Nothing of the transaction can then commit. It throws a TypeError if the connection is not in a transaction.
+   */
+  advance(connection: Pick<MysqlConnection, 'query'>, lease: LeaseInput | readonly LeaseInput[]): Promise<void>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
@@ -109,13 +129,21 @@ export interface MysqlFence {
  * first. Throws a TypeError if an option is invalid, or if `pool` is not a pool of `mysql2/promise`.
  */
 export function mysqlFence(pool: MysqlPool, options: MysqlFenceOptions = {}): MysqlFence {
-  const { limitMs = DEFAULT_LIMIT_MS, isolation = 'repeatable read' } = options;
-  checkOptions(limitMs, isolation, MIN_LIMIT_MS);
+  checkOptions(options, MIN_LIMIT_MS);
   checkPool('mysqlFence', pool, ['getConnection', 'query']);
   const calls = new FencedCalls();
+  const fenced = fencedSql(poolDriver(pool, options.isolation ?? 'repeatable read'), options, calls);
+  const joiner = joinerOf<Pick<MysqlConnection, 'query'>>({
+    execute: (connection, sql) => connection.query({ sql, ...FLAT_ROWS }),
+  });
 
   return {
-    fenced: fencedSql(poolDriver(pool, isolation), options, calls),
+    fenced,
+    advance: advanceSql(joiner, options, calls),
+    async write(lease, given) {
+      const statements = checkStatements(given);
+      return fenced(lease, (tx) => sendEach(statements, (text, values) => tx.query(text, values)));
+    },
     async fence(domain) {
       const [row] = await rowsOf(pool, `call fencing_show(${literal(domain)})`);
       if (row === undefined) return undefined;

@@ -2,10 +2,12 @@
 import { shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
+import { requireApplied } from '../core/fenced.js';
+import { checkNotNested } from '../core/nesting.js';
 import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
-import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { checkPool } from './pool.js';
 import { literal, isRetryable, type MysqlPool, type Row, rowsOf, decodeHex } from './transaction.js';
 
@@ -15,7 +17,7 @@ export type { RowTable } from '../core/row-fence.js';
 export interface RowChange {
   /** The assignments of the `set` clause, such as `balance = balance - ?`. */
   readonly set: string;
-  /** An extra condition, such as `balance >= ?`. If it is false, the outcome is `missing`. */
+  /** An extra condition, such as `balance >= ?`. If it is false, the call throws with the code `NO_MATCH`. */
   readonly where?: string;
   /** One value for each `?`: first those in `set`, then those in `where`. */
   readonly values?: readonly unknown[];
@@ -28,27 +30,27 @@ export interface RowTenure {
   /** The lease's token. The row's fence is at least this high. */
   readonly token: bigint;
   /** Calls {@link MysqlRows.change} with the lease and the key that opened this tenure. */
-  change(change: RowChange): Promise<Outcome<undefined>>;
+  change(change: RowChange): Promise<Applied<undefined>>;
 }
 
 /** A guard for the rows of one table, each with its own fence. Create it with {@link mysqlRows}. */
 export interface MysqlRows {
   /**
    * Starts a tenure by raising the fence of the row with this primary key, and returns the row. Call it first, and base
-   * decisions on the returned row. The outcome is `missing` if the row does not exist.
+   * decisions on the returned row. It throws like `change`.
    */
-  open(lease: LeaseInput, key: unknown): Promise<Outcome<RowTenure>>;
+  open(lease: LeaseInput, key: unknown): Promise<Applied<RowTenure>>;
   /**
    * Updates the row with this primary key. One statement compares the token, raises the fence and applies the change.
    * That is safe at every isolation level, and a paused holder cannot leave a transaction open.
    *
-   * The outcome is `missing` if the row does not exist or `where` is false. Deadlocks and lock wait timeouts are
-   * retried; after five attempts the outcome is `retry`.
+   * It throws a {@link GuardError} if the lease is stale or rejected, if the row does not exist or `where` is false, and
+   * if contention outlasts five attempts. Nothing is then changed.
    *
    * Throws other database errors, a TypeError for an invalid lease, and an Error if `fence_token` is null or negative.
    * If the connection is lost, the update may or may not have been applied: check the row before retrying.
    */
-  change(lease: LeaseInput, key: unknown, change: RowChange): Promise<Outcome<undefined>>;
+  change(lease: LeaseInput, key: unknown, change: RowChange): Promise<Applied<undefined>>;
 }
 
 /**
@@ -94,6 +96,7 @@ export function mysqlRows(pool: MysqlPool, options: RowTable): MysqlRows {
     { set, where, values = [] }: RowChange,
   ): Promise<Outcome<undefined>> => {
     checkLease(held);
+    checkNotNested(pool);
     const { token } = held;
     const issuer = literal(issuerOf(held));
     // `fence_writes` makes every update change the row. Otherwise a no-op update under an equal token would report
@@ -113,7 +116,7 @@ export function mysqlRows(pool: MysqlPool, options: RowTable): MysqlRows {
 
   const change: MysqlRows['change'] = async (given, id, next) => {
     const lease = copyLease(given);
-    return observe([lease], await update(lease, id, next));
+    return requireApplied(observe([lease], await update(lease, id, next)));
   };
 
   const open = async (lease: FencedLease, id: unknown): Promise<Outcome<RowTenure>> => {
@@ -132,7 +135,7 @@ export function mysqlRows(pool: MysqlPool, options: RowTable): MysqlRows {
     change,
     async open(given, id) {
       const lease = copyLease(given);
-      return observe([lease], await open(lease, id));
+      return requireApplied(observe([lease], await open(lease, id)));
     },
   };
 }

@@ -1,5 +1,8 @@
 /** The driver interface of the MySQL guards, the transaction handle passed to work, and error classification. */
-import { codesOf } from '../../base/error-codes.js';
+import { codesOf, mentions } from '../../base/error-codes.js';
+import type { TransactionWork } from '../core/adapter.js';
+import { endedError, GuardError } from '../core/guard-error.js';
+import type { Handle } from '../core/revocable.js';
 import { SetupError } from '../core/sql-errors.js';
 import { NoRowMatchedError } from '../core/sql.js';
 
@@ -62,7 +65,7 @@ export interface FencedTransaction {
   /**
    * Runs one statement in the transaction, and throws any database error.
    *
-   * Throws a TypeError for statements that would end the transaction: transaction control, and DDL, which commits
+   * Throws a `GuardError` for statements that would end the transaction: transaction control, and DDL, which commits
    * implicitly. Savepoints and temporary tables are allowed.
    *
    * A failed statement rolls back only itself, so the work may continue. After a deadlock, a lock wait timeout or a
@@ -105,22 +108,27 @@ const ENDS_TRANSACTION = new RegExp(
 const MATCHED = /^\D*(\d+)\D+\d+\D+\d+\D*$/;
 
 /** Provides the {@link FencedTransaction} for a connection and tracks whether it may commit. */
-export class TransactionHandle {
+export class TransactionHandle implements Handle<FencedTransaction> {
   /** The first error that forbids the commit, even if the work caught it. */
   failure: Error | undefined;
   /** The number of statements in flight. */
   pending = 0;
-  readonly tx: FencedTransaction;
+  readonly #tx: FencedTransaction;
   #open = true;
 
   constructor(connection: MysqlConnection) {
     const query = async (text: string, values?: readonly unknown[]): Promise<MysqlResult> => {
-      if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
+      if (!this.#open) throw endedError();
       const statement = text.replace(COMMENTS, '');
       if (ENDS_TRANSACTION.test(statement))
-        throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
+        throw new GuardError(
+          'UNSAFE_USE',
+          `only the guard may begin or end this transaction; rejected statement: ${text.trim()}`,
+        );
       if (this.failure !== undefined) {
-        throw new Error('this transaction is rolled back and accepts no more statements', { cause: this.failure });
+        throw new GuardError('UNSAFE_USE', 'this transaction is rolled back and accepts no more statements', {
+          cause: this.failure,
+        });
       }
       this.pending++;
       try {
@@ -141,16 +149,19 @@ export class TransactionHandle {
       throw cause;
     };
     // The brand exists only at compile time.
-    this.tx = { query, change } as unknown as FencedTransaction;
+    this.#tx = { query, change } as unknown as FencedTransaction;
   }
 
-  /** Makes all later statements throw. */
-  close(): void {
+  run<T>(work: TransactionWork<FencedTransaction, T>): PromiseLike<T> | T {
+    return work(this.#tx);
+  }
+
+  revoke(): void {
     this.#open = false;
   }
 }
 
-class MultiStatementError extends TypeError {}
+class MultiStatementError extends GuardError {}
 
 /** The driver's result for a statement that returns no rows. */
 interface Header {
@@ -168,7 +179,10 @@ function resultOf(given: unknown, statement: string): MysqlResult {
   }
   const [first] = given as readonly unknown[];
   if (isHeader(first))
-    throw new MultiStatementError('send one statement at a time; this transaction will be rolled back');
+    throw new MultiStatementError(
+      'LEFT_TRANSACTION',
+      'send one statement at a time; this transaction will be rolled back',
+    );
   const rows = (Array.isArray(first) ? first : given) as readonly Row[];
   return { rows, rowCount: rows.length, insertId: 0 };
 }
@@ -222,7 +236,7 @@ export async function withSetupAdvice<T>(response: PromiseLike<T>): Promise<T> {
     return await response;
   } catch (error) {
     const codes = codesOf(error);
-    if (codes.has(String(DOES_NOT_EXIST)) && !String(error).includes('fencing_guard')) {
+    if (codes.has(String(DOES_NOT_EXIST)) && !mentions(error, 'fencing_guard')) {
       const message = `the fencing procedures in this database are missing or outdated: ${MIGRATE}`;
       throw new SetupError('NOT_MIGRATED', message, error);
     }

@@ -1,7 +1,15 @@
 /** Takes a connection for a transaction of the guard. PostgreSQL ignores a second BEGIN, but not the COMMIT after it. */
 import type { EventEmitter } from 'node:events';
 import { hasMethod } from '../core/has-method.js';
-import { isEmitter, type PostgresConnection, type PostgresPool, warnOfLostConnections } from './transaction.js';
+import {
+  codeOf,
+  IN_FAILED_TRANSACTION,
+  isEmitter,
+  openTransactionError,
+  type PostgresConnection,
+  type PostgresPool,
+  warnOfLostConnections,
+} from './transaction.js';
 
 /** Returns a row in a transaction with writes or locks. The two times are equal only in a transaction's first query. */
 const HOLDS_ANYTHING = `select where statement_timestamp() <> transaction_timestamp() and (
@@ -28,15 +36,15 @@ function ignoreErrorsOfLent(pool: object): void {
   if (isEmitter(pool) && !pool.listeners('acquire').includes(ignoreErrorsOf)) pool.on('acquire', ignoreErrorsOf);
 }
 
-/** Whether `value` is a pool or a single client of `pg`. */
-export function isPgClient(value: unknown): value is EventEmitter {
+/** Whether `value` has the methods of a `pg` pool. */
+export function isPgPool(value: unknown): value is EventEmitter {
   return isEmitter(value) && hasMethod(value, 'connect') && hasMethod(value, 'query');
 }
 
-/** Keeps the loss of a connection from ending the process, for a pool or a single client that another library uses. */
-export function surviveLostConnections(client: EventEmitter): void {
-  warnOfLostConnections(client);
-  ignoreErrorsOfLent(client);
+/** Keeps the loss of a connection from ending the process, for a pool that another library uses. */
+export function surviveLostConnections(pool: EventEmitter): void {
+  warnOfLostConnections(pool);
+  ignoreErrorsOfLent(pool);
 }
 
 /** Makes a pool free the place of each lost connection. A borrower's `done` from the callback of `connect` then throws. */
@@ -62,20 +70,21 @@ function reclaim(this: { release(error: Error): void }, error: Error): void {
   }
 }
 
-/** Throws a TypeError if the connection is in a transaction with writes or locks, and leaves that transaction open. */
+/** Throws if the connection is in a transaction with writes or locks, and leaves that transaction open. */
 export async function borrow(pool: PostgresPool): Promise<PostgresConnection> {
   const connection: PostgresConnection & { getTransactionStatus?(): unknown } = await takeConnection(pool);
   if (connection.getTransactionStatus?.() === 'I') return connection;
   connection.on('error', ignore);
-  // After an error the guard's first statement fails too, and the guard then cleans up.
-  const held = await connection.query(HOLDS_ANYTHING).catch(ignore);
+  const held = await connection.query(HOLDS_ANYTHING).catch((error: unknown) => {
+    // A failed transaction can commit nothing. The guard's first statement fails too, and the guard then cleans up.
+    if (codeOf(error) === IN_FAILED_TRANSACTION) return undefined;
+    connection.release(true);
+    throw error;
+  });
   connection.removeListener('error', ignore);
   if (held?.rowCount !== 1) return connection;
   connection.release(false);
-  throw new TypeError(
-    'the pool returned a connection whose open transaction holds locks or writes, which the guard would commit. ' +
-      'End that transaction first, or move its statements into the work',
-  );
+  throw openTransactionError();
 }
 
 /** Ends the use of a connection. One that is not reusable is destroyed, which rolls back whatever it is doing. */

@@ -1,30 +1,30 @@
 /** The drivers of `fenced` for a `pg` pool and for another library. */
-import { codesOf } from '../../base/error-codes.js';
+import { codesOf, mentions } from '../../base/error-codes.js';
 import { ABANDONABLE, type TransactionAdapter } from '../core/adapter.js';
 import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
 import { showsReadOnly, showsStandby } from '../core/read-only.js';
+import { withHandle } from '../core/revocable.js';
+import type { Isolation } from '../core/sql.js';
 import { borrow, watchUntilGivenBack } from './borrow.js';
-import { LOCK_TIMEOUT } from './enter.js';
+import type { Statements } from './statements.js';
 import {
   CONTENTION,
   type FencedTransaction,
-  IN_FAILED_TRANSACTION,
-  literal,
+  finishCall,
+  finishError,
+  LOCK_TIMEOUT,
   MultiStatementError,
   type PostgresConnection,
   type PostgresPool,
   type PostgresResult,
+  startCall,
   TransactionHandle,
   withSetupAdvice,
-  workContinuedError,
 } from './transaction.js';
 
 /** The SQLSTATEs of contention, and the code by which Prisma's models report it. */
 const RETRYABLE = [...CONTENTION, 'P2034'];
-
-const startCall = (limitMs: number, leases: string): string => `fencing.start(${limitMs}, ${literal(leases)})`;
-const finishCall = ({ transaction }: Report): string => `fencing.finish(${literal(transaction)})`;
 
 export function reportOf(result: PostgresResult | undefined): Report {
   return JSON.parse(String(result?.rows[0]?.['report'])) as Report;
@@ -44,12 +44,7 @@ function isContention(error: unknown, worked: Report | undefined): boolean {
   return RETRYABLE.some((code) => codes.has(code)) || (worked === undefined && codes.has(LOCK_TIMEOUT));
 }
 
-/** `swallowed` is the error that made the transaction fail, if it is known. */
-function finishError(error: unknown, swallowed: unknown = error): unknown {
-  return codesOf(error).has(IN_FAILED_TRANSACTION) ? workContinuedError(swallowed) : error;
-}
-
-export function poolDriver(pool: PostgresPool, isolation: string): Driver<FencedTransaction> {
+export function poolDriver(pool: PostgresPool, isolation: Isolation): Driver<FencedTransaction> {
   return {
     source: pool,
     mayRepeat: (error, worked) => !(error instanceof MultiStatementError) && isContention(error, worked),
@@ -63,7 +58,7 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
       const state = { reusable: true, mustFlush: false, started: false };
       try {
         await body({
-          tx: handle.tx,
+          handle,
           async start(limitMs, leases, raise) {
             const leaseLists = raise === undefined ? [leases] : [raise, leases];
             const starts = leaseLists.map((json) => `select ${startCall(limitMs, json)} as report`);
@@ -77,7 +72,6 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
             return { ...report, earlier: reportOf(results[1]).earlier ?? report.earlier };
           },
           async finish(report) {
-            handle.close();
             if (handle.fatal !== undefined) throw handle.fatal;
             checkAwaited(handle.pending);
             await connection.query(`select ${finishCall(report)}; commit`).catch((error: unknown) => {
@@ -92,7 +86,6 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
           },
         });
       } catch (error) {
-        handle.close();
         if (state.reusable) await connection.query('rollback').catch(() => (state.reusable = false));
         if (state.reusable && state.mustFlush && (await flush(connection, call))) call.remember();
         // Under a shared lease, the guard itself has made the work read-only.
@@ -106,40 +99,60 @@ export function poolDriver(pool: PostgresPool, isolation: string): Driver<Fenced
   };
 }
 
-/** The statements that a guard runs through an adapter. */
-export interface Statements<Tx> {
-  /** Returns the value of an SQL expression of type `json`. */
-  select(tx: Tx, json: string): Promise<unknown>;
-  /** Returns `committed` or `aborted` for a transaction that has ended, and another value if that is unknown. */
-  statusOf(xid: string): Promise<unknown>;
-  /** Throws if the adapter does not keep its statements in the transaction `xid`. */
-  verify(tx: Tx, xid: string): Promise<void>;
+/** Whether `pg` has given up on a statement at its `query_timeout`. A statement that was still queued is never sent. */
+function isDriverTimeout(error: unknown): boolean {
+  return mentions(error, 'Query read timeout');
 }
 
-export function adapterDriver<Tx>(adapter: TransactionAdapter<Tx>, statements: Statements<Tx>): Driver<Tx> {
+/**
+ * Aborts a failed transaction, and waits up to `limitMs` until its connection responds. The library's rollback would
+ * time out behind a running statement, and the pool would then lend the connection with its transaction open.
+ */
+async function abort<Tx>(statements: Statements<Tx>, tx: Tx, limitMs: number): Promise<void> {
+  const deadline = performance.now() + limitMs;
+  let isBusy = true;
+  while (isBusy && performance.now() < deadline)
+    isBusy = await statements.abandon(tx).then(() => false, isDriverTimeout);
+}
+
+export function adapterDriver<Tx>(
+  adapter: TransactionAdapter<Tx>,
+  statements: Statements<Tx>,
+  { source, isolation }: { readonly source: object; readonly isolation: Isolation | undefined },
+): Driver<Tx> {
+  async function hasAborted(report: Report): Promise<boolean> {
+    let status: unknown;
+    try {
+      await adapter.transaction(async (tx) => {
+        status = await statements.statusOf(tx, report);
+      });
+    } catch {
+      // The same hook may fail again, after the status has been read.
+    }
+    return status === 'aborted';
+  }
+
   return {
-    source: adapter,
+    source,
     // The work or a hook of the library may have failed after a commit.
-    mayRepeat: async (error, worked) =>
-      isContention(error, worked) && (!worked || (await statements.statusOf(worked.transaction)) === 'aborted'),
+    mayRepeat: async (error, worked) => isContention(error, worked) && (!worked || (await hasAborted(worked))),
     transaction: (body) =>
-      adapter.transaction((tx) =>
-        body({
-          tx,
+      withHandle(adapter, async (tx, handle) => {
+        let waitMs = 0;
+        await body({
+          handle,
           async start(limitMs, leases) {
-            const report = (await withSetupAdvice(statements.select(tx, startCall(limitMs, leases)))) as Report;
-            await statements.verify(tx, report.transaction);
-            return report;
+            waitMs = limitMs;
+            if (isolation !== undefined) await adapter.execute(tx, `set transaction isolation level ${isolation}`);
+            return statements.start(tx, limitMs, leases);
           },
-          async finish(report) {
-            await statements.select(tx, finishCall(report)).catch((error: unknown) => {
-              throw finishError(error);
-            });
-            return false;
-          },
-          // If other work were abandoned, its next statement could run outside the transaction. The server ends that.
+          finish: (report) => statements.finish(tx, report).then(() => false),
+          // Another library may keep a way to send a statement past the handle. The server ends the transaction.
           cancel: () => ABANDONABLE.has(adapter),
-        }),
-      ),
+        }).catch(async (error: unknown) => {
+          await abort(statements, tx, waitMs);
+          throw error;
+        });
+      }),
   };
 }

@@ -16,17 +16,21 @@
  *
  * @packageDocumentation
  */
+import { advanceSql } from '../core/advance.js';
 import { checkLease, type Fence, issuerOf, namedIssuer } from '../core/fence.js';
 import { FencedCalls, valueOf } from '../core/fenced.js';
 import { fencedSql } from '../core/fenced-sql.js';
 import { checkNotNested } from '../core/nesting.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
-import { checkOptions, DEFAULT_LIMIT_MS, storedFence } from '../core/sql.js';
+import { checkOptions, type Isolation, limitOf, storedFence } from '../core/sql.js';
+import { checkStatements, sendEach } from '../core/statements.js';
 import type { LeaseInput } from '../core/types.js';
-import { MIN_LIMIT_MS } from './enter.js';
 import { poolDriver } from './fenced.js';
+import { Statements } from './statements.js';
 import {
   checkPool,
+  MIN_LIMIT_MS,
+  type PostgresConnection,
   type PostgresPool,
   type PostgresResult,
   type PostgresStatement,
@@ -34,16 +38,18 @@ import {
   warnOfLostConnections,
   withSetupAdvice,
 } from './transaction.js';
-import { checkStatements, writeBatch } from './write.js';
+import { writeBatch } from './write.js';
 
 export type { TransactionAdapter, TransactionFence, TransactionWork } from '../core/adapter.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
+export { GuardError, type GuardErrorCode } from '../core/guard-error.js';
 export { FenceError, isStale, SetupError } from '../core/sql-errors.js';
 export type { Orm, OrmTransaction } from '../core/orm.js';
-export { postgresOrm } from './orm.js';
-export { postgresTransactions } from './adapter.js';
+export type { Isolation } from '../core/sql.js';
+export type { SqlStatement } from '../core/statements.js';
+export { postgresOrm, postgresTransactions } from './adapter.js';
 export type { PostgresTransactionsOptions } from './adapter.js';
 export type { Fence } from '../core/fence.js';
 export type {
@@ -75,7 +81,7 @@ export interface PostgresFenceOptions extends ObserverOptions {
    * At a stricter level the guard raises the fence in a separate, earlier transaction. Otherwise the work's snapshot
    * could miss the last commits of the previous holder. That raise persists even if the work throws.
    */
-  readonly isolation?: 'read committed' | 'repeatable read' | 'serializable';
+  readonly isolation?: Isolation;
 }
 
 /** A guard for one PostgreSQL database, with one fence per domain. Create it with {@link postgresFence}. */
@@ -84,14 +90,8 @@ export interface PostgresFence {
    * Runs `work` in a fenced transaction, commits, and returns the work's value. The work sees every commit of earlier
    * holders. Under a shared lease it may only read. Contention restarts it, up to four times.
    *
-   * It rolls back and throws the work's own error, or:
-   *
-   * - a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the database lost a raise;
-   * - an error with the code `WORK_TIMEOUT` after `limitMs`, whose default here is the lease's TTL;
-   * - a {@link NotAppliedError} after lasting contention or an unmet row condition;
-   * - a {@link SetupError} if the database needs `fencepost fence migrate`.
-   *
-   * It also throws if the work ends the transaction, or if the commit fails. Writes may then have been committed.
+   * It rolls back and throws the work's own error, or a {@link GuardError}, whose `code` gives the reason. A driver's
+   * error during the commit leaves the result unknown.
    */
   fenced<T>(lease: LeaseInput | readonly LeaseInput[], work: PostgresWork<T>): Promise<T>;
   /**
@@ -102,6 +102,14 @@ export interface PostgresFence {
    * statement. A lost connection, or an error of the driver such as its `query_timeout`, leaves the result unknown.
    */
   write(lease: LeaseInput | readonly LeaseInput[], statements: readonly PostgresStatement[]): Promise<PostgresResult[]>;
+  /**
+   * Fences a transaction that your code or framework has begun on `connection`. Call it first in that transaction, and
+   * not in a savepoint. It retries nothing.
+   *
+   * It throws a {@link GuardError} if the lease is rejected, or if the transaction cannot be as safe as one of `fenced`.
+   * Nothing of the transaction can then commit. It throws a TypeError if the connection is not in a transaction.
+   */
+  advance(connection: Pick<PostgresConnection, 'query'>, lease: LeaseInput | readonly LeaseInput[]): Promise<void>;
   /** Returns the domain's fence, or undefined if it has none. SQL clients may have omitted issuer and incarnation. */
   fence(domain: string): Promise<Partial<Fence> | undefined>;
   /**
@@ -129,27 +137,27 @@ export interface PostgresFence {
  */
 export function postgresFence(pool: PostgresPool, options: PostgresFenceOptions = {}): PostgresFence {
   checkPool('postgresFence', pool, ['connect', 'query']);
-  const { limitMs = DEFAULT_LIMIT_MS, isolation = 'read committed' } = options;
-  checkOptions(limitMs, isolation, MIN_LIMIT_MS);
+  checkOptions(options, MIN_LIMIT_MS);
+  const { isolation = 'read committed' } = options;
   const observe = observerOf(options);
   warnOfLostConnections(pool);
   const calls = new FencedCalls();
   const fenced = fencedSql(poolDriver(pool, isolation), options, calls);
+  const joiner = new Statements<Pick<PostgresConnection, 'query'>>({
+    execute: (connection, sql) => connection.query(sql),
+  });
 
   return {
     fenced,
+    advance: advanceSql(joiner, options, calls),
     async write(lease, given) {
       const call = calls.begin(lease);
       const statements = checkStatements(given);
       checkNotNested(pool);
-      const settings = { limitMs: options.limitMs ?? call.ttlMs ?? DEFAULT_LIMIT_MS, isolation };
+      const settings = { limitMs: limitOf(options, call), isolation };
       const applied = await writeBatch(pool, call, settings, statements);
       if (applied !== undefined) return valueOf(call, observe(call.leases, applied));
-      return fenced(lease, async (tx) => {
-        const results: PostgresResult[] = [];
-        for (const { text, values } of statements) results.push(await tx.query(text, values));
-        return results;
-      });
+      return fenced(lease, (tx) => sendEach(statements, (text, values) => tx.query(text, values)));
     },
     async fence(domain) {
       const sql =

@@ -2,10 +2,12 @@
 import { shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
+import { requireApplied } from '../core/fenced.js';
+import { checkNotNested } from '../core/nesting.js';
 import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
-import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
+import type { Applied, FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { checkPool, isRetryable, type PostgresPool } from './transaction.js';
 
 /** A row as the driver returns it, keyed by column name. */
@@ -17,7 +19,7 @@ export type { RowTable } from '../core/row-fence.js';
 export interface RowChange {
   /** The assignments of the `set` clause, such as `balance = balance - $1`. */
   readonly set: string;
-  /** An extra condition, such as `balance >= $1`. If it is false, the outcome is `missing`. */
+  /** An extra condition, such as `balance >= $1`. If it is false, the call throws with the code `NO_MATCH`. */
   readonly where?: string;
   /** The columns to return from the updated row, such as `balance` or `*`. Default: none. */
   readonly returning?: string;
@@ -32,27 +34,27 @@ export interface RowTenure {
   /** The lease's token. The row's fence is at least this high. */
   readonly token: bigint;
   /** Calls {@link PostgresRows.change} with the lease and the key that opened this tenure. */
-  change(change: RowChange): Promise<Outcome<Row>>;
+  change(change: RowChange): Promise<Applied<Row>>;
 }
 
 /** A guard for the rows of one table, each with its own fence. Create it with {@link postgresRows}. */
 export interface PostgresRows {
   /**
    * Starts a tenure by raising the fence of the row with this primary key, and returns the row. Call it first, and base
-   * decisions on the returned row. The outcome is `missing` if the row does not exist.
+   * decisions on the returned row. It throws like `change`.
    */
-  open(lease: LeaseInput, key: unknown): Promise<Outcome<RowTenure>>;
+  open(lease: LeaseInput, key: unknown): Promise<Applied<RowTenure>>;
   /**
    * Updates the row with this primary key, and returns the columns in `returning`. One statement compares the token,
    * raises the fence and applies the change. That is safe at every isolation level, and a paused holder cannot leave a
    * transaction open.
    *
-   * The outcome is `missing` if the row does not exist or `where` is false. Serialization failures and deadlocks are
-   * retried; after five attempts the outcome is `retry`.
+   * It throws a {@link GuardError} if the lease is stale or rejected, if the row does not exist or `where` is false, and
+   * if contention outlasts five attempts. Nothing is then changed.
    *
    * Throws other database errors, a TypeError for an invalid lease, and an Error if `fence_token` is null or negative.
    */
-  change(lease: LeaseInput, key: unknown, change: RowChange): Promise<Outcome<Row>>;
+  change(lease: LeaseInput, key: unknown, change: RowChange): Promise<Applied<Row>>;
 }
 
 /**
@@ -85,8 +87,9 @@ export function postgresRows(pool: PostgresPool, options: RowTable): PostgresRow
     given: LeaseInput,
     id: unknown,
     { set, where, returning, values = [] }: RowChange,
-  ): Promise<Outcome<Row>> => {
+  ): Promise<Applied<Row>> => {
     const lease = checkLease(given);
+    checkNotNested(pool);
     const [t, i, s, k] = [1, 2, 3, 4].map((each) => `$${values.length + each}`);
     const sql =
       `update ${name} set ${set === '' ? '' : `${set}, `}fence_token = ${t}::bigint, fence_issuer = ${i}::text where ${key} = ${k} ` +
@@ -99,7 +102,7 @@ export function postgresRows(pool: PostgresPool, options: RowTable): PostgresRow
       if (rowCount !== 0) return { status: 'applied', value: rows[0] ?? {}, earlierIncarnation: undefined };
       return explainNoMatch(lease, id);
     });
-    return observe([lease], outcome);
+    return requireApplied(observe([lease], outcome));
   };
 
   return {
@@ -108,7 +111,6 @@ export function postgresRows(pool: PostgresPool, options: RowTable): PostgresRow
       const lease = copyLease(given);
       const { token } = lease;
       const raised = await change(lease, id, { set: '', returning: '*' });
-      if (raised.status !== 'applied') return raised;
       return {
         ...raised,
         value: serializable({ row: raised.value, token, change: (next) => change(lease, id, next) }),

@@ -1,10 +1,17 @@
 /** The driver interface of the PostgreSQL guards, the transaction handle passed to work, and error classification. */
 import type { EventEmitter } from 'node:events';
 import { codesOf } from '../../base/error-codes.js';
-import { libraryOf, RECIPES, recipeFor } from '../core/adapter.js';
+import { libraryOf, RECIPES, recipeFor, type TransactionWork } from '../core/adapter.js';
+import type { Report } from '../core/fenced-sql.js';
+import { endedError, GuardError } from '../core/guard-error.js';
 import { hasMethod } from '../core/has-method.js';
+import type { Handle } from '../core/revocable.js';
 import { SetupError } from '../core/sql-errors.js';
 import { NoRowMatchedError } from '../core/sql.js';
+import type { SqlStatement } from '../core/statements.js';
+
+/** The lowest valid `limitMs`. */
+export const MIN_LIMIT_MS = 100;
 
 /** The result of a statement. The `QueryResult` of `pg` fits. */
 export interface PostgresResult {
@@ -17,12 +24,7 @@ export interface PostgresResult {
 }
 
 /** A statement for `write`. */
-export interface PostgresStatement {
-  /** One INSERT, UPDATE, DELETE, MERGE, SELECT or WITH. It may have a semicolon only at its end. */
-  readonly text: string;
-  /** The values of `$1`, `$2` and so on. */
-  readonly values?: readonly unknown[];
-}
+export type PostgresStatement = SqlStatement;
 
 /** A connection taken from a pool. The `PoolClient` of `pg` fits. */
 export interface PostgresConnection {
@@ -82,7 +84,7 @@ export interface FencedTransaction {
   /** A compile-time brand. It does not exist at run time. */
   readonly [FENCED]: true;
   /**
-   * Runs one statement in the transaction, and throws any database error. Throws a TypeError for statements that would
+   * Runs one statement in the transaction, and throws any database error. Throws a `GuardError` for statements that would
    * begin or end a transaction, because only the guard may do that. Savepoints are allowed.
    */
   query(text: string, values?: readonly unknown[]): Promise<PostgresResult>;
@@ -104,28 +106,31 @@ const ENDS_TRANSACTION =
 const CONTROL = ['BEGIN', 'START', 'COMMIT', 'ROLLBACK', 'PREPARE'];
 
 /** Thrown by {@link FencedTransaction.query} when a multi-statement query contained transaction control. */
-export class MultiStatementError extends TypeError {}
+export class MultiStatementError extends GuardError {}
 
 /** Provides the {@link FencedTransaction} for a connection and tracks its first failure. */
-export class TransactionHandle {
+export class TransactionHandle implements Handle<FencedTransaction> {
   /** The first error in the transaction, even if the work caught it. */
   failure: unknown;
   /** The error that forbids a commit, even if the work caught it. A savepoint cannot undo it. */
   fatal: MultiStatementError | NoRowMatchedError | undefined;
   /** The number of statements in flight. */
   pending = 0;
-  readonly tx: FencedTransaction;
+  readonly #tx: FencedTransaction;
   #open = true;
 
   constructor(connection: PostgresConnection) {
     const query = async (text: string, values?: readonly unknown[]): Promise<PostgresResult> => {
-      if (!this.#open) throw new Error('this guarded transaction has ended and accepts no more statements');
+      if (!this.#open) throw endedError();
       if (typeof text !== 'string')
         throw new TypeError(
           `tx takes SQL as a string. For an ORM, use postgresOrm. Otherwise use postgresTransactions: see ${RECIPES}`,
         );
       if (ENDS_TRANSACTION.test(statementOf(text))) {
-        throw new TypeError(`only the guard may begin or end this transaction; rejected statement: ${text.trim()}`);
+        throw new GuardError(
+          'UNSAFE_USE',
+          `only the guard may begin or end this transaction; rejected statement: ${text.trim()}`,
+        );
       }
       if (this.fatal instanceof MultiStatementError) throw this.fatal;
       this.pending++;
@@ -151,11 +156,14 @@ export class TransactionHandle {
       throw cause;
     };
     // The brand exists only at compile time.
-    this.tx = { query, change } as unknown as FencedTransaction;
+    this.#tx = { query, change } as unknown as FencedTransaction;
   }
 
-  /** Makes all later statements throw. */
-  close(): void {
+  run<T>(work: TransactionWork<FencedTransaction, T>): PromiseLike<T> | T {
+    return work(this.#tx);
+  }
+
+  revoke(): void {
     this.#open = false;
   }
 }
@@ -188,8 +196,9 @@ function checkControl(results: readonly PostgresResult[]): void {
 
 function controlError(command: string, cause: unknown): MultiStatementError {
   return new MultiStatementError(
-    `${command} in a multi-statement query: only the guard may begin or end this transaction. Earlier writes, and ` +
-      'later writes in the same query, may have been committed',
+    'LEFT_TRANSACTION',
+    `${command} in a multi-statement query: only the guard may begin or end this transaction. Later writes in ` +
+      'the same query may have been committed',
     { cause },
   );
 }
@@ -209,10 +218,34 @@ function isOutsideTransaction(connection: PostgresConnection): Promise<boolean> 
 
 /** The SQLSTATE of any statement in a transaction that has failed. */
 export const IN_FAILED_TRANSACTION = '25P02';
+/** The SQLSTATE of a commit before `finish`, and of `finish` after the transaction has ended. */
+export const LEFT_TRANSACTION = 'FT008';
+/** The SQLSTATE `lock_not_available`, raised when `lock_timeout` expires. */
+export const LOCK_TIMEOUT = '55P03';
 
-/** Returns the error for work that caught a database error without rolling back to a savepoint. */
-export function workContinuedError(cause: unknown): Error {
-  return new Error('a statement in the guarded work failed, but the work continued: nothing was written', { cause });
+export const startCall = (limitMs: number, leases: string): string => `fencing.start(${limitMs}, ${literal(leases)})`;
+export const finishCall = ({ transaction }: Report): string => `fencing.finish(${literal(transaction)})`;
+
+/** Explains an error of `finish`. `swallowed` is the error that made the transaction fail, if it is known. */
+export function finishError(error: unknown, swallowed: unknown = error): unknown {
+  const codes = codesOf(error);
+  if (codes.has(IN_FAILED_TRANSACTION)) {
+    const message = 'a statement in the guarded work failed, but the work continued: nothing was written';
+    return new GuardError('UNSAFE_USE', message, { cause: swallowed });
+  }
+  if (!codes.has(LEFT_TRANSACTION)) return error;
+  const message =
+    'the work left its fenced transaction by a commit or a rollback. Its later writes may be committed: check the ' +
+    'data, and let fenced end the transaction';
+  return new GuardError('LEFT_TRANSACTION', message, { cause: error });
+}
+
+export function openTransactionError(): GuardError {
+  return new GuardError(
+    'UNSAFE_USE',
+    'the guard got a connection whose open transaction holds locks or writes, which the guard would commit. End that ' +
+      'transaction first, move its statements into the work, or join it with advance',
+  );
 }
 
 /** Returns the SQLSTATE of `error`, or undefined if it has none. */

@@ -1,37 +1,25 @@
 /** The batch of `write`, as `docs/internals/fenced.md` specifies it. */
 import type { FencedCall } from '../core/fenced.js';
 import { leasesJson, limitError, raiseJson } from '../core/fenced-sql.js';
+import { isInsideWork } from '../core/nesting.js';
 import { showsStandby } from '../core/read-only.js';
 import type { Applied } from '../core/types.js';
 import { sendBatch } from './batch.js';
 import { borrow, watchUntilGivenBack } from './borrow.js';
-import { LOCK_TIMEOUT } from './enter.js';
 import { flush, reportOf } from './fenced.js';
-import { codeOf, CONTENTION, type PostgresPool, type PostgresResult, type PostgresStatement } from './transaction.js';
+import {
+  codeOf,
+  CONTENTION,
+  LOCK_TIMEOUT,
+  type PostgresPool,
+  type PostgresResult,
+  type PostgresStatement,
+} from './transaction.js';
 
 /** After these errors the batch has written nothing, and `fenced` can repeat it or name the reason. */
 const LEFT_TO_FENCED = ['FT009', ...CONTENTION, LOCK_TIMEOUT, '3F000', '42883', '42501'];
 /** The SQLSTATEs of the server's timeouts for a statement, an idle period and a transaction. */
 const TIMEOUTS = ['57014', '25P03', '25P04'];
-
-/** These commands cannot end a transaction block. A nested comment could hide another command, and does not match. */
-const COMMAND = /^(?:\s|--[^\n\r]*[\n\r]|\/\*[^*]*[^*/]\*\/)*(?:insert|update|delete|merge|select|with)\b/i;
-
-/** Returns a copy of the statements. Throws a TypeError for one that could end the transaction. */
-export function checkStatements(statements: unknown): PostgresStatement[] {
-  const shape = 'write takes an array of statements, such as [{ text: "delete from jobs where id = $1", values: [7] }]';
-  if (!Array.isArray(statements)) throw new TypeError(shape);
-  return Array.from(statements, (statement: { text?: unknown; values?: unknown } | undefined, at) => {
-    const { text, values = [] } = statement ?? {};
-    if (typeof text !== 'string' || !Array.isArray(values)) throw new TypeError(shape);
-    if (!COMMAND.test(text) || /;\s*\S/.test(text))
-      throw new TypeError(
-        `statement ${at + 1} must be one INSERT, UPDATE, DELETE, MERGE, SELECT or WITH, with no semicolon inside. ` +
-          'Pass strings as values, and use fenced for other commands',
-      );
-    return { text, values: Array.from<unknown>(values) };
-  });
-}
 
 /** Whether the status `ready` alone would show that no fence has moved back. */
 function mayBatch(call: FencedCall): boolean {
@@ -46,7 +34,8 @@ export async function writeBatch(
   { limitMs, isolation }: { readonly limitMs: number; readonly isolation: string },
   statements: readonly PostgresStatement[],
 ): Promise<Applied<PostgresResult[]> | undefined> {
-  if (!mayBatch(call)) return undefined;
+  // A batch commits before its report could show that the enclosing work uses the same database.
+  if (!mayBatch(call) || isInsideWork()) return undefined;
   const connection = await borrow(pool);
   // Another call may have committed a token during the wait for the connection.
   call.recall();

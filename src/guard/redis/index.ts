@@ -18,6 +18,7 @@ import { brandError } from '../../base/error-brand.js';
 import { serializable } from '../../base/json.js';
 import { admit, checkLease, type Fence, fenceOf, namedIssuer } from '../core/fence.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from '../core/fenced.js';
+import { GuardError } from '../core/guard-error.js';
 import { FenceMovedBackError } from '../core/moved-back.js';
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
@@ -43,6 +44,7 @@ import { type RedisServer, warnOfSettings } from './server-check.js';
 export type { Fence } from '../core/fence.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
+export { GuardError, type GuardErrorCode } from '../core/guard-error.js';
 export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { IoredisClient, NodeRedisClient, RedisArgument, RedisClient } from './client.js';
@@ -56,7 +58,7 @@ export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retr
  * A command in a list failed. Redis does not roll back: the fence stays raised, and the earlier commands stay applied.
  * The later commands were not run.
  */
-export class RedisCommandError extends Error {
+export class RedisCommandError extends GuardError {
   static {
     brandError(this, 'RedisCommandError');
   }
@@ -70,6 +72,7 @@ export class RedisCommandError extends Error {
   constructor(commands: readonly RedisCommand[], replies: readonly unknown[], reply: string) {
     const at = replies.length;
     super(
+      'REDIS_COMMAND',
       `command ${at + 1} of ${commands.length} (${commands[at]?.[0] ?? ''}) failed: ${reply}. The ${at} before it ` +
         'ran and were not rolled back; the rest did not run',
     );

@@ -31,6 +31,7 @@ import { type FencedObjects, LostObject, Objects } from './objects.js';
 export type { Fence } from '../core/fence.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
+export { GuardError, type GuardErrorCode } from '../core/guard-error.js';
 export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { S3Client, S3ObjectName, S3PutInput } from './client.js';

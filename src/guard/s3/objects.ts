@@ -101,7 +101,7 @@ export class Objects {
         },
       });
       this.#open = false;
-      finished(work, value);
+      finished(value);
       await Promise.all(this.#uploads.values());
       return value;
     } finally {

@@ -22,6 +22,7 @@ import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type
 export type { Fence } from '../core/fence.js';
 export { NotAppliedError } from '../core/fenced.js';
 export { FenceMovedBackError } from '../core/moved-back.js';
+export { GuardError, type GuardErrorCode } from '../core/guard-error.js';
 export { FenceError, isStale } from '../core/sql-errors.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { SqliteDatabase, SqliteStatement } from './file.js';
@@ -127,10 +128,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
       }
       ({ earlierIncarnation } = verdict);
       for (const { domain, fence } of verdict.raised) store(domain, fence);
-      value = finished(
-        work,
-        confine(db, select, () => work(db as Fenced<D>)),
-      );
+      value = finished(confine(db, select, () => work(db as Fenced<D>)));
       if (isThenable(value)) {
         // Suppress an unhandled rejection. The TypeError below already reports the mistake.
         value.then(undefined, () => undefined);

@@ -3,12 +3,10 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { clientWorld, grantEverything, within } from '../world.js';
 
-test('throwIfLost rejects the result of work that a close has cut short', async () => {
+test('withLeases rejects the result of work that a close has cut short', async () => {
   const { client, time, net } = clientWorld();
   const result = client
-    .withLeases(['a', 'b'], { throwIfLost: true }, (leases) =>
-      Promise.all(leases.map(({ signal }) => once(signal, 'abort'))),
-    )
+    .withLeases(['a', 'b'], {}, (leases) => Promise.all(leases.map(({ signal }) => once(signal, 'abort'))))
     .catch((error: unknown) => error);
   await time.run(100);
   await within(time, 100, client.close());
@@ -39,7 +37,7 @@ test('a second close from an abort listener does not prevent the release', async
 test.each(['before', 'after'])('work that the program ends just %s the close sees no loss', async (order) => {
   const { client, time, net } = clientWorld();
   const quit = new AbortController();
-  const result = client.withLease('a', { throwIfLost: true }, async ({ signal }) => {
+  const result = client.withLease('a', {}, async ({ signal }) => {
     await once(quit.signal, 'abort');
     return signal;
   });

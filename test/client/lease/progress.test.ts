@@ -16,7 +16,7 @@ it.for([
   const { client, time, net } = clientWorld({ listener: { onEvent: ({ reason }) => reasons.push(reason) } });
   const lease = await client.acquire('a', { progressTimeoutMs: 4_321, coolDownMs });
   await time.run(4_320);
-  lease.progress?.();
+  lease.progress();
   await time.run(4_320);
   expect(lease.signal.aborted).toBe(false);
   await time.run(1);
@@ -29,7 +29,7 @@ it('late progress revives no lease, and does nothing without the option', async 
   const { client, time } = clientWorld();
   const leases = [await client.acquire('a', { progressTimeoutMs: 100 }), await client.acquire('b')];
   time.stall(100);
-  for (const lease of leases) lease.progress?.();
+  for (const lease of leases) lease.progress();
   expect(leases.map(({ state }) => state)).toEqual(['lost', 'held']);
 });
 

@@ -69,17 +69,17 @@ it('withLeases releases all leases when the work throws', async () => {
   expect(net.of('release')).toHaveLength(2);
 });
 
-describe('throwIfLost', () => {
+describe('a loss during the work', () => {
   it('turns a result into an error only if it is set and the safe deadline has passed', async () => {
     const { client, time } = clientWorld();
     const paused = (): number => {
       time.stall(20_000);
       return 7;
     };
-    expect(await client.withLease('a', { throwIfLost: true }, () => 7)).toBe(7);
+    expect(await client.withLease('a', {}, () => 7)).toBe(7);
     expect(await client.withLease('a', {}, paused)).toBe(7);
-    await expect(client.withLease('a', { throwIfLost: true }, paused)).rejects.toMatchObject({ code: 'LEASE_LOST' });
-    await expect(client.withLeases(['a', 'b'], { throwIfLost: true }, paused)).rejects.toThrow('is lost');
+    await expect(client.withLease('a', {}, paused)).rejects.toMatchObject({ code: 'LEASE_LOST' });
+    await expect(client.withLeases(['a', 'b'], {}, paused)).rejects.toThrow('is lost');
   });
 
   it.each([
@@ -87,7 +87,7 @@ describe('throwIfLost', () => {
     ['expired', 7],
   ] as const)('learns from the release that a held lease was %s, and gives %s', async (reason, expected) => {
     const { client, net } = clientWorld();
-    const result = client.withLease('a', { throwIfLost: true }, () => {
+    const result = client.withLease('a', {}, () => {
       net.respond = () => successReply({ type: 'release', released: false, ended: endedBy(reason) });
       return 7;
     });

@@ -256,7 +256,7 @@ it('an end by the grace is a loss even if only the release reveals it', async ()
   await hold();
   const ended = { reason: 'expired', ...CRASH_END, currentToken: 0 } as EndedView;
   const work = () => (net.respond = () => successReply({ type: 'release', released: false, ended }));
-  await expect(client.withLease('b', { ...TERMS, throwIfLost: true }, work)).rejects.toMatchObject({
+  await expect(client.withLease('b', TERMS, work)).rejects.toMatchObject({
     ended: CRASH_END,
   });
   expect(warnings).toEqual([expect.stringContaining('crash grace')]);

@@ -18,7 +18,7 @@ it.for([
   onTestFinished(() => void vi.useRealTimers());
   const changes = client.observe();
   await changes.next();
-  await client.withLease('a', { throwIfLost: true, crashGraceMs: 1_000, progressTimeoutMs: 600_000 }, () => {
+  await client.withLease('a', { crashGraceMs: 1_000, progressTimeoutMs: 600_000 }, () => {
     const fired = vi.fn(() => Date.now());
     setTimeout(fired, 3_600_000);
     vi.runAllTimers();

@@ -190,7 +190,7 @@ const OPERATIONS = {
     return library.nested(body, { limitMs }).catch((error) => result ?? Promise.reject(error));
   },
   block: ({ id, acquire: { domain, ttlMs }, steps, stepsAfter }) =>
-    client.withLease(domain, { ttlMs, throwIfLost: true }, async (held) => {
+    client.withLease(domain, { ttlMs }, async (held) => {
       await OPERATIONS.fenced({ id, steps, held });
       await wait(id);
       if (stepsAfter) await OPERATIONS.fenced({ id, steps: stepsAfter, held });

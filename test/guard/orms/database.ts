@@ -8,6 +8,8 @@ import type { Balances } from './oracle.js';
 import type { Table } from './program.js';
 
 const DROP_MARK = 'the proxy drops this response';
+/** A pool that got this error would lend the connection again, until it also sees the socket close. */
+const TERMINATED = '\0C57P01\0';
 /** The protocol's message ReadyForQuery, outside a transaction. */
 const IDLE = 'Z\0\0\0\x05I';
 
@@ -28,7 +30,7 @@ function relay(client: Socket, port: number): void {
   let isDropping = false;
   client.pipe(server);
   server.on('data', (chunk: Buffer) => {
-    isDropping ||= chunk.includes(DROP_MARK);
+    isDropping ||= chunk.includes(DROP_MARK) || chunk.includes(TERMINATED);
     if (!isDropping) client.write(chunk);
     else if (chunk.includes(IDLE)) server.destroy();
   });

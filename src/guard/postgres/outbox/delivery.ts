@@ -1,7 +1,7 @@
 /** One attempt to deliver a message. */
 import { brandError } from '../../../base/error-brand.js';
 import { serializable } from '../../../base/json.js';
-import { rejectGenerator } from '../../core/finished.js';
+import { finished } from '../../core/finished.js';
 import { withTimeout, workTimeoutOf } from '../../core/timeout.js';
 import type { Claimed, Result } from './exchange.js';
 import type { ReadPayload } from './large-payloads.js';
@@ -65,7 +65,7 @@ export function senderOf(options: DispatcherOptions, readPayload: ReadPayload): 
       const message = messageOf(claimed, json, () => (mayWarn = false));
       const sent = deliver(message, AbortSignal.any([timeout.signal, stop]));
       // Nothing reads the result, so a generator would never run and its message would be lost.
-      await withTimeout(Promise.resolve(sent).then(rejectGenerator), limitMs, () => {
+      await withTimeout(Promise.resolve(sent).then(finished), limitMs, () => {
         const error = new Error(`not delivered within ${limitMs} ms`);
         timeout.abort(error);
         return error;

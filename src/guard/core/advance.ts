@@ -1,0 +1,46 @@
+/** The steps of `advance`, as "Joining a transaction" in `docs/internals/fenced.md` specifies them. */
+import type { FencedCalls } from './fenced.js';
+import { checkFences, leasesJson, rejectionIn, type Report } from './fenced-sql.js';
+import { GuardError } from './guard-error.js';
+import { checkNoHazard } from './hazards.js';
+import { observerOf } from './observer.js';
+import { FenceError } from './sql-errors.js';
+import { limitOf, type SqlOptions } from './sql.js';
+import type { LeaseInput } from './types.js';
+
+/** The part of `advance` that depends on the server. */
+export interface Joiner<Tx> {
+  /** Calls `advance_all`. Throws a TypeError if `tx` is not in a transaction. */
+  join(tx: Tx, limitMs: number, leases: string): Promise<Report>;
+  /** Makes sure that nothing of the transaction can commit. */
+  abandon(tx: Tx): Promise<unknown>;
+}
+
+/** Returns a guard's `advance`. The guard has validated the options. */
+export function advanceSql<Tx>(
+  joiner: Joiner<Tx>,
+  options: SqlOptions,
+  calls: FencedCalls,
+): (tx: Tx, given: LeaseInput | readonly LeaseInput[]) => Promise<void> {
+  const observe = observerOf(options);
+
+  async function advance(tx: Tx, given: LeaseInput | readonly LeaseInput[]): Promise<void> {
+    const call = calls.begin(given);
+    checkNoHazard(tx);
+    const report = await joiner.join(tx, limitOf(options, call), leasesJson(call.leases));
+    if (report.status === 'unsafe') throw new GuardError('UNSAFE_USE', report.message);
+    const rejection = rejectionIn(report);
+    if (rejection !== undefined) throw new FenceError(observe(call.leases, rejection));
+    checkFences(call, report);
+    observe(call.leases, { status: 'applied', value: undefined, earlierIncarnation: report.earlier ?? undefined });
+    // A raise is lost if the caller rolls back, and no hook tells the guard whether it does.
+    if (report.status === 'ready') call.remember();
+  }
+
+  return (tx, given) =>
+    advance(tx, given).catch(async (error: unknown) => {
+      // A caller that catches the error must not be able to write. A TypeError shows that there may be no transaction.
+      if (!(error instanceof TypeError)) await joiner.abandon(tx).catch(() => undefined);
+      throw error;
+    });
+}
