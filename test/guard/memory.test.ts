@@ -271,24 +271,20 @@ describe('the handle', () => {
     await expect(fence.fenced(lease(5), lazy)).rejects.toThrow('returns a generator');
   });
 
-  it('has ended for a generator that finished work returns, which causes one warning', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => {
-      warn.mockRestore();
+  it.for<[string, () => unknown]>([
+    [
+      'a generator',
+      () =>
+        (function* () {
+          yield 1;
+        })(),
+    ],
+    ['an array of promises', () => [Promise.reject(new Error('late'))]],
+  ])('rejects work that returns %s', async ([what, work]) => {
+    await expect(fence.fenced(lease(5), work)).rejects.toMatchObject({
+      code: 'UNSAFE_USE',
+      message: expect.stringContaining(what) as string,
     });
-    for (const step of ['first', 'second']) {
-      const outcome = await outcomeOf(
-        fence.fenced(lease(5), async (act) => {
-          await act(({ done }) => done.push(step));
-          return (function* () {
-            yield act(({ done }) => done.push('late'));
-          })();
-        }),
-      );
-      await expect(outcome.status === 'applied' && outcome.value.next().value).rejects.toThrow('has ended');
-    }
-    expect(device.done).toEqual(['first', 'second']);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('returned a generator')]]);
   });
 
   it('propagates an error from an effect, and needs a valid lease', async () => {

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { NotAppliedError, outcomeOf } from '../../src/guard/core/fenced.js';
 import type { GuardEvent, ObserverOptions } from '../../src/guard/core/observer.js';
 import { FenceError } from '../../src/guard/core/sql-errors.js';
-import type { Outcome } from '../../src/guard/core/types.js';
+import type { Applied, Outcome } from '../../src/guard/core/types.js';
 
 const reports = new AsyncLocalStorage<{ earlierIncarnation?: string | undefined }>();
 
@@ -20,6 +20,11 @@ export async function observed<T>(call: () => Promise<T>): Promise<Outcome<T>> {
   const report = {};
   const outcome = await outcomeOf(reports.run(report, call));
   return outcome.status === 'applied' ? { ...outcome, ...report } : outcome;
+}
+
+/** Like `outcomeOf`, for a row guard, which resolves to an outcome only if it is `applied`. */
+export async function rowOutcome<T>(call: Promise<Applied<T>>): Promise<Outcome<T>> {
+  return outcomeOf(call.then(({ value }) => value));
 }
 
 /** Like `outcomeOf`, for the synchronous guard of SQLite. */

@@ -32,7 +32,7 @@ it("one copy rejects a call inside the other's work on the same pool", async () 
   vi.resetModules();
   const other = await import('../../src/guard/core/nesting.js');
   const pool = {};
-  const nested = one.holding(pool, () => {
+  const nested = one.holding([pool], () => {
     other.checkNotNested(pool);
   });
   await expect(nested).rejects.toThrow('inside the work of another fenced');

@@ -30,7 +30,7 @@ test('a second close from an abort listener does not prevent the release', async
   const closing = client.close();
   await time.run(1_900);
   expect(net.of('release')).toEqual([]);
-  await within(time, 200, Promise.all([closing, result]));
+  await within(time, 200, Promise.allSettled([closing, result]));
   expect([net.of('release').length, time.timers]).toEqual([1, 0]);
 });
 
@@ -65,12 +65,14 @@ test('a close waits for the release of work that has just ended', async () => {
 
 test('work whose acquire a close rejects finds its signal aborted', async () => {
   const { client, time } = clientWorld();
+  let closing = Promise.resolve();
+  let aborted = false;
   const result = client.withLease('a', {}, async ({ signal }) => {
-    const closing = client.close();
+    closing = client.close();
     await expect(client.acquire('b')).rejects.toMatchObject({ code: 'CLOSED' });
-    return { closing, aborted: signal.aborted };
+    aborted = signal.aborted;
   });
-  const { closing, aborted } = await within(time, 100, result);
+  await within(time, 100, expect(result).rejects.toMatchObject({ code: 'LEASE_LOST' }));
   await within(time, 100, closing);
   expect(aborted).toBe(true);
 });

@@ -70,14 +70,13 @@ it('withLeases releases all leases when the work throws', async () => {
 });
 
 describe('a loss during the work', () => {
-  it('turns a result into an error only if it is set and the safe deadline has passed', async () => {
+  it('turns a result into an error if the safe deadline has passed', async () => {
     const { client, time } = clientWorld();
     const paused = (): number => {
       time.stall(20_000);
       return 7;
     };
     expect(await client.withLease('a', {}, () => 7)).toBe(7);
-    expect(await client.withLease('a', {}, paused)).toBe(7);
     await expect(client.withLease('a', {}, paused)).rejects.toMatchObject({ code: 'LEASE_LOST' });
     await expect(client.withLeases(['a', 'b'], {}, paused)).rejects.toThrow('is lost');
   });
@@ -124,24 +123,26 @@ describe('work whose body would run after the release', () => {
     expect(net.of('acquire')).toEqual([]);
   });
 
-  it('is returned if it is the result of finished work, with one warning for each method', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => {
-      warn.mockRestore();
-    });
+  it('is rejected after the work, without a claim that nothing was done', async () => {
     const { client, net } = clientWorld();
     await client.withLease('a', {}, () => [1].values());
-    expect(warn).not.toHaveBeenCalled();
-    for (const result of [steps(), asyncSteps()]) {
-      const work = () => Promise.resolve(result);
-      expect(await client.withLease('a', {}, work)).toBe(result);
-      expect(await client.withLeases(['a'], {}, work)).toBe(result);
-      expect(await client.slots('a', 1).withLease({}, work)).toBe(result);
-      expect(await client.elect('a', {}, work)).toBe(result);
-      expect(await result.next()).toEqual({ value: 1, done: false });
-    }
-    const methods = warn.mock.calls.map(([line]) => /(\w+) returned a generator/.exec(String(line))?.[1]);
-    expect(methods).toEqual(['withLease', 'withLeases', 'elect']);
-    expect(net.of('release')).toHaveLength(9);
+    const work = () => Promise.resolve(steps());
+    const rejection = { code: 'INVALID_OPTIONS', outcome: 'unknown' };
+    await expect(client.withLease('a', {}, work)).rejects.toMatchObject(rejection);
+    await expect(client.elect('a', {}, work)).rejects.toMatchObject(rejection);
+    expect(net.of('release')).toHaveLength(3);
   });
+});
+
+it('check passes only while the lease is surely held', async () => {
+  const { client, time } = clientWorld();
+  const [lease, released] = await client.acquireAll(['a', 'b'], { ttlMs: 9_000 });
+  await released?.release();
+  const check = () => lease?.check();
+  check();
+  expect(() => released?.check()).toThrow('has been released');
+  time.stall(7_000);
+  expect(check).toThrow('may be lost');
+  time.stall(7_000);
+  expect(check).toThrow('is lost');
 });

@@ -1,5 +1,5 @@
 /** Tests `mysqlTransactions` with an adapter for plain `mysql2`. `orms.full.system.test.ts` runs the recipes for real libraries. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { outcomeOf } from '../../../src/guard/core/fenced.js';
 import {
   mysqlFence,
@@ -12,7 +12,7 @@ import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
 import { describeAdapterGuard } from '../sql/adapter-suite.js';
 import { APPLIED, mysqlDialect, PATIENT, put, set } from '../sql/dialect.js';
-import { FencedDatabase, series, settingsSql } from './database.js';
+import { FencedDatabase, JOINABLE, series, settingsSql } from './database.js';
 import { describeEach } from '../../support/matrix.js';
 
 type Adapter = TransactionAdapter<PoolConnection>;
@@ -34,6 +34,7 @@ function adapterOf(pool: Pool, isolation?: string): Adapter {
       }
     },
     execute: (tx, sql) => tx.query(sql),
+    write: async (tx, sql, values) => ((await tx.query(sql, [...values]))[0] as { affectedRows: number }).affectedRows,
   };
 }
 
@@ -43,7 +44,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     let adapter: Adapter;
 
     beforeAll(async () => {
-      db = await FencedDatabase.start(kind);
+      db = await FencedDatabase.start(kind, [JOINABLE]);
       adapter = adapterOf(db.pool);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
@@ -65,19 +66,25 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         fence = guardOf(adapter);
       });
 
-      it('warns only if the adapter has used its transaction before the guard', async () => {
-        using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-        // The warning comes once in a process, so each server needs a new copy of the module.
-        vi.resetModules();
-        const { mysqlTransactions: create } = await import('../../../src/guard/mysql/index.js');
-        for (const [count, before] of ['set @tenant = 1', 'select * from stock'].entries()) {
+      it('rejects a transaction in which the adapter has used a table', async () => {
+        const after = (sql: string) => {
           const transaction: Adapter['transaction'] = (work) =>
-            adapter.transaction((tx) => tx.query(before).then(() => work(tx)));
-          expect(await outcomeOf(create({ ...adapter, transaction }, PATIENT).fenced(lease(5), put(5)))).toEqual(
-            APPLIED,
-          );
-          expect(warning).toHaveBeenCalledTimes(count);
-        }
+            adapter.transaction((tx) => tx.query(sql).then(() => work(tx)));
+          return guardOf({ ...adapter, transaction });
+        };
+        await after('set @tenant = 1').fenced(lease(5), put(5));
+        await expect(after(set(1)).fenced(lease(5), put(6))).rejects.toMatchObject({ code: 'UNSAFE_USE' });
+        expect(await qty()).toBe(5);
+      });
+
+      it('lets no statement write between its commit and that of the library', async () => {
+        const transaction: Adapter['transaction'] = (work) =>
+          adapter.transaction(async (tx) => {
+            await work(tx);
+            await tx.query(set(1)).catch(() => undefined);
+          });
+        await guardOf({ ...adapter, transaction }).fenced(lease(5), put(5));
+        expect(await qty()).toBe(5);
       });
 
       describe('under a token that equals the fence', () => {
@@ -94,7 +101,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
           };
         };
 
-        it('takes six round trips for one write, where mysqlFence takes three, and few statements', async () => {
+        it('takes eight round trips for one write, where mysqlFence takes three, and few statements', async () => {
           const { one, adapted, pooled } = await opened();
           const costOf = async (counter: string, run: () => Promise<unknown>) => {
             const read = async () =>
@@ -104,9 +111,9 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
             // The second read counts itself.
             return (await read()) - before - 1;
           };
-          expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([6, 3]);
+          expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([8, 3]);
           // This counter includes the statements of procedures.
-          expect(await costOf('Queries', adapted)).toBeLessThan(130);
+          expect(await costOf('Queries', adapted)).toBeLessThan(145);
           expect(await costOf('Queries', pooled)).toBeLessThan(130);
         });
 
@@ -132,7 +139,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         const one = db.server.pool({ connectionLimit: 1 });
         const state = async () => (await one.query(`${settingsSql(kind)}, connection_id() as id`))[0];
         const before = await state();
-        const guard = guardOf(adapterOf(one));
+        const guard = mysqlTransactions(adapterOf(one), { limitMs: 3_600_000 });
         const operations = [
           () => outcomeOf(guard.fenced(lease(5), put(5))),
           () => outcomeOf(guard.fenced(lease(4), put(4))),

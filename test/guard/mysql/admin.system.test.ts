@@ -85,7 +85,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       const protections = [{ ...BY_COLUMN, columns: ['qty'], operations: ['update'] }];
       await store.migrate('app', protections);
       expect(await states(app, 'begin', advance(5), UPDATE, 'select * from fencing_fences')).toBe('ok ok ok ok');
-      expect(await store.migrate('app', protections)).toEqual({ before: 8, replaced: [], skipped: [] });
+      expect(await store.migrate('app', protections)).toEqual({ before: 9, replaced: [], skipped: [] });
     });
 
     it('runs concurrent migrations in turn', async () => {

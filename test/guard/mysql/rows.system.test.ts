@@ -4,6 +4,7 @@ import { type FencedLease, type GuardEvent, mysqlRows, type MysqlRows } from '..
 import { MARIADB_AND_MYSQL, type Pool, type PoolOptions } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
+import { rowOutcome } from '../outcomes.js';
 import { lease as leaseOf } from '../lease.js';
 import { FencedDatabase } from './database.js';
 import { describeEach } from '../../support/matrix.js';
@@ -34,11 +35,13 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     });
 
     const add = (token: number | bigint, amount: number, id = 1, through = rows) =>
-      through.change(lease(token), id, {
-        set: 'balance = balance + ?',
-        where: 'balance + ? >= 0 or false',
-        values: [amount, amount],
-      });
+      rowOutcome(
+        through.change(lease(token), id, {
+          set: 'balance = balance + ?',
+          where: 'balance + ? >= 0 or false',
+          values: [amount, amount],
+        }),
+      );
     const balance = (id = 1) => db.one('select balance from `Account ``x``` where Id = ?', [id]);
 
     const options: [string, PoolOptions][] = [
@@ -49,23 +52,23 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       ['latin1', { charset: 'LATIN1_SWEDISH_CI' }],
     ];
     it.each(options)(
-      '%s: accepts an equal token even if nothing changes, and returns stale for a lower one',
+      '%s: accepts an equal token even if nothing changes, and throws stale for a lower one',
       async (_, more) => {
         const through = mysqlRows(db.server.pool(more), TABLE);
         const token = 2n ** 53n + 1n;
         const strange = (each: bigint) => lease(each, "zwö 鎖 ' \\");
         for (const amount of [1, 1, 0, 0]) {
           const change = { set: 'balance = balance + ?', values: [amount] };
-          expect(await through.change(strange(token), 1, change)).toEqual(applied);
+          expect(await rowOutcome(through.change(strange(token), 1, change))).toEqual(applied);
         }
-        const late = await through.change(strange(token - 1n), 1, { set: 'balance = 0' });
+        const late = await rowOutcome(through.change(strange(token - 1n), 1, { set: 'balance = 0' }));
         expect([late, await balance()]).toEqual([{ status: 'stale', fence: token }, 102]);
         expect(await add(token + 1n, 1, 1, through)).toMatchObject({ status: 'rejected', reason: 'issuer' });
         expect(await add(1, 1, 2, through)).toEqual(applied);
       },
     );
 
-    it('returns missing if the row is absent or the condition fails, but stale takes precedence', async () => {
+    it('throws missing if the row is absent or the condition fails, but stale takes precedence', async () => {
       expect(await add(5, 1, 99)).toEqual({ status: 'missing' });
       expect(await add(5, -101)).toEqual({ status: 'missing' });
       await add(5, 1);
@@ -82,7 +85,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
 
     it('rejects another issuer, and a jump', async () => {
       await add(5, 1);
-      expect(await rows.change(lease(9, 'staging'), 1, { set: 'balance = 0' })).toMatchObject({
+      expect(await rowOutcome(rows.change(lease(9, 'staging'), 1, { set: 'balance = 0' }))).toMatchObject({
         reason: 'issuer',
         message: expect.stringMatching(/row 1 in app\..*: set its fence_token and fence_issuer manually/) as string,
       });
@@ -99,8 +102,8 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         101,
       ]);
       const etcd = { ...lease(7), issuer: 'etcd:prod' };
-      expect(await rows.change(etcd, 1, { set: 'balance = 0' })).toMatchObject({ reason: 'issuer' });
-      expect(await rows.change(etcd, 2, { set: 'balance = 0' })).toEqual(applied);
+      expect(await rowOutcome(rows.change(etcd, 1, { set: 'balance = 0' }))).toMatchObject({ reason: 'issuer' });
+      expect(await rowOutcome(rows.change(etcd, 2, { set: 'balance = 0' }))).toEqual(applied);
       expect(await add(8, 1, 2)).toMatchObject({ reason: 'issuer' });
     });
 
@@ -124,7 +127,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     });
 
     it('raises the fence before a tenure reads the row', async () => {
-      const opened = await rows.open(lease(6), 1);
+      const opened = await rowOutcome(rows.open(lease(6), 1));
       expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
       if (opened.status !== 'applied') throw new Error(opened.status);
       expect(opened.value.row).toEqual({
@@ -138,32 +141,32 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       const change = { set: 'balance = ?', values: [Number(opened.value.row['balance']) - 1] };
       expect(await opened.value.change(change)).toEqual(applied);
       expect(await balance()).toBe(99);
-      expect(await rows.open(lease(6), 99)).toEqual({ status: 'missing' });
+      expect(await rowOutcome(rows.open(lease(6), 99))).toEqual({ status: 'missing' });
     });
 
-    it('returns stale if a higher token raises the fence before the tenure reads the row', async () => {
+    it('throws stale if a higher token raises the fence before the tenure reads the row', async () => {
       const raced = mysqlRows(
         {
           getConnection: () => pool.getConnection(),
           query: async (statement, values) => {
-            if (statement.sql.startsWith('select')) await rows.open(lease(7), 1);
+            if (statement.sql.startsWith('select')) await rowOutcome(rows.open(lease(7), 1));
             return pool.query(statement, values);
           },
         },
         TABLE,
       );
-      expect(await raced.open(lease(6), 1)).toEqual({ status: 'stale', fence: 7n });
+      expect(await rowOutcome(raced.open(lease(6), 1))).toEqual({ status: 'stale', fence: 7n });
     });
 
     it.each(['read committed', 'repeatable read', 'serializable'])(
-      'returns stale for an update that waited behind a raise, in %s',
+      'throws stale for an update that waited behind a raise, in %s',
       async (level) => {
         const strict = db.server.pool({ connectionLimit: 1 });
         await strict.query(`set session transaction isolation level ${level}`);
         const raiser = await pool.getConnection();
         await raiser.query('start transaction');
         await raiser.query('update `Account ``x``` set fence_token = 6 where Id = 1');
-        const late = mysqlRows(strict, TABLE).change(lease(5), 1, { set: 'balance = 0' });
+        const late = rowOutcome(mysqlRows(strict, TABLE).change(lease(5), 1, { set: 'balance = 0' }));
         await until('the wait for the row', async () => (await db.waiting()) === 1);
         await raiser.query('commit');
         raiser.release();
@@ -171,22 +174,22 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       },
     );
 
-    it('makes five attempts when a lock wait times out, then returns retry', async () => {
+    it('makes five attempts when a lock wait times out, then throws', async () => {
       const hasty = db.server.pool({ connectionLimit: 1 });
       await hasty.query('set innodb_lock_wait_timeout = 0');
       const other = await pool.getConnection();
       await other.query('start transaction');
       await other.query('update `Account ``x``` set balance = 1 where Id = 1');
-      const outcome = await mysqlRows(hasty, TABLE).change(lease(5), 1, { set: 'balance = 0' });
+      const outcome = await rowOutcome(mysqlRows(hasty, TABLE).change(lease(5), 1, { set: 'balance = 0' }));
       expect(outcome).toMatchObject({ status: 'retry', attempts: 5, cause: { errno: 1205 } });
       await other.query('rollback');
       other.release();
-      expect(await mysqlRows(hasty, TABLE).change(lease(5), 1, { set: 'balance = 0' })).toEqual(applied);
+      expect(await rowOutcome(mysqlRows(hasty, TABLE).change(lease(5), 1, { set: 'balance = 0' }))).toEqual(applied);
     });
 
     it('rejects an invalid lease, and propagates database errors', async () => {
       await expect(add(0, 1)).rejects.toThrow(/token must be/);
-      await expect(rows.change(lease(5), 1, { set: 'balance = nothing' })).rejects.toMatchObject({
+      await expect(rowOutcome(rows.change(lease(5), 1, { set: 'balance = nothing' }))).rejects.toMatchObject({
         code: 'ER_BAD_FIELD_ERROR',
       });
       expect(await balance()).toBe(100);

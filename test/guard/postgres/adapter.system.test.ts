@@ -45,7 +45,7 @@ describeEach(POSTGRES)('$name', (kind) => {
           await fence.advance(tx, lease(5));
           await put(5)(tx);
         });
-      await expect(write()).rejects.toThrow(/call fenced with the lease and empty work before the transaction begins/);
+      await expect(write()).rejects.toThrow(/call fenced with empty work before the transaction begins/);
       await fence.fenced(lease(5), () => undefined);
       await write();
       expect(await qty()).toBe(5);
@@ -112,6 +112,16 @@ describeEach(POSTGRES)('$name', (kind) => {
         });
         await expect(careless).rejects.toMatchObject({ code: '25P02' });
         expect(await qty()).toBe(6);
+      });
+
+      it('rejects a transaction that has already written, and commits nothing of it', async () => {
+        const adapter = pgAdapter(db.pool);
+        const transaction: typeof adapter.transaction = (work) =>
+          adapter.transaction((tx) => put(1)(tx).then(() => work(tx)));
+        await expect(guardOn({ ...adapter, transaction }).fenced(lease(5), () => 1)).rejects.toMatchObject({
+          code: 'UNSAFE_USE',
+        });
+        expect(await qty()).toBe(10);
       });
 
       it('throws if the work ends its own transaction', async () => {

@@ -14,6 +14,7 @@ import {
 import { POSTGRES } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { D } from '../lease.js';
+import { rowOutcome } from '../outcomes.js';
 import { FencedDatabase, refused } from './database.js';
 import { describeEach } from '../../support/matrix.js';
 
@@ -190,10 +191,10 @@ describeEach(POSTGRES)('$name', (kind) => {
         update stock set fence_token = 5, fence_issuer = 'prod' where id = 1`);
       const seen: GuardEvent[] = [];
       const rows = postgresRows(db.pool, { table: 'stock', key: 'id', observer: (event) => seen.push(event) });
-      await rows.open(lease(4), 1);
-      await rows.open(lease(5), 1);
-      await rows.open(lease(6, { issuer: 'etcd:prod' }), 1);
-      await rows.open(lease(6, { issuer: 'etcd:prod' }), 2);
+      await rowOutcome(rows.open(lease(4), 1));
+      await rowOutcome(rows.open(lease(5), 1));
+      await rowOutcome(rows.open(lease(6, { issuer: 'etcd:prod' }), 1));
+      await rowOutcome(rows.open(lease(6, { issuer: 'etcd:prod' }), 2));
       expect(seen.map(({ outcome }) => outcome.status)).toEqual(['stale', 'applied', 'rejected', 'applied']);
       expect(await db.one('select fence_issuer from stock where id = 2')).toBe('etcd:prod');
     });

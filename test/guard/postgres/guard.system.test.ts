@@ -61,6 +61,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       it('locks several domains in a fixed order, whatever the order of the leases', async () => {
         const asked: string[] = [];
         const connection = {
+          getTransactionStatus: () => 'I',
           query: (text: string) => Promise.reject(new Error(String(asked.push(text)))),
           release: () => undefined,
           on: () => undefined,

@@ -20,5 +20,6 @@ export function pgAdapter(pool: PostgresPool, isolation = 'read committed'): Tra
       connection.release();
     },
     execute: (connection, sql) => connection.query(sql),
+    write: async (connection, sql, values) => (await connection.query(sql, [...values])).rowCount ?? 0,
   };
 }

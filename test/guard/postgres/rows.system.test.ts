@@ -4,6 +4,7 @@ import { type FencedLease, postgresRows, type PostgresRows } from '../../../src/
 import { type Pool, POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
 import { until } from '../../support/until.js';
 import { viaJson } from '../json.js';
+import { rowOutcome } from '../outcomes.js';
 import { describeEach } from '../../support/matrix.js';
 
 const lease = (token: number | bigint, cluster = 'prod'): FencedLease => ({
@@ -34,7 +35,9 @@ describeEach(POSTGRES)('$name', (kind) => {
     });
 
     const add = (token: number | bigint, amount: number, id = 1) =>
-      rows.change(lease(token), id, { set: 'balance = balance + $1', where: 'balance + $1 >= 0', values: [amount] });
+      rowOutcome(
+        rows.change(lease(token), id, { set: 'balance = balance + $1', where: 'balance + $1 >= 0', values: [amount] }),
+      );
     const balance = async (id = 1) => {
       const { rows: found } = await pool.query<{ balance: number }>(
         'select balance from public."Account ""x""" where "Id" = $1',
@@ -46,7 +49,7 @@ describeEach(POSTGRES)('$name', (kind) => {
     it('applies a first, equal or higher token with the requested columns, and rejects a lower one', async () => {
       for (const token of [5, 5, 6]) expect(await add(token, 1)).toMatchObject({ status: 'applied' });
       const applied = { status: 'applied', earlierIncarnation: undefined };
-      expect(await rows.change(lease(6), 1, { set: 'balance = balance + 1', returning: '*' })).toEqual({
+      expect(await rowOutcome(rows.change(lease(6), 1, { set: 'balance = balance + 1', returning: '*' }))).toEqual({
         ...applied,
         value: { Id: 1, balance: 104, fence_token: '6', fence_issuer: 'fencepost:prod' },
       });
@@ -62,7 +65,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect((await add(token + 1n, 1)).status).toBe('applied');
     });
 
-    it('returns missing if the row is absent or the condition fails, but stale takes precedence', async () => {
+    it('throws missing if the row is absent or the condition fails, but stale takes precedence', async () => {
       expect(await add(5, 1, 99)).toEqual({ status: 'missing' });
       expect(await add(5, -101)).toEqual({ status: 'missing' });
       await add(5, 1);
@@ -79,21 +82,23 @@ describeEach(POSTGRES)('$name', (kind) => {
 
     it('rejects another issuer, and a jump', async () => {
       await add(5, 1);
-      expect(await rows.change(lease(9, 'staging'), 1, { set: 'balance = 0' })).toMatchObject({ reason: 'issuer' });
+      expect(await rowOutcome(rows.change(lease(9, 'staging'), 1, { set: 'balance = 0' }))).toMatchObject({
+        reason: 'issuer',
+      });
       expect(await add(2n ** 62n, 1)).toMatchObject({ status: 'rejected', reason: 'jump' });
       expect(await balance()).toBe(101);
       expect((await add(631_152_000_000_005n, 1)).status).toBe('applied');
     });
 
     it('raises the fence before a tenure reads the row', async () => {
-      const opened = await rows.open(lease(6), 1);
+      const opened = await rowOutcome(rows.open(lease(6), 1));
       expect(viaJson(opened)).toMatchObject({ value: { token: '6' } });
       if (opened.status !== 'applied') throw new Error(opened.status);
       expect(opened.value.row).toMatchObject({ balance: 100, fence_token: '6' });
       expect(await add(5, 1)).toEqual({ status: 'stale', fence: 6n });
       const change = { set: 'balance = $1', returning: 'balance', values: [Number(opened.value.row['balance']) - 1] };
       expect(await opened.value.change(change)).toMatchObject({ status: 'applied', value: { balance: 99 } });
-      expect(await rows.open(lease(6), 99)).toEqual({ status: 'missing' });
+      expect(await rowOutcome(rows.open(lease(6), 99))).toEqual({ status: 'missing' });
     });
 
     it.each(['read committed', 'serializable'])('rejects an update queued behind a raise, in %s', async (level) => {
@@ -107,7 +112,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       const raiser = await pool.connect();
       await raiser.query('begin');
       await raiser.query('update public."Account ""x""" set fence_token = 6 where "Id" = 1');
-      const late = strict.change(lease(5), 1, { set: 'balance = 0' });
+      const late = rowOutcome(strict.change(lease(5), 1, { set: 'balance = 0' }));
       await until('the wait for the row', async () => {
         const { rowCount } = await pool.query("select from pg_stat_activity where wait_event_type = 'Lock'");
         return rowCount === 1;
@@ -120,7 +125,9 @@ describeEach(POSTGRES)('$name', (kind) => {
 
     it('rejects an invalid lease, and propagates database errors', async () => {
       await expect(add(0, 1)).rejects.toThrow(/token must be/);
-      await expect(rows.change(lease(5), 1, { set: 'balance = 1 / 0' })).rejects.toMatchObject({ code: '22012' });
+      await expect(rowOutcome(rows.change(lease(5), 1, { set: 'balance = 1 / 0' }))).rejects.toMatchObject({
+        code: '22012',
+      });
       expect(await balance()).toBe(100);
     });
   });

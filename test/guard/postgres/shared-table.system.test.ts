@@ -186,7 +186,8 @@ describeEach(POSTGRES)('$name', (kind) => {
         const insert = (value: string) => `insert into stock values (3, '${value}')`;
         await run(start);
         await refused(run(`${start}; ${insert('a')}`), 'FT002');
-        await run(`${start}; ${insert(domain)}; select fencing.advance('a', 5); ${insert(domain)}; ${insert('a')}`);
+        await run(`${start}; ${insert(domain)}; select fencing.advance('a', 5); ${insert(domain)}; ${insert('a')};
+          select fencing.finish(pg_current_xact_id()::text)`);
       }
     });
 

@@ -7,6 +7,7 @@ import { describeEach } from '../../support/matrix.js';
 
 const start = (token: number, more = {}) =>
   `select fencing.start(60000, '${JSON.stringify([{ domain: 'a', token, issuer: 'fencepost:prod', incarnation: 'i', ...more }])}')`;
+const FINISH = 'select fencing.finish(pg_current_xact_id()::text)';
 
 describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('the short path of fencing.start', () => {
@@ -44,15 +45,15 @@ describeEach(POSTGRES)('$name', (kind) => {
       for (let round = 0; round < 20; round++) {
         const sql = `begin; ${start(++token, { domain: 'c', raise: true })}; commit and chain; ${start(token, { domain: 'c' })}`;
         await Promise.all(clients.map((client) => client.query(sql)));
-        await Promise.all(clients.map((client) => client.query('commit')));
+        await Promise.all(clients.map((client) => client.query(`${FINISH}; commit`)));
       }
       for (const client of clients) client.release();
       expect(await db.one("select fencing.highest('c')::int")).toBe(token);
     });
 
     it.each([
-      ['fenced', () => start(token)],
-      ['a shared lease', () => start(token, { shared: true })],
+      ['fenced', () => `${start(token)}; ${FINISH}`],
+      ['a shared lease', () => `${start(token, { shared: true })}; ${FINISH}`],
       ['advance', () => `select fencing.advance('a', ${token})`],
       ['a read-only transaction', () => `set transaction read only; select fencing.advance('a', ${token})`],
     ])('leaves the flush to the first commit that relies on the raise: %s', async (_, read) => {

@@ -63,7 +63,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       await holder.query(`begin; ${start}; table stock`);
       await connect().query(postgres.migration().sql);
       await connect('shop').query("select fencing.protect('stock', domain_column => 'domain', mode => 'enforce')");
-      await holder.query(`insert into stock values ('new'); commit; ${start}; delete from stock where domain = 'new'`);
+      const finish = 'select fencing.finish(pg_current_xact_id()::text)';
+      await holder.query(`insert into stock values ('new'); ${finish}; commit;
+        ${start}; delete from stock where domain = 'new'; ${finish}`);
       await refused(holder.query('delete from stock'), 'FT002');
       holder.release();
     });

@@ -101,7 +101,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       await expect(fence.fenced(lease(1), () => fence.write(lease(1), []))).rejects.toThrow('inside the work');
       for (const wrong of [take(1), ['select 1'], [{ text: 'select $1', values: 1 }], [null]])
         await expect(fence.write(lease(1), wrong as never)).rejects.toThrow('an array of statements');
-      await db.pool.query('drop function fencing.start');
+      await db.pool.query('drop function fencing.start, fencing.start_batch');
       onTestFinished(async () => {
         await db.pool.query(MIGRATION);
       });

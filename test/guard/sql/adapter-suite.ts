@@ -13,12 +13,12 @@ export function describeAdapterGuard<T extends Tx>(
   adapterOf: (isolation?: Options['isolation'], route?: Route) => TransactionAdapter<T>,
   create: (adapter: TransactionAdapter<T>, options: Options) => TransactionFence<T>,
 ): void {
-  describeSqlGuard(dialect, ({ isolation, ...options }, route) => create(adapterOf(isolation, route), options));
+  describeSqlGuard(dialect, (options, route) => create(adapterOf(undefined, route), options));
 
   it('advance throws a FenceError that rolls the transaction back, and reports to the observer', async () => {
     const events: GuardEvent[] = [];
     const adapter = adapterOf();
-    const guard = create(adapter, { ...PATIENT, observer: (event) => events.push(event) });
+    const guard = create(adapter, { limitMs: 3_600_000, observer: (event) => events.push(event) });
     const errorOf = (token: number, cluster = 'prod') =>
       adapter
         .transaction((tx) => guard.advance(tx, lease(token, { cluster })).then(() => put(token)(tx)))
@@ -31,6 +31,20 @@ export function describeAdapterGuard<T extends Tx>(
     expect([await errorOf(8), await stored(dialect())]).toEqual([undefined, { qty: 8, fence: 8 }]);
     const reported = events.map(({ leases, outcome }) => `${leases[0]?.token} ${outcome.status}`);
     expect(reported).toEqual(['6 applied', '5 stale', '7 rejected', '8 applied']);
+  });
+
+  it('advance notices a fence that has moved back, and lets nothing commit', async () => {
+    const adapter = adapterOf();
+    const guard = create(adapter, { limitMs: 3_600_000 });
+    await guard.fenced(lease(6), () => undefined);
+    await dialect().db.one(`update ${dialect().fences} set token = 5`);
+    let caught: unknown;
+    const careless = adapter.transaction(async (tx) => {
+      caught = await guard.advance(tx, lease(6)).catch((error: unknown) => error);
+      await put(1)(tx);
+    });
+    await expect(careless).rejects.toThrow(/aborted|READ ONLY/);
+    expect([caught, await stored(dialect())]).toMatchObject([{ code: 'MOVED_BACK' }, { qty: 10, fence: 5 }]);
   });
 
   it('fenced never repeats work that has been committed', async () => {

@@ -1,6 +1,8 @@
 /** What the suites of this folder need from PostgreSQL or MySQL. */
 import type { TransactionFence } from '../../../src/guard/core/adapter.js';
 import type { ObserverOptions } from '../../../src/guard/core/observer.js';
+import type { SqlStatement } from '../../../src/guard/core/statements.js';
+import type { LeaseInput } from '../../../src/guard/core/types.js';
 import type * as mysql from '../mysql/database.js';
 import type * as postgres from '../postgres/database.js';
 import { D } from '../lease.js';
@@ -10,7 +12,9 @@ export interface Tx {
   query(sql: string): Promise<unknown>;
 }
 
-export type Guard<T extends Tx = Tx> = Pick<TransactionFence<T>, 'fenced'>;
+export type Guard<T extends Tx = Tx> = Pick<TransactionFence<T>, 'fenced'> & {
+  write(lease: LeaseInput, statements: readonly SqlStatement[]): Promise<{ readonly rowCount: number | null }[]>;
+};
 
 export interface Options extends ObserverOptions {
   readonly limitMs?: number;

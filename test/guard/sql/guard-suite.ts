@@ -121,6 +121,25 @@ export function describeSqlGuard(dialect: () => Dialect, create: (options: Optio
       },
     );
 
+    it('rejects a call inside the work of a guard on another pool of the same database', async () => {
+      const [outer, inner] = [guardWith(), guardWith({}, {})];
+      const nested = outer.fenced(lease(5), () => inner.write(lease(5), [{ text: 'update stock set qty = 1' }]));
+      await expect(nested).rejects.toMatchObject({ code: 'UNSAFE_USE' });
+      expect(await qty()).toBe(10);
+    });
+
+    it('write commits its statements together, and returns their row counts', async () => {
+      const text = `update stock set qty = qty + 1 where id <= ${dialect().name === 'postgres' ? '$1' : '?'}`;
+      const results = await guardWith().write(lease(5), [
+        { text, values: [2] },
+        { text, values: [0] },
+      ]);
+      await expect(guardWith().write(lease(5), [{ text, values: [1] }, { text: 'select absent' }])).rejects.toThrow(
+        'absent',
+      );
+      expect([results, await qty()]).toMatchObject([[{ rowCount: 2 }, { rowCount: 0 }], 11]);
+    });
+
     it('names the command that sets up a database without the schema', async () => {
       const database = 'bare';
       await dialect().db.one(`create database ${database}`);

@@ -75,6 +75,7 @@ async function lockFence(
   const { status, message } = JSON.parse(String(row?.['report'])) as { status: string; message: string };
   if (status !== 'raised' && status !== 'ready')
     throw new ResourceError('REFUSED', `${connection.displayAddress} rejected the lease: ${message}`);
+  await connection.query('select fencing.finish(pg_current_xact_id()::text)');
 }
 
 /** Returns false if this role may not end the session. */

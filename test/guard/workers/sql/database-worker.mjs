@@ -71,7 +71,6 @@ export async function inFenced(guard, lease, write) {
  */
 export async function inRows(rows, lease, set) {
   const opened = await rows.open(lease, 1);
-  if (opened.status !== 'applied') return opened;
   await pause('read');
-  return opened.value.change({ set, values: [opened.value.row.qty - 1, lease.token.toString()] });
+  return outcomeOf(opened.value.change({ set, values: [opened.value.row.qty - 1, lease.token.toString()] }));
 }

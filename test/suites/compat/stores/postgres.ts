@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type * as outbox from 'fencepost/guard/outbox';
 import type * as guard from 'fencepost/guard/postgres';
 import { outcomeOf } from '../../../../src/guard/core/fenced.js';
+import { rowOutcome } from '../../../guard/outcomes.js';
 import { execute } from '../../../support/processes/child.js';
 import { type Pool, type PostgresKind, PostgresServer } from '../../../support/third-party/postgres.js';
 import type { Build } from '../build.js';
@@ -89,7 +90,7 @@ class PostgresStore implements Store {
         layout: 'row',
         write: async (lease, value) => {
           await this.#rows('insert into account (domain) values ($1) on conflict do nothing', lease.domain);
-          return rows.change(lease, lease.domain, { set: 'value = $1', values: [value] });
+          return rowOutcome(rows.change(lease, lease.domain, { set: 'value = $1', values: [value] }));
         },
         read: reader('account'),
       },
