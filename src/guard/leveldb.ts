@@ -9,6 +9,7 @@ import { serializable } from '../base/json.js';
 import { encodeUtf8 } from '../base/utf8.js';
 import { admitAll, checkLease, type Fence, fenceOf, namedIssuer } from './core/fence.js';
 import { finished } from './core/finished.js';
+import { GuardError } from './core/guard-error.js';
 import { Mutex } from './core/mutex.js';
 import { afterRaise, type FencedCall, FencedCalls, type Rules, SharedLeaseError } from './core/fenced.js';
 import { observerOf, type ObserverOptions } from './core/observer.js';
@@ -51,11 +52,15 @@ export interface LevelDatabase<K, V> {
   get(key: string, options: TextEncodings): Promise<string | undefined>;
   /** Applies all operations or none. They are durable when the promise resolves. */
   batch(operations: LevelOperation<K, V>[], options: { sync: true }): Promise<void>;
+  /** Returns the default encoding of keys, by which the guard finds the work's own changes. */
+  keyEncoding(): { encode(key: K): string | Uint8Array };
+  /** Returns the default encoding of values. */
+  valueEncoding(): { encode(value: V): string | Uint8Array; decode(stored: never): V };
 }
 
 /** The handle through which the work of `fenced` reads and writes data. It throws once the work has ended. */
 export interface FencedData<K, V> {
-  /** Reads the value stored before this work, or undefined if there is none. The work's own changes are not visible. */
+  /** Reads a value, or undefined if there is none. It sees the work's own earlier changes. */
   get(key: K): Promise<V | undefined>;
   /** Adds a put to the batch that is written after the work. Throws a TypeError if `key` starts with `!fencepost!`. */
   put(key: K, value: V): void;
@@ -192,25 +197,36 @@ function mutexOf(db: object): Mutex {
   return mutex;
 }
 
+type Change<K, V> = { type: 'put'; key: K; value: V } | { type: 'del'; key: K };
+
 /** Runs `work` with a handle that appends changes to `operations`. `stop` invalidates the handle. */
 function collectChanges<K, V, T>(
   db: LevelDatabase<K, V>,
   operations: LevelOperation<K, V>[],
   work: LevelWork<K, V, T>,
 ): { readonly result: Promise<T>; readonly stop: () => void } {
+  const changes = new Map<string, Change<K, V>>();
+  const idOf = (key: K): string => Buffer.from(db.keyEncoding().encode(key)).toString('latin1');
   let open = true;
   const check = (): void => {
-    if (!open) throw new Error('the work of this handle has ended: use the handle only inside the work');
+    if (!open)
+      throw new GuardError('UNSAFE_USE', 'the work of this handle has ended: use the handle only inside the work');
   };
-  const change = (operation: { type: 'put'; key: K; value: V } | { type: 'del'; key: K }): void => {
+  const change = (operation: Change<K, V>): void => {
     check();
     if (isFenceKey(operation.key)) throw new TypeError(`keys that begin with ${PREFIX} are reserved for fences`);
+    changes.set(idOf(operation.key), operation);
     operations.push(operation);
   };
   const data: FencedData<K, V> = {
     async get(key) {
       check();
-      return db.get(key);
+      const own = changes.get(idOf(key));
+      if (own === undefined) return db.get(key);
+      if (own.type === 'del') return undefined;
+      // The work gets the value as the database would return it, and cannot change the batch through it.
+      const encoding = db.valueEncoding();
+      return encoding.decode(encoding.encode(own.value) as never);
     },
     put(key, value) {
       change({ type: 'put', key, value });

@@ -30,12 +30,26 @@ async function reopen(): Promise<void> {
   fence = levelFence(db);
 }
 
+const encodings = () => ({ keyEncoding: () => db.keyEncoding(), valueEncoding: () => db.valueEncoding() });
+
 const put = (of: FencedLease, value: string, key = 'x') =>
   outcomeOf(
     fence.fenced(of, (data) => {
       data.put(key, value);
     }),
   );
+
+test('the work reads its own changes, as the database would return them', async () => {
+  const accounts = db.sublevel<string, { balance: number }>('accounts', { valueEncoding: 'json' });
+  const found = await levelFence(accounts).fenced(lease(5), async (data) => {
+    for (const amount of [500, 10]) data.put('a', { balance: ((await data.get('a'))?.balance ?? 0) + amount });
+    Object.assign((await data.get('a')) ?? {}, { balance: 0 });
+    data.put('b', { balance: 1 });
+    data.del('b');
+    return data.get('b');
+  });
+  expect([await accounts.get('a'), found]).toEqual([{ balance: 510 }, undefined]);
+});
 
 test('fenced keeps its promises', () =>
   checkFenced<FencedData<string, string>>({
@@ -109,6 +123,7 @@ describe('atomicity', () => {
   test('fence and data are in one synced batch', async () => {
     const batches: unknown[][] = [];
     const watched = levelFence<string, string>({
+      ...encodings(),
       get: (...args: [string]) => db.get(...args),
       batch: (operations, options) => {
         batches.push([operations, options]);
@@ -135,6 +150,7 @@ describe('atomicity', () => {
   test('a batch that fails leaves the fence as it was', async () => {
     await put(lease(5), 'a');
     const broken = levelFence<string, string>({
+      ...encodings(),
       get: (key: string, ...rest: []) => db.get(key, ...rest),
       batch: () => Promise.reject(new Error('disk is gone')),
     });

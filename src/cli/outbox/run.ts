@@ -8,12 +8,12 @@ import { FencepostError } from '../../client/errors.js';
 import type { Lease } from '../../client/lease/lease.js';
 import { openFailure } from '../../guard/admin/open-failure.js';
 import { ResourceError } from '../../guard/admin/resource-error.js';
-import { SetupError } from '../../guard/core/sql-errors.js';
+import { FenceError, SetupError } from '../../guard/core/sql-errors.js';
 import { tlsAdvice } from '../../guard/postgres/admin/tls-advice.js';
 import { DeliveryError, outboxDispatcher, outboxDomain, type StoredMessage } from '../../guard/postgres/outbox.js';
 import { textOf } from '../../guard/postgres/outbox/delivery.js';
-import { MAX_RETRY_MS } from '../../guard/postgres/outbox/dispatcher.js';
-import { queueError, sizeWarning } from '../../guard/postgres/outbox/enqueue.js';
+import { DEFAULT_RETRY_MS, MAX_RETRY_MS } from '../../guard/postgres/outbox/dispatcher.js';
+import { queueError } from '../../guard/postgres/outbox/enqueue.js';
 import { mayPass } from '../../guard/postgres/outbox/exchange.js';
 import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
@@ -99,7 +99,7 @@ export function readRun(input: Input, io: Io): Settings {
     delivery: {
       // The HTTP library gives up after five minutes.
       workTimeoutMs: input.integer('post-timeout-ms', 1, 300_000) ?? 30_000,
-      retryForMs: input.integer('retry-for-ms', 1, MAX_RETRY_MS) ?? 3 * 86_400_000,
+      retryForMs: input.integer('retry-for-ms', 1, MAX_RETRY_MS) ?? DEFAULT_RETRY_MS,
       keepOrder: !input.has('overtake-parked'),
     },
     metricsAddress,
@@ -216,9 +216,13 @@ async function lead(sender: Sender, lease: Lease, stop: AbortSignal): Promise<vo
   });
   log.say('sending', `posting ${queue} to ${new URL(webhook.url).origin} with token ${lease.token}`);
   metrics.sender.set(1);
-  const end = await dispatcher.run(lease, signal).catch((error: unknown) => {
-    throw failure(error);
-  });
+  const end = await dispatcher.run(lease, signal).then(
+    () => undefined,
+    (error: unknown) => {
+      if (error instanceof FenceError) return error.outcome;
+      throw failure(error);
+    },
+  );
   metrics.sender.set(0);
   if (end?.status === 'rejected') throw new ResourceError('REFUSED', end.message);
   if (end === undefined) log.say('resigned', errorMessage(signal.reason));
@@ -230,9 +234,7 @@ async function lead(sender: Sender, lease: Lease, stop: AbortSignal): Promise<vo
 }
 
 async function deliver(sender: Sender, message: StoredMessage, signal: AbortSignal): Promise<void> {
-  const { queue, receiver, log, metrics } = sender;
-  const oversize = sizeWarning(queue, message.json);
-  if (oversize !== undefined) log.sayRarely('oversize', `${message.id} of ${message.domain}: ${oversize}`);
+  const { receiver, log, metrics } = sender;
   try {
     await post(receiver, message, signal);
     metrics.delivered();

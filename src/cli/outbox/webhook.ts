@@ -2,6 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { isLoopback } from '../../base/address.js';
 import { codeOf } from '../../guard/admin/resource-error.js';
 import type { StoredMessage } from '../../guard/postgres/outbox.js';
 import type { OptionSpec } from '../arguments/command.js';
@@ -48,7 +49,15 @@ export function readWebhook(input: Input, io: Io): Webhook {
   const header = readSecret(input, io, AUTHORIZATION);
   if (header !== undefined && !/^[ -~]+$/.test(header.text))
     input.addProblem(`${header.source} must hold one line of ASCII, such as Bearer TOKEN`);
-  return { url: readUrl(input, io), keys, authorization: header?.text };
+  const url = readUrl(input, io);
+  if (header !== undefined && isRemotePlaintext(url))
+    input.addProblem(`${header.source} would cross the network in clear: post to an https:// URL, or to this machine`);
+  return { url, keys, authorization: header?.text };
+}
+
+function isRemotePlaintext(text: string): boolean {
+  const url = URL.parse(text);
+  return url?.protocol === 'http:' && !isLoopback({ host: url.hostname.replace(/^\[|\]$/g, ''), port: 0 });
 }
 
 /** A malformed secret gives an empty key. */

@@ -3,6 +3,7 @@ import { shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
 import { requireApplied } from '../core/fenced.js';
+import { GuardError } from '../core/guard-error.js';
 import { checkNotNested } from '../core/nesting.js';
 import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
@@ -63,7 +64,7 @@ export interface MysqlRows {
  * - Deleting a row deletes its fence, so a stale holder could insert the row again. Mark rows as deleted instead, or
  *   use {@link mysqlFence}.
  * - The row stores no incarnation, so an equal token from another incarnation is accepted.
- * - The pool must connect to the primary, with `autocommit` on (the default).
+ * - The pool must connect to the primary. A call on a connection with `autocommit` off throws.
  *
  * Throws a TypeError if an option is invalid, or if `pool` is not from `mysql2/promise`.
  */
@@ -76,10 +77,16 @@ export function mysqlRows(pool: MysqlPool, options: RowTable): MysqlRows {
 
   /** Reads the row and compares the lease with its fence. Returns undefined if the row does not exist. */
   const read = async (id: unknown, lease: FencedLease) => {
-    const columns = `${name}.*, cast(fence_token as char) as fence_token, hex(fence_issuer) as fencing_issuer`;
+    const columns = `${name}.*, cast(fence_token as char) as fence_token, hex(fence_issuer) as fencing_issuer,
+      @@session.autocommit as fencing_autocommit`;
     const [found] = await rowsOf(pool, `select ${columns} from ${name} where ${key} = ?`, [id]);
     if (found === undefined) return undefined;
-    const { fencing_issuer: hex, ...row } = found;
+    const { fencing_issuer: hex, fencing_autocommit: autocommit, ...row } = found;
+    if (Number(autocommit) === 0)
+      throw new GuardError(
+        'UNSAFE_SETUP',
+        'mysqlRows needs connections with autocommit on, or nothing would commit its update',
+      );
     const stored = { token: row['fence_token'] as string | null, issuer: decodeHex(hex) };
     return { row, verdict: admitToRow(`row ${String(id)} in ${table}`, stored, lease) };
   };
@@ -104,7 +111,7 @@ export function mysqlRows(pool: MysqlPool, options: RowTable): MysqlRows {
     const sql =
       `update ${name} set ${set === '' ? '' : `${set}, `}fence_token = ${token}, fence_issuer = ${issuer}, ` +
       `fence_writes = fence_writes + 1 where ${where === undefined ? '' : `(${where}) and `}${key} = ? ` +
-      `and fence_token between 0 and ${token} and (fence_token = 0 or ${token} - fence_token <= ${MAX_JUMP}) ` +
+      `and @@session.autocommit = 1 and fence_token between 0 and ${token} and (fence_token = 0 or ${token} - fence_token <= ${MAX_JUMP}) ` +
       `and (fence_issuer is null or fence_issuer in (${issuer}, ${literal(shortIssuer(issuerOf(held)))}))`;
     return retryOnError(isRetryable, async (): Promise<Outcome<undefined>> => {
       const [given] = await pool.query({ sql }, [...values, id]);

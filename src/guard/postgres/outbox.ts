@@ -13,6 +13,7 @@
  *
  * @packageDocumentation
  */
+export { GuardError, type GuardErrorCode } from '../core/guard-error.js';
 export { outboxDispatcher } from './outbox/dispatcher.js';
 export { DeliveryError } from './outbox/delivery.js';
 export { enqueue, enqueueStatement, outboxDomain } from './outbox/enqueue.js';

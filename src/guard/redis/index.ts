@@ -5,8 +5,8 @@
  * {@link redisFence} for one server and {@link redisClusterFence} for a cluster.
  *
  * The server needs `appendonly yes` and `appendfsync always`, or a power failure can lower a fence. It also needs a
- * `maxmemory-policy` other than `allkeys-…`, such as `noeviction`, or it can evict fences. {@link fenceFaults} checks
- * these settings.
+ * `maxmemory-policy` other than `allkeys-…`, such as `noeviction`, or it can evict fences. The guard verifies
+ * these settings before its first call, unless it has the option `cache`.
  *
  * **No setting protects data across a failover.** Replication is asynchronous, so a promoted replica may have an older
  * fence. `WAIT` and `min-replicas-to-write` only make that less likely. Also not protected: writes that bypass the
@@ -39,7 +39,7 @@ import {
   RESET,
   type ScriptCall,
 } from './script.js';
-import { type RedisServer, warnOfSettings } from './server-check.js';
+import { requireSafeSettings } from './server-check.js';
 
 export type { Fence } from '../core/fence.js';
 export { NotAppliedError } from '../core/fenced.js';
@@ -82,6 +82,15 @@ export class RedisCommandError extends GuardError {
   }
 }
 
+/** Options for {@link redisFence} and {@link redisClusterFence}. */
+export interface RedisFenceOptions extends ObserverOptions {
+  /**
+   * Says that the server holds only a cache, so that a stale write after a restart or an eviction is acceptable. The
+   * guard then does not verify the server's settings. Default: false.
+   */
+  readonly cache?: boolean;
+}
+
 /** A guard for one Redis server or cluster. Create it with {@link redisFence} or {@link redisClusterFence}. */
 export interface RedisFence {
   /**
@@ -93,6 +102,7 @@ export interface RedisFence {
    *
    * - A {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the server lost a raise.
    *   No command runs.
+   * - A {@link GuardError} with the code `UNSAFE_SETUP` if the server may lose fences. No command runs.
    * - A {@link RedisCommandError} if a command fails. The earlier commands stay applied.
    * - A TypeError if a command is invalid. Nothing is sent.
    * - The server's error if it rejects the whole script (out of memory, replica, full disk). Nothing is changed.
@@ -129,7 +139,7 @@ export interface RedisFence {
  * whose response was lost. `ioredis` and `iovalkey` need `maxRetriesPerRequest: 0`. Their `Cluster` needs
  * `retryDelayOnFailover: 0`, and with a `clusterNodeRetryStrategy` also `redisOptions.maxRetriesPerRequest: 0`.
  */
-export function redisFence(client: RedisClient, options: ObserverOptions = {}): RedisFence {
+export function redisFence(client: RedisClient, options: RedisFenceOptions = {}): RedisFence {
   return createGuard(client, options, 'throw');
 }
 
@@ -140,7 +150,7 @@ export function redisFence(client: RedisClient, options: ObserverOptions = {}): 
  * While resharding moves the domain's hash slot, an operation does not start. The guard makes five attempts and then
  * throws a {@link NotAppliedError}; `reset` throws the driver's error. Throws a TypeError in the same cases as {@link redisFence}.
  */
-export function redisClusterFence(client: RedisClient, options: ObserverOptions = {}): RedisFence {
+export function redisClusterFence(client: RedisClient, options: RedisFenceOptions = {}): RedisFence {
   return createGuard(client, options, 'return');
 }
 
@@ -149,7 +159,7 @@ type Work = readonly RedisCommand[] | ScriptCall;
 /** A script's reply: a status followed by its details. */
 type Reply = readonly [string, ...unknown[]];
 
-function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 'return' | 'throw'): RedisFence {
+function createGuard(client: RedisClient, options: RedisFenceOptions, onRetry: 'return' | 'throw'): RedisFence {
   checkClient(client);
   const observe = observerOf(options);
   const evaluate = evaluatorOf(client);
@@ -237,8 +247,13 @@ function createGuard(client: RedisClient, options: ObserverOptions, onRetry: 're
     return { ...outcome, value: replies };
   };
 
-  let settings: Promise<void> | undefined;
-  const checkSettings = (): Promise<void> => (settings ??= warnOfSettings(client as unknown as RedisServer));
+  let verified = options.cache === true ? Promise.resolve() : undefined;
+  /** Only success is remembered, so an operator can correct the server without restarting its clients. */
+  const checkSettings = (): Promise<void> =>
+    (verified ??= requireSafeSettings(client).catch((error: unknown) => {
+      verified = undefined;
+      throw error;
+    }));
 
   const runFenced = async (call: FencedCall, work: Work): Promise<Outcome<unknown>> => {
     const { leases, reached } = call;

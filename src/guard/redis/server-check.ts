@@ -1,4 +1,7 @@
 /** Checks whether a server's configuration can lose fences. */
+import { errorMessage } from '../../base/error-message.js';
+import { GuardError } from '../core/guard-error.js';
+import { isClusterClient, type RedisClient } from './client.js';
 
 /**
  * A connection to a single server, not a cluster client. It needs `call` (`ioredis`, `iovalkey`) or `sendCommand`
@@ -18,21 +21,29 @@ export interface ServerProblem {
   readonly message: string;
 }
 
+interface KnownSettings {
+  readonly policy: string;
+  readonly appendOnly: boolean;
+}
+
 /**
  * The structured form of {@link fenceFaults}. `known` replaces `CONFIG GET`, and the fsync settings then go unchecked.
  */
-export async function serverProblems(
-  server: RedisServer,
-  known?: { readonly policy: string; readonly appendOnly: boolean },
-): Promise<readonly ServerProblem[]> {
-  const send = (command: string, ...args: string[]): Promise<unknown> =>
-    'call' in server ? server.call(command, args) : server.sendCommand([command, ...args]);
+export async function serverProblems(server: RedisServer, known?: KnownSettings): Promise<readonly ServerProblem[]> {
+  return [...(await settingProblems(server, known)), ...(await replicationProblems(server))];
+}
+
+function send(server: RedisServer, command: string, ...args: string[]): Promise<unknown> {
+  return 'call' in server ? server.call(command, args) : server.sendCommand([command, ...args]);
+}
+
+async function settingProblems(server: RedisServer, known?: KnownSettings): Promise<ServerProblem[]> {
   const setting = async (name: string): Promise<string> => {
-    const reply = await send('CONFIG', 'GET', name);
+    const reply = await send(server, 'CONFIG', 'GET', name);
     // The reply is a list in RESP2 and a map in RESP3.
-    const value = (Array.isArray(reply) ? reply[1] : Object.values(reply as object)[0]) as string | undefined;
+    const value = (Array.isArray(reply) ? reply[1] : Object.values(reply as object)[0]) as string | Buffer | undefined;
     if (value === undefined) throw new Error(`this server has no setting ${name}`);
-    return value;
+    return value.toString();
   };
   const problems: ServerProblem[] = [];
   const add = (code: ServerProblem['code'], subject: string, message: string): void => {
@@ -58,19 +69,21 @@ export async function serverProblems(
       add('not-durable', 'no-appendfsync-on-rewrite', message);
     }
   }
-
-  const replication = String(await send('INFO', 'replication'));
-  if (!replication.includes('role:master')) {
-    add('standby', 'this server', 'is a replica: it may lag and rejects writes. Connect the guard to the primary');
-  } else if (!replication.includes('connected_slaves:0')) {
-    add(
-      'asynchronous-replication',
-      'this server',
-      'has replicas: a promoted replica may have older fences. After a failover, each holder must acquire a new ' +
-        'lease before it writes again; min-replicas-to-write only makes a loss less likely',
-    );
-  }
   return problems;
+}
+
+async function replicationProblems(server: RedisServer): Promise<ServerProblem[]> {
+  const replication = String(await send(server, 'INFO', 'replication'));
+  const subject = 'this server';
+  if (!replication.includes('role:master')) {
+    const message = 'is a replica: it may lag and rejects writes. Connect the guard to the primary';
+    return [{ code: 'standby', subject, message }];
+  }
+  if (replication.includes('connected_slaves:0')) return [];
+  const message =
+    'has replicas: a promoted replica may have older fences. After a failover, each holder must acquire a new ' +
+    'lease before it writes again; min-replicas-to-write only makes a loss less likely';
+  return [{ code: 'asynchronous-replication', subject, message }];
 }
 
 /**
@@ -84,9 +97,42 @@ export async function fenceFaults(server: RedisServer): Promise<readonly string[
   return (await serverProblems(server)).map(({ subject, message }) => `${subject} ${message}`);
 }
 
-/** Emits a warning for each setting that can lose fences. A server that hides its settings causes none. */
-export async function warnOfSettings(server: RedisServer): Promise<void> {
-  for (const { code, subject, message } of await serverProblems(server).catch(() => []))
-    if (code === 'evicts-fences' || code === 'not-durable')
-      process.emitWarning(`fencepost: Redis's ${subject} ${message}`);
+interface IoredisCluster {
+  ping(): Promise<unknown>;
+  nodes(role: 'master'): RedisServer[];
+}
+
+interface NodeRedisCluster {
+  readonly masters: readonly object[];
+  nodeClient(node: object): Promise<RedisServer>;
+}
+
+async function primariesOf(client: RedisClient): Promise<RedisServer[]> {
+  if (!isClusterClient(client)) return [client as unknown as RedisServer];
+  const cluster = client as unknown as IoredisCluster | NodeRedisCluster;
+  if ('masters' in cluster) return Promise.all(cluster.masters.map((node) => cluster.nodeClient(node)));
+  // The client knows only its seed nodes until it has connected.
+  await cluster.ping();
+  return cluster.nodes('master');
+}
+
+/** The replies of a server, an ACL or a proxy that keeps `CONFIG GET` from the client. */
+const HIDDEN = /^(?:ERR|NOPERM)\b|has no setting/;
+
+/** Throws a {@link GuardError} unless every primary shows settings under which it keeps its fences. */
+export async function requireSafeSettings(client: RedisClient): Promise<void> {
+  const reasonsOf = (server: RedisServer): Promise<string[]> =>
+    settingProblems(server).then(
+      (problems) => problems.map(({ subject, message }) => `${subject} ${message}`),
+      (error: unknown) => {
+        if (!HIDDEN.test(errorMessage(error))) throw error;
+        return [`It hides maxmemory-policy, appendonly and appendfsync (${errorMessage(error)}). Allow CONFIG GET`];
+      },
+    );
+  const reasons = new Set((await Promise.all((await primariesOf(client)).map(reasonsOf))).flat());
+  if (reasons.size === 0) return;
+  throw new GuardError(
+    'UNSAFE_SETUP',
+    `this Redis may lose its fences. ${[...reasons].join('. ')}. If it holds only a cache, give the guard the option cache: true`,
+  );
 }

@@ -1,10 +1,12 @@
 /** Keeps the work's statements inside its transaction, which SQLite ends by itself after some errors. */
+import { GuardError } from '../core/guard-error.js';
 import type { SqliteDatabase, SqliteStatement } from './file.js';
 
 const STATEMENT_METHODS = ['run', 'get', 'all', 'iterate'];
 
 function endedError(options?: ErrorOptions): Error {
-  return new Error(
+  return new GuardError(
+    'LEFT_TRANSACTION',
     'the guarded transaction ended during its work, by a commit, a rollback or an error that the work caught: ' +
       'no transaction is active. Let such errors end the work',
     options,

@@ -18,6 +18,7 @@ import { observerOf, type ObserverOptions } from '../core/observer.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { confine } from './confine.js';
 import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
+import { asynchronousError, attachedFilesCheck, isAsyncFunction } from './hazards.js';
 
 export type { Fence } from '../core/fence.js';
 export { NotAppliedError } from '../core/fenced.js';
@@ -48,7 +49,8 @@ export interface SqliteFence<D> {
    * It throws a {@link FenceError} for a stale or rejected lease, and a {@link FenceMovedBackError} if the store has lost
    * a raise. It throws a {@link NotAppliedError} if another connection holds a lock beyond the busy timeout.
    *
-   * If `work` throws or returns a promise, the call rolls back and throws. It also throws if a lease is invalid or the
+   * If `work` throws or returns a promise, the call rolls back and throws. The connection is read-only until such a promise
+   * has settled. The call also throws if a lease is invalid or the
    * connection is already in a transaction. If an error that `work` catches has ended the transaction, every further
    * statement throws, and so does the call.
    */
@@ -73,8 +75,8 @@ export interface SqliteFence<D> {
  * Creates a guard for an open connection. It creates the table `fencepost_fence` if necessary. Do not write to that
  * table, and do not drop it along with your data.
  *
- * The guard covers only the main database file, not files added with `ATTACH`. In WAL mode SQLite commits each file
- * separately, so a power failure could keep a write to an attached file and lose the raise of the fence.
+ * A call fails if the connection has an attached file and any of its files is in WAL mode, in which SQLite commits each
+ * file separately.
  *
  * Throws if `synchronous` is below FULL, or if `journal_mode` is OFF or MEMORY. The message names the pragma to set.
  * Otherwise the guard sets `synchronous` to EXTRA, which the default journal mode needs to survive a power failure.
@@ -100,6 +102,17 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
   const read = (domain: string): Fence | undefined => parseFence(domain, select.get(domain));
   const store = (domain: string, { token, issuer, incarnation }: Fence): void => {
     upsert.run(domain, token.toString(), issuer, incarnation);
+  };
+
+  const checkAttachedFiles = attachedFilesCheck(db);
+
+  let prohibitions = 0;
+  /** Makes the connection read-only until the returned function is called. */
+  const forbidWrites = (): (() => void) => {
+    if (prohibitions++ === 0) db.exec('pragma query_only = on');
+    return () => {
+      if (--prohibitions === 0) db.exec('pragma query_only = off');
+    };
   };
 
   const rollBack = (): void => {
@@ -130,13 +143,14 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
       for (const { domain, fence } of verdict.raised) store(domain, fence);
       value = finished(confine(db, select, () => work(db as Fenced<D>)));
       if (isThenable(value)) {
-        // Suppress an unhandled rejection. The TypeError below already reports the mistake.
-        value.then(undefined, () => undefined);
-        throw new TypeError(
-          'the work of a guarded SQLite transaction must be synchronous, because code after an await would run outside ' +
-            'the transaction. Await first, then call fenced.',
-        );
+        // The rest of the work must not write. The error below already reports the mistake, so its own is dropped.
+        const allowWrites = forbidWrites();
+        Promise.resolve(value)
+          .finally(allowWrites)
+          .catch(() => undefined);
+        throw asynchronousError();
       }
+      if (rules.readOnly !== true) checkAttachedFiles();
     } catch (error) {
       rollBack();
       throw error;
@@ -158,19 +172,20 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
   return {
     fenced(given, work) {
       const call = calls.begin(given);
+      if (isAsyncFunction(work)) throw asynchronousError();
       if (!call.readOnly) return run(call, work);
       if (call.isFirst) {
         const raised = transact(call.leases, () => undefined, { reached: call.reached });
         if (raised.status !== 'applied') return valueOf(call, observe(call.leases, raised));
         call.remember();
       }
-      db.exec('pragma query_only = on');
+      const allowWrites = forbidWrites();
       try {
         return run(call, work);
       } catch (cause) {
         throw String(cause).includes('readonly database') ? new SharedLeaseError({ cause }) : cause;
       } finally {
-        db.exec('pragma query_only = off');
+        allowWrites();
       }
     },
     fence: read,

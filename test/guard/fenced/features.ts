@@ -226,7 +226,22 @@ export async function redis(adapter: Adapter, server: RedisConnection, domain: s
   await server.send('DEL', fence);
   expect(await run(4, increment)).toMatchObject({ error: 'moved_back' });
   expect(succeeded(await run(5, increment))).toEqual([18]);
-  await adapter.until('a warning about the settings', () => adapter.stderr.includes('appendonly'));
+}
+
+/** Needs a guard that has not succeeded yet, and leaves the server's settings as they were. */
+export async function unsafeRedis(adapter: Adapter, server: RedisConnection): Promise<void> {
+  for (const [name, unsafe, safe] of [
+    ['maxmemory-policy', 'allkeys-lru', 'noeviction'],
+    ['appendfsync', 'everysec', 'always'],
+  ] as const) {
+    await server.send('CONFIG', 'SET', name, unsafe);
+    const { message } = await adapter
+      .send('redis', { lease: headersOf('unsafe', 1), commands: [['INCR', 'n']] })
+      .result();
+    expect(message).toMatch(new RegExp(`${name}.*cache`, 'is'));
+    await server.send('CONFIG', 'SET', name, safe);
+  }
+  expect(await server.send('DBSIZE')).toBe(0);
 }
 
 /** The fences have different hash slots, so this needs a single server. */

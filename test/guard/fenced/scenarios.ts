@@ -77,10 +77,7 @@ export const CALLER_SCENARIOS: Readonly<Record<string, Scenario>> = {
       const ended = await isFree();
       const { error, message } = await stage.resume(call);
       if (error !== undefined) expect(message).toMatch(/transaction/);
-      // These servers do not tell an application whether its transaction has only read.
-      if (database.dialect === 'mysql' && ended === true)
-        await adapter.until('a warning', () => /transaction.*\blocks/.test(adapter.stderr));
-      else expect([ended, await stage.stored('plain')], before).toEqual([false, stored]);
+      expect([ended, await stage.stored('plain')], before).toEqual([false, stored]);
     }
   },
 };

@@ -144,9 +144,10 @@ export function guardSuite(
 
     for (const { library, full } of rowsOf(libraries.redis))
       it.skipIf(REDIS.missing)(`guards Redis with ${library}, and converts headers`, runOf({ full }), async () => {
-        await using server = await RedisServer.start(['--appendonly', 'no']);
+        await using server = await RedisServer.start();
         await using adapter = await start(library, `redis://127.0.0.1:${server.port}`);
         await using connection = await IOREDIS.connect(server.port);
+        await features.unsafeRedis(adapter, connection);
         await features.redis(adapter, connection, 'orders/eu');
         await features.severalOnRedis(adapter, connection);
         await features.headers(adapter);

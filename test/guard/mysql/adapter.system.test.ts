@@ -10,9 +10,9 @@ import {
 import { MARIADB_AND_MYSQL, type Pool, type PoolConnection } from '../../support/third-party/mariadb.js';
 import { until } from '../../support/until.js';
 import { D, lease } from '../lease.js';
-import { describeAdapterGuard } from '../sql/adapter-suite.js';
+import { describeAdapterGuard, joinable } from '../sql/adapter-suite.js';
 import { APPLIED, mysqlDialect, PATIENT, put, set } from '../sql/dialect.js';
-import { FencedDatabase, JOINABLE, series, settingsSql } from './database.js';
+import { FencedDatabase, series, settingsSql } from './database.js';
 import { describeEach } from '../../support/matrix.js';
 
 type Adapter = TransactionAdapter<PoolConnection>;
@@ -44,7 +44,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     let adapter: Adapter;
 
     beforeAll(async () => {
-      db = await FencedDatabase.start(kind, [JOINABLE]);
+      db = await FencedDatabase.start(kind);
       adapter = adapterOf(db.pool);
     }, 120_000);
     afterAll(() => db[Symbol.asyncDispose]());
@@ -139,12 +139,12 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
         const one = db.server.pool({ connectionLimit: 1 });
         const state = async () => (await one.query(`${settingsSql(kind)}, connection_id() as id`))[0];
         const before = await state();
-        const guard = mysqlTransactions(adapterOf(one), { limitMs: 3_600_000 });
+        const guard = mysqlTransactions(adapterOf(one));
         const operations = [
-          () => outcomeOf(guard.fenced(lease(5), put(5))),
-          () => outcomeOf(guard.fenced(lease(4), put(4))),
-          () => expect(guard.fenced(lease(5), (tx) => tx.query('select nothing'))).rejects.toThrow(/nothing/),
-          () => adapterOf(one).transaction((tx) => guard.advance(tx, lease(5)).then(() => put(55)(tx))),
+          () => outcomeOf(guard.fenced(joinable(5), put(5))),
+          () => outcomeOf(guard.fenced(joinable(4), put(4))),
+          () => expect(guard.fenced(joinable(5), (tx) => tx.query('select nothing'))).rejects.toThrow(/nothing/),
+          () => adapterOf(one).transaction((tx) => guard.advance(tx, joinable(5)).then(() => put(55)(tx))),
         ];
         for (const operation of operations) {
           await operation();

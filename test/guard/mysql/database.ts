@@ -7,9 +7,6 @@ import { type MariadbKind, MariadbServer, type Pool, type PoolConnection } from 
 export const MIGRATIONS = [read('fencing.sql'), read('protect.sql')] as const;
 export const MIGRATION = MIGRATIONS.join('');
 
-/** The setting of a server on which `advance` accepts a limit of an hour. */
-export const JOINABLE = '--wait-timeout=3600';
-
 /** Returns a table expression whose column `seq` holds the integers from `first` to `last`. */
 export function series(first: number, last: number): string {
   const numbers = Array.from({ length: last - first + 1 }, (_, index) => first + index);

@@ -43,6 +43,17 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       (options, route) => mysqlFence(route ? db.server.pool(route) : pool, options),
     );
 
+    it("advance fences a transaction of the caller's connection", async () => {
+      const fence = mysqlFence(pool, PATIENT);
+      const connection = await pool.getConnection();
+      for (const sql of ['set session wait_timeout = 60', 'begin']) await connection.query(sql);
+      await fence.advance(connection, lease(6));
+      for (const sql of [set(6), 'commit', 'begin']) await connection.query(sql);
+      await expect(fence.advance(connection, lease(5))).rejects.toMatchObject({ code: 'FT001' });
+      connection.destroy();
+      expect(await db.one('select qty from stock where id = 1')).toBe(6);
+    });
+
     it('rejects a callback pool and a single connection at once', async () => {
       const promised = newPool(db.server.connection);
       const connection = await promised.getConnection();

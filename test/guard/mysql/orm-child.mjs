@@ -1,4 +1,5 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. It performs the steps that the test names. */
+import assert from 'node:assert/strict';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isStale, mysqlFence, mysqlRows, mysqlOrm } from 'fencepost/guard/mysql';
@@ -12,9 +13,26 @@ const steps = {
   fenced: (lease, qty) => guard.fenced(lease, async (tx) => void (await write(tx, qty))),
   advance: (lease, qty) =>
     begin(async (tx) => {
-      await guard.advance(tx, lease);
+      // The limit must cover the server's `wait_timeout`.
+      await guard.advance(tx, { ...lease, ttlMs: 28_800_000 });
       await write(tx, qty);
     }),
+  async write(lease, qty) {
+    const text = 'update stock set qty = ? where id <= ?';
+    const results = await guard.write(lease, [
+      { text, values: [qty, 2] },
+      { text, values: [0, 0] },
+    ]);
+    assert.deepEqual(results, [{ rowCount: 2 }, { rowCount: 0 }]);
+  },
+  async isolate(lease) {
+    const serializable = mysqlOrm(db, { isolation: 'serializable' });
+    await serializable.fenced(lease, async (tx) => {
+      await raw(tx, 'select qty from stock');
+      // Only at this level does a plain read lock its rows.
+      await assert.rejects(async () => raw(db, 'select qty from stock for update nowait'));
+    });
+  },
   callSql: (lease) => begin((tx) => raw(tx, `call fencing_advance('${lease.domain}', ${lease.token}, null, null)`)),
   pauseInside: (lease, qty) =>
     guard.fenced(lease, async (tx) => {

@@ -230,6 +230,12 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
           expect(await step('checkSettings')).toEqual({ type: 'done', status: 'returned' });
         });
 
+        it('commits the statements of write, and takes an isolation level', async () => {
+          expect([await step('write', 3), await stored()]).toEqual([{ type: 'done', status: 'returned' }, 3]);
+          // Sequelize's `raw` needs a transaction.
+          if (name !== 'Sequelize') expect(await step('isolate')).toEqual({ type: 'done', status: 'returned' });
+        });
+
         it('lets no write through a transaction that has ended', async () => {
           const before = await stored();
           expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });

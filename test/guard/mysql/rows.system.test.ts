@@ -120,6 +120,14 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       ]);
     });
 
+    it('rejects a connection that would not commit', async () => {
+      const manual = db.server.pool({ connectionLimit: 1 });
+      await manual.query('set autocommit = 0');
+      await expect(add(5, 1, 1, mysqlRows(manual, TABLE))).rejects.toMatchObject({ code: 'UNSAFE_SETUP' });
+      await manual.query('commit');
+      expect(await balance()).toBe(100);
+    });
+
     it('works on a single connection', async () => {
       const connection = await pool.getConnection();
       expect(await add(5, 1, 1, mysqlRows(connection as unknown as Pool, TABLE))).toEqual(applied);

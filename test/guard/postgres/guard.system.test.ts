@@ -76,6 +76,16 @@ describeEach(POSTGRES)('$name', (kind) => {
         expect(begins[1]).toBe(begins[0]);
       });
 
+      it("advance fences a transaction of the caller's connection", async () => {
+        const connection = await db.pool.connect();
+        await connection.query('begin');
+        await fence.advance(connection, lease(6));
+        await connection.query(`${set(6)}; commit; begin`);
+        await expect(fence.advance(connection, lease(5))).rejects.toMatchObject({ code: 'FT001' });
+        connection.release(true);
+        expect(await db.one('select qty from stock where id = 1')).toBe(6);
+      });
+
       it('writes nothing if the work catches the error of a statement', async () => {
         const swallowed = outcomeOf(
           fence.fenced(lease(6), async (tx) => {

@@ -1,4 +1,5 @@
 /** A holder that uses one recipe of `docs/guards/orms.md`. The test names a step, and the holder reports its result. */
+import assert from 'node:assert/strict';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isStale, postgresFence, postgresOrm, postgresTransactions } from 'fencepost/guard/postgres';
@@ -17,6 +18,14 @@ const steps = {
       await guard.advance(tx, lease);
       await write(tx, qty);
     }),
+  async write(lease, qty) {
+    const text = `update stock set qty = $1 where sku = $2 and '{"a": 1}'::jsonb ? $3`;
+    const results = await guard.write(lease, [
+      { text, values: [qty, 'a', 'a'] },
+      { text, values: [0, "?'$1", 'a'] },
+    ]);
+    assert.deepEqual(results, [{ rowCount: 1 }, { rowCount: 0 }]);
+  },
   callSql: (lease) => begin((tx) => raw(tx, `select fencing.advance('${lease.domain}', ${lease.token})::text`)),
   pauseInside: (lease, qty) =>
     guard.fenced(lease, async (tx) => {

@@ -247,20 +247,6 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
       expect(await stored()).toBe(9);
     });
 
-    it('let a single pg.Client under Drizzle lose its connection', async () => {
-      const client = `import pg from 'pg';
-        const client = new pg.Client('${directUrl()}');
-        await client.connect();\n`;
-      const code = `${drizzleOn('node-postgres', client)}
-        const ended = new Promise((resolve) => client.once('end', resolve));
-        const lease = { domain: 'orders/eu', token: 1n, cluster: 'prod', incarnation: 'a' };
-        const work = (tx) => tx.execute('select pg_terminate_backend(pg_backend_pid())');
-        await guard.fenced(lease, work).catch(() => console.log('threw'));
-        await ended;
-        console.log('alive');`;
-      expect(await project.run({ language: 'ts', code })).toBe('threw\nalive\n');
-    });
-
     /** Runs `body` with a `pool` of one connection, a `lease`, and `attempt`, which prints how a call has ended. */
     function withPool(body: string): Promise<string> {
       const code = `import { drizzle } from 'drizzle-orm/node-postgres';
@@ -285,6 +271,13 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         await attempt(outer);
         await attempt(inner);`);
       expect([output, await stored()]).toEqual(['threw\nthrew\n', 10]);
+    });
+
+    it('reject a single connection under Drizzle', async () => {
+      const output = await withPool(
+        `try { postgresOrm(drizzle(new pg.Client())); } catch ({ code }) { console.log(code); }`,
+      );
+      expect(output).toBe('UNSAFE_SETUP\n');
     });
 
     it('give back a connection that fails while Drizzle begins the transaction', async () => {
@@ -435,7 +428,12 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
         });
       }
 
-      if (version === TODAY) {
+      if (version.startsWith(TODAY)) {
+        if (!version.includes('adapter'))
+          it('commits the statements of write', async () => {
+            expect([await step('write', 3), await stored()]).toEqual([{ type: 'done', status: 'returned' }, 3]);
+          });
+
         it('lets no write through a transaction that has ended', async () => {
           const before = await stored();
           expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });

@@ -120,18 +120,10 @@ describeEach(POSTGRES)('$name', (kind) => {
         expect(await db.one(claim)).toBe(count);
       });
 
-      it('warns above the limit, and still delivers', async () => {
-        const length = 16 * 2 ** 20 - 1;
-        using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-        for (const each of [length - 1, length])
-          enqueueStatement({ queue: 'pay', domain: 'a', payload: 'x'.repeat(each) });
-        expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/16777217 bytes.*limit is 16 MiB/));
-        const notices: unknown[] = [];
-        const pool = db.server
-          .pool()
-          .on('connect', (client) => client.on('notice', ({ message }) => notices.push(message)));
-        await put('a', length, pool);
-        expect(notices).toEqual(warn.mock.calls[0]);
+      it('is rejected above the limit', async () => {
+        const length = 16 * 2 ** 20 - 2;
+        await expect(put('a', length + 1)).rejects.toThrow(/16777217 bytes.*limit is 16 MiB/);
+        await put('a', length);
         await dispatcher().deliverDue(LEASE);
         expect(arrived[0]?.json.length).toBe(length + 2);
       });

@@ -79,10 +79,10 @@ describe('validation before any query', () => {
       await expect(mail.run(invalid, AbortSignal.timeout(1_000))).rejects.toThrow(/^not a lease/);
     },
   );
-  it('warns of a number that JSON turns into null', () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    expect(enqueueStatement({ queue: 'pay', domain: D, payload: { sum: NaN } }).values).toContain('{"sum":null}');
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('null for "sum"'));
+  it('rejects a number that JSON would turn into null', () => {
+    expect(() => enqueueStatement({ queue: 'pay', domain: D, payload: { sum: NaN } })).toThrow(
+      '"sum" of the payload is NaN',
+    );
   });
   it('rejects an invalid entry and lists every problem', async () => {
     const wrong = enqueue(undefined as unknown as FencedTransaction, { queue: '', domain: D, payload: undefined });
@@ -118,7 +118,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       );
     };
     const dispatcher = (deliver: (message: OutboxMessage, signal: AbortSignal) => Promise<void>, maxAttempts = 10) =>
-      outboxDispatcher(db.pool, { queue: 'mail', deliver, maxAttempts });
+      outboxDispatcher(db.pool, { queue: 'mail', deliver, maxAttempts, keepOrder: false });
     const waiting = () => db.one("select count(*)::int from fencing.outbox where state = 'pending'");
     const due = () => db.pool.query('update fencing.outbox set retry_at = clock_timestamp()');
 
@@ -309,10 +309,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       });
     });
 
-    it('offers every digit of a payload, and warns a dispatcher that reads only the rounded one', async () => {
+    it('offers every digit of a payload, and fails a delivery that reads the rounded one', async () => {
       const json = '{"a": 1541815603606036481, "b": 0.12345678901234567890}';
       const exact = '["1541815603606036481", 9007199254740991, 1000000000000000000000000, 0.10000000000000000000]';
-      using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
       const statements = [json, exact, json].map((each) => enqueueStatement({ queue: 'mail', domain: D, json: each }));
       await fence.write(lease(5, D), statements);
       let sent = '';
@@ -320,9 +319,9 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(sent).toBe(json);
       const careless = dispatcher(new Receiver().deliver);
       await careless.deliverDue(mailer(1));
-      expect(warn).not.toHaveBeenCalled();
+      expect(await waiting()).toBe(1);
       await careless.deliverDue(mailer(1));
-      expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('send message.json'));
+      expect(await db.one('select error from fencing.outbox')).toContain('use message.json');
     });
 
     it('rejects a queue that no dispatcher can serve in the new function, and warns in the old one', async () => {
@@ -342,15 +341,15 @@ describeEach(POSTGRES)('$name', (kind) => {
       it.each([
         ['select fencing.outbox_retry(id) from fencing.outbox_set_aside', ['paid', 'shipped']],
         ["delete from fencing.outbox where state = 'parked'", ['shipped']],
-      ])('keeps its span and order under a dispatcher without those options, until: %s', async (sql, payloads) => {
+      ])('keeps the default span and order under a dispatcher with other options, until: %s', async (sql, payloads) => {
         using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
         await put(5, 'paid');
         await put(5, 'shipped');
-        await mailWith({ deliver: fail, retryForMs: 3_600_000, keepOrder: true }).deliverDue(mailer(1));
+        await mailWith({ deliver: fail }).deliverDue(mailer(1));
         await due();
         expect(await dispatcher(fail, 1).deliverDue(mailer(2))).toEqual(applied(1));
         expect(await setAside()).toEqual([]);
-        await db.pool.query("update fencing.outbox set retry_at = now(), give_up_at = give_up_at - interval '1 h'");
+        await db.pool.query("update fencing.outbox set retry_at = now(), give_up_at = give_up_at - interval '72 h'");
         await dispatcher(fail).deliverDue(mailer(2));
         expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/parked after attempt 3: "Error: down"/));
         const receiver = new Receiver();
@@ -499,7 +498,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         await db.pool.query("delete from fencing.fence where domain = 'outbox/mail'");
         await put(5, 'after the failover');
         expect(await mail.deliverDue(mailer(2))).toEqual(applied(1));
-        expect(await mail.deliverDue(mailer(1))).toEqual({ status: 'stale', fence: 2n });
+        await expect(mail.deliverDue(mailer(1))).rejects.toMatchObject({ outcome: { status: 'stale', fence: 2n } });
       });
 
       it('resends under the same id if its predecessor died between sending and marking', async () => {
@@ -532,7 +531,7 @@ describeEach(POSTGRES)('$name', (kind) => {
           await new Promise<void>((done) => held.push(done));
           if (how === 'failed') throw new Error('no answer');
         });
-        const first = pausing.deliverDue(mailer(1));
+        const first = outcomeOf(pausing.deliverDue(mailer(1)));
         await until('the first to send', () => held.length === 1);
         const second = pausing.deliverDue(mailer(2));
         await until('the second to send', () => held.length === 2);
@@ -593,7 +592,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         await until('the first', () => receiver.payloads.length === 1);
         stop.abort();
         expect(await first).toBeUndefined();
-        const second = mail.run(mailer(2), new AbortController().signal);
+        const second = outcomeOf(mail.run(mailer(2), new AbortController().signal));
         await put(5, 'two');
         await until('the second', () => receiver.payloads.length === 2);
         await fence.fenced(mailer(3), () => undefined);

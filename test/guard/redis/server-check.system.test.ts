@@ -6,6 +6,7 @@ import { REDIS_DRIVERS, REDIS_MISSING, type RedisConnection, RedisServer } from 
 import { until } from '../../support/until.js';
 import { lease } from '../lease.js';
 
+const CACHE = { cache: true };
 const KEY = '{orders/eu}:stock';
 
 if (REDIS_MISSING !== undefined) it.skip(`fenceFaults (${REDIS_MISSING})`);
@@ -36,6 +37,7 @@ else
       await using server = await RedisServer.start(['--rename-command', 'CONFIG', '']);
       await using redis = await driver.connect(server.port);
       await expect(asked(redis)).rejects.toThrow(/unknown command 'CONFIG'/i);
+      await expect(redisFence(redis.client).fenced(lease(5), [])).rejects.toMatchObject({ code: 'UNSAFE_SETUP' });
     });
 
     it('reports a missing append-only file, without which a restart lets a stale write pass', async () => {
@@ -45,12 +47,12 @@ else
         expect(await asked(redis)).toEqual([
           'appendonly is no: a restart rolls fences back to the last snapshot. Set it to yes',
         ]);
-        expect((await outcomeOf(redisFence(redis.client).fenced(lease(6), []))).status).toBe('applied');
+        expect((await outcomeOf(redisFence(redis.client, CACHE).fenced(lease(6), []))).status).toBe('applied');
       }
       await server.kill();
       await server.run();
       await using redis = await driver.connect(server.port);
-      expect((await outcomeOf(redisFence(redis.client).fenced(lease(5), [['SET', KEY, 'late']]))).status).toBe(
+      expect((await outcomeOf(redisFence(redis.client, CACHE).fenced(lease(5), [['SET', KEY, 'late']]))).status).toBe(
         'applied',
       );
     });
@@ -58,13 +60,13 @@ else
     it('with allkeys-random, the fence is evicted and a stale write passes', async () => {
       await using server = await RedisServer.start(['--maxmemory', '4mb', '--maxmemory-policy', 'allkeys-random']);
       await using redis = await driver.connect(server.port);
-      const fence = redisFence(redis.client);
+      const fence = redisFence(redis.client, CACHE);
       await fence.fenced(lease(6), []);
       for (let at = 0; (await fence.fence('orders/eu')) !== undefined; at++) {
         await redis.send('SET', `filler:${at}`, 'x'.repeat(200_000));
       }
       // Only the guard that has raised the fence can notice its loss.
-      expect(await redisFence(redis.client).fenced(lease(5), [['SET', KEY, 'late']])).toEqual(['OK']);
+      expect(await redisFence(redis.client, CACHE).fenced(lease(5), [['SET', KEY, 'late']])).toEqual(['OK']);
     });
 
     it.each(['noeviction', 'volatile-lru'])(

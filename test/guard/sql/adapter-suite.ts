@@ -8,6 +8,9 @@ import { lease } from '../lease.js';
 import { type Dialect, type Options, PATIENT, put, type Route, stored, type Tx } from './dialect.js';
 import { describeSqlGuard } from './guard-suite.js';
 
+/** A lease whose TTL covers MySQL's default `wait_timeout`, as `advance` requires there. */
+export const joinable = (token: number, cluster = 'prod') => ({ ...lease(token, { cluster }), ttlMs: 28_800_000 });
+
 export function describeAdapterGuard<T extends Tx>(
   dialect: () => Dialect,
   adapterOf: (isolation?: Options['isolation'], route?: Route) => TransactionAdapter<T>,
@@ -18,12 +21,12 @@ export function describeAdapterGuard<T extends Tx>(
   it('advance throws a FenceError that rolls the transaction back, and reports to the observer', async () => {
     const events: GuardEvent[] = [];
     const adapter = adapterOf();
-    const guard = create(adapter, { limitMs: 3_600_000, observer: (event) => events.push(event) });
+    const guard = create(adapter, { observer: (event) => events.push(event) });
     const errorOf = (token: number, cluster = 'prod') =>
       adapter
-        .transaction((tx) => guard.advance(tx, lease(token, { cluster })).then(() => put(token)(tx)))
+        .transaction((tx) => guard.advance(tx, joinable(token, cluster)).then(() => put(token)(tx)))
         .then(undefined, (error: unknown) => error);
-    await guard.fenced(lease(6), () => undefined);
+    await guard.fenced(joinable(6), () => undefined);
     const [stale, foreign] = [await errorOf(5), await errorOf(7, 'staging')];
     expect(stale).toBeInstanceOf(FenceError);
     expect(foreign).toMatchObject({ code: 'FT003', outcome: { status: 'rejected', reason: 'issuer' } });
@@ -35,12 +38,12 @@ export function describeAdapterGuard<T extends Tx>(
 
   it('advance notices a fence that has moved back, and lets nothing commit', async () => {
     const adapter = adapterOf();
-    const guard = create(adapter, { limitMs: 3_600_000 });
-    await guard.fenced(lease(6), () => undefined);
+    const guard = create(adapter, {});
+    await guard.fenced(joinable(6), () => undefined);
     await dialect().db.one(`update ${dialect().fences} set token = 5`);
     let caught: unknown;
     const careless = adapter.transaction(async (tx) => {
-      caught = await guard.advance(tx, lease(6)).catch((error: unknown) => error);
+      caught = await guard.advance(tx, joinable(6)).catch((error: unknown) => error);
       await put(1)(tx);
     });
     await expect(careless).rejects.toThrow(/aborted|READ ONLY/);

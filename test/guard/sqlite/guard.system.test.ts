@@ -161,9 +161,26 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(fence.fence('orders/eu')?.token).toBe(5n);
     });
 
-    it('rejects asynchronous work', () => {
-      const later = () => Promise.reject(new Error('nobody hears this'));
+    it('rejects an attached file that would commit separately', () => {
+      db.exec(`attach (select file || '-other' from pragma_database_list where name = 'main') as other;
+        pragma other.journal_mode = wal; create table other.t (n)`);
+      const write = () => fence.fenced(lease(5), () => db.exec('insert into other.t values (1)'));
+      expect(write).toThrow(/attached file.* is wal/);
+      db.exec('pragma main.journal_mode = delete; pragma other.journal_mode = delete');
+      write();
+      expect(db.prepare('select count(*) as n from other.t').get()).toEqual({ n: 1 });
+    });
+
+    it('rejects asynchronous work, and keeps it from writing later', async () => {
+      let rest = Promise.resolve();
+      const later = async () => {
+        await Promise.resolve();
+        db.exec("insert into stock values ('pen', 'late')");
+      };
       expect(() => fence.fenced(lease(5), later)).toThrow('must be synchronous');
+      expect(() => fence.fenced(lease(5), () => (rest = later()))).toThrow('must be synchronous');
+      await expect(rest).rejects.toThrow('readonly');
+      expect(stock()).toBeUndefined();
       expect(() =>
         fence.fenced(lease(5), function* () {
           yield 1;

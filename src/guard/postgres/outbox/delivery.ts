@@ -54,15 +54,13 @@ function boundedDelay(ms: number): number {
 export type Send = (claimed: Claimed, stop: AbortSignal) => Promise<Result>;
 
 export function senderOf(options: DispatcherOptions, readPayload: ReadPayload): Send {
-  const { queue, deliver } = options;
+  const { deliver } = options;
   const limitMs = workTimeoutOf(options);
-  let mayWarn = true;
   return async (claimed, stop) => {
     const timeout = new AbortController();
-    let json: string;
     try {
-      json = claimed.json ?? (await readPayload(claimed.id, stop));
-      const message = messageOf(claimed, json, () => (mayWarn = false));
+      const json = claimed.json ?? (await readPayload(claimed.id, stop));
+      const message = messageOf(claimed, json);
       const sent = deliver(message, AbortSignal.any([timeout.signal, stop]));
       // Nothing reads the result, so a generator would never run and its message would be lost.
       await withTimeout(Promise.resolve(sent).then(finished), limitMs, () => {
@@ -74,25 +72,30 @@ export function senderOf(options: DispatcherOptions, readPayload: ReadPayload): 
       const { park = false, retryAfterMs = 0, pauseMs = 0 } = error instanceof DeliveryError ? error : {};
       return { claimed, failure: { error: textOf(error), park, retryAfterMs, pauseMs } };
     }
-    if (mayWarn && losesDigits(json)) {
-      mayWarn = false;
-      process.emitWarning(
-        `message.payload has rounded a number of ${claimed.id} in the outbox ${queue}: send message.json`,
-      );
-    }
     return { claimed };
   };
 }
 
-function messageOf({ id, domain, token, attempt }: Claimed, json: string, onRead: () => void): StoredMessage {
-  const payload: unknown = JSON.parse(json);
-  const message = { id, domain, token: BigInt(token), payload, attempt: Number(attempt), json };
-  const get = (): string => {
-    onRead();
-    return json;
+function messageOf({ id, domain, token, attempt }: Claimed, json: string): StoredMessage {
+  let parsed: { readonly value: unknown } | undefined;
+  const message = {
+    id,
+    domain,
+    token: BigInt(token),
+    get payload() {
+      parsed ??= { value: parseExactly(json) };
+      return parsed.value;
+    },
+    attempt: Number(attempt),
+    json,
   };
   // A program that forwards the whole message must not start to send a further field.
-  return Object.defineProperty(serializable(message), 'json', { enumerable: false, get });
+  return Object.defineProperty(serializable(message), 'json', { enumerable: false });
+}
+
+function parseExactly(json: string): unknown {
+  if (losesDigits(json)) throw new RangeError('message.payload would round a number of the payload: use message.json');
+  return JSON.parse(json);
 }
 
 function losesDigits(json: string): boolean {

@@ -1,8 +1,9 @@
 import { checkLease } from '../../core/fence.js';
-import { FencedCalls } from '../../core/fenced.js';
+import { FencedCalls, requireApplied } from '../../core/fenced.js';
 import { fencedOutcome } from '../../core/fenced-sql.js';
 import { FenceMovedBackError } from '../../core/moved-back.js';
 import { observerOf } from '../../core/observer.js';
+import { FenceError } from '../../core/sql-errors.js';
 import { withTimeout } from '../../core/timeout.js';
 import type { FencedLease, LeaseInput, Outcome } from '../../core/types.js';
 import { poolDriver } from '../fenced.js';
@@ -15,7 +16,9 @@ import { PLACES, runLoop } from './loop.js';
 import { withGrace } from './stopping.js';
 import type { DispatcherOptions, OutboxDispatcher, ParkedMessage } from './types.js';
 
-const DEFAULT_ATTEMPTS = 10;
+export const DEFAULT_RETRY_MS = 3 * 86_400_000;
+/** The SQL needs a count, although the span of a message's retries overrides it. */
+const ATTEMPTS_WITH_SPAN = 10;
 const MAX_ATTEMPTS = 1_000;
 const MAX_GRACE_MS = 3_600_000;
 export const MAX_RETRY_MS = 365 * 86_400_000;
@@ -117,22 +120,24 @@ export function outboxDispatcher(pool: PostgresPool, options: DispatcherOptions)
   return {
     async deliverDue(given, stop = new AbortController().signal) {
       const lease = leaseOf(given);
-      return observe([lease], await deliverBatch(lease, stop));
+      return requireApplied(observe([lease], await deliverBatch(lease, stop)));
     },
     async run(given, signal) {
       const lease = leaseOf(given);
       const ports = { send, onRetry, exchange: (request: Request) => outlasting(lease, request).then(reported) };
-      return await withGrace(given, signal, stopGraceMs, (stop) => runLoop(ports, stop));
+      const rejection = await withGrace(given, signal, stopGraceMs, (stop) => runLoop(ports, stop));
+      if (rejection !== undefined) throw new FenceError(rejection);
     },
   };
 }
 
-function rulesOf({ queue, maxAttempts, retryForMs, keepOrder }: DispatcherOptions): Rules {
+function rulesOf({ queue, maxAttempts, retryForMs, keepOrder = true }: DispatcherOptions): Rules {
   checkRange('maxAttempts', maxAttempts, 1, MAX_ATTEMPTS);
   checkRange('retryForMs', retryForMs, 1, MAX_RETRY_MS);
   if (maxAttempts !== undefined && retryForMs !== undefined)
     throw new TypeError('give either maxAttempts or retryForMs, not both');
-  return { queue, maxAttempts: maxAttempts ?? DEFAULT_ATTEMPTS, retryForMs, keepOrder };
+  if (maxAttempts !== undefined) return { queue, maxAttempts, retryForMs, keepOrder };
+  return { queue, maxAttempts: ATTEMPTS_WITH_SPAN, retryForMs: retryForMs ?? DEFAULT_RETRY_MS, keepOrder };
 }
 
 function checkRange(name: string, value: number | undefined, min: number, max: number): void {

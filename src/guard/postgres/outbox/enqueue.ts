@@ -12,7 +12,7 @@ export interface OutboxEntry {
   readonly domain: string;
   /**
    * Any JSON value that PostgreSQL can store, which excludes U+0000. Include all data that the effect depends on,
-   * because delivery may happen much later. JSON of more than 16 MiB causes a process warning, and may never be delivered.
+   * because delivery may happen much later. The database rejects JSON of more than 16 MiB.
    */
   readonly payload: unknown;
   /**
@@ -29,8 +29,6 @@ export interface OutboxJsonEntry extends Omit<OutboxEntry, 'payload'> {
 }
 
 const MAX_QUEUE_BYTES = 200;
-/** `fencing.outbox_put` has the same limit, but few programs listen for the database's warnings. */
-const MAX_PAYLOAD_MIB = 16;
 
 /**
  * Returns the domain on which the dispatcher of a queue must hold a lease: `outbox/` followed by the queue's name.
@@ -47,13 +45,6 @@ export function outboxDomain(queue: string): string {
  * the transaction commits. Throws a TypeError if the entry is invalid, and the database error FT002 if the transaction
  * has no lease on the entry's domain.
  */
-export function enqueue(tx: FencedTransaction, entry: OutboxEntry | OutboxJsonEntry): Promise<string>;
-/** The same call. This signature lets a program read `payload` from the entry of `Parameters<typeof enqueue>`. */
-export function enqueue(
-  tx: FencedTransaction,
-  // oxlint-disable-next-line typescript/unified-signatures -- `Parameters` sees only the last signature
-  entry: OutboxEntry | (OutboxJsonEntry & { readonly payload?: undefined }),
-): Promise<string>;
 export async function enqueue(tx: FencedTransaction, entry: OutboxEntry | OutboxJsonEntry): Promise<string> {
   const { text, values } = enqueueStatement(entry);
   const { rows } = await withSetupAdvice(tx.query(text, values));
@@ -67,33 +58,23 @@ export async function enqueue(tx: FencedTransaction, entry: OutboxEntry | Outbox
 export function enqueueStatement(entry: OutboxEntry | OutboxJsonEntry): Required<PostgresStatement> {
   const { queue, domain, cancelIfSuperseded = false } = entry;
   const given: Partial<OutboxEntry & OutboxJsonEntry> = entry;
-  const json: unknown = given.payload === undefined ? given.json : JSON.stringify(given.payload, warnOfNonFinite);
+  const json: unknown = given.payload === undefined ? given.json : JSON.stringify(given.payload, rejectNonFinite);
   const problems = [];
   const problem = queueError(queue);
   if (problem !== undefined) problems.push(`queue ${problem}`);
   if (typeof json !== 'string') problems.push('json' in entry ? 'json must be a string' : 'payload must be JSON');
   else if (/\p{Surrogate}/u.test(json)) problems.push('json has half of a surrogate pair');
   if (problems.length > 0) throw new TypeError(`not an outbox entry: ${problems.join('; ')}`);
-  const oversize = sizeWarning(queue, String(json));
-  if (oversize !== undefined) process.emitWarning(oversize);
   // Unlike fencing.enqueue, this function is in every schema. Some drivers would encode a jsonb parameter again.
   const text = 'select fencing.outbox_put($1, $2, $3::text::jsonb, $4)::text as id';
   return { text, values: [queue, domain, json, cancelIfSuperseded] };
 }
 
-/** Returns the warning for a payload above the limit. An error would reject programs whose links are fast enough. */
-export function sizeWarning(queue: string, json: string): string | undefined {
-  const bytes = Buffer.byteLength(json);
-  if (bytes <= MAX_PAYLOAD_MIB * 2 ** 20) return undefined;
-  return (
-    `a payload for the queue ${queue} has ${bytes} bytes, and may never be delivered: the limit is ${MAX_PAYLOAD_MIB} MiB. ` +
-    'Store the data elsewhere, and enqueue a reference'
-  );
-}
-
-function warnOfNonFinite(key: string, value: unknown): unknown {
+function rejectNonFinite(key: string, value: unknown): unknown {
   if (typeof value === 'number' && !Number.isFinite(value))
-    process.emitWarning(`JSON has no ${value}, so the outbox stores null for ${JSON.stringify(key)}: check that value`);
+    throw new TypeError(
+      `not an outbox entry: ${JSON.stringify(key)} of the payload is ${value}, which JSON cannot hold`,
+    );
   return value;
 }
 

@@ -24,7 +24,7 @@ export interface Rules {
   readonly queue: string;
   readonly maxAttempts: number;
   readonly retryForMs: number | undefined;
-  readonly keepOrder: boolean | undefined;
+  readonly keepOrder: boolean;
 }
 
 export interface Request {

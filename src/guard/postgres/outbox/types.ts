@@ -1,6 +1,6 @@
 import type { ObserverOptions } from '../../core/observer.js';
 import type { WorkTimeOptions } from '../../core/timeout.js';
-import type { LeaseInput, Outcome, Rejected, Stale } from '../../core/types.js';
+import type { Applied, LeaseInput } from '../../core/types.js';
 
 /** A message that a dispatcher has claimed. */
 export interface OutboxMessage {
@@ -10,7 +10,7 @@ export interface OutboxMessage {
   readonly domain: string;
   /** The producer's token, for information. A receiver that fenced on it would reject validly committed messages. */
   readonly token: bigint;
-  /** The parsed payload. Parsing rounds a number of more than 15 digits, so send {@link StoredMessage.json}. */
+  /** The parsed payload. Reading it throws a RangeError if parsing would round a number. Use {@link StoredMessage.json}. */
   readonly payload: unknown;
   /** The number of this delivery attempt, starting at 1. */
   readonly attempt: number;
@@ -47,19 +47,16 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
    * pauses the queue, or parks the message at once.
    */
   readonly deliver: (message: StoredMessage, signal: AbortSignal) => Promise<void>;
-  /**
-   * The number of attempts after which a message is parked: an integer from 1 to 1 000. Default: 10, which outlasts
-   * an outage of only eight minutes. A parked message appears in the view `fencing.outbox_set_aside`.
-   */
+  /** Replaces `retryForMs`: the number of attempts after which a message is parked, an integer from 1 to 1 000. */
   readonly maxAttempts?: number;
   /**
-   * Replaces `maxAttempts`: a message is parked when it fails this many milliseconds after its first attempt. It is an
-   * integer from 1 to 31 536 000 000, which is a year.
+   * A message is parked when it fails this many milliseconds after its first attempt: an integer from 1 to
+   * 31 536 000 000, which is a year. Default: three days. A parked message appears in the view `fencing.outbox_set_aside`.
    */
   readonly retryForMs?: number;
   /**
    * Whether a parked message still blocks the later messages of its domain, until an operator retries or discards it.
-   * By default they overtake it.
+   * With false, they overtake it. Default: true.
    */
   readonly keepOrder?: boolean;
   /**
@@ -80,19 +77,19 @@ export interface DispatcherOptions extends WorkTimeOptions, ObserverOptions {
 /** Delivers the messages of one queue. Its methods need a lease on the queue's {@link outboxDomain}. */
 export interface OutboxDispatcher {
   /**
-   * Delivers one batch of due messages: at most one per domain, and 16 in total. The value of an `applied` outcome is
+   * Delivers one batch of due messages: at most one per domain, and 16 in total. The result's `value` is
    * the number of deliveries attempted, including failed ones; 0 means that no message was due.
    *
-   * `stale` or `rejected` means that the lease is no longer usable, and the next dispatcher may send the last batch
+   * Throws a `GuardError` if the lease is stale or rejected, and the next dispatcher may then send the last batch
    * again. Throws database errors, and a TypeError if the lease has the wrong domain.
    */
-  deliverDue(lease: LeaseInput, signal?: AbortSignal): Promise<Outcome<number>>;
+  deliverDue(lease: LeaseInput, signal?: AbortSignal): Promise<Applied<number>>;
   /**
-   * Delivers messages until `signal` aborts or the lease is stale or rejected. Pass the lease's own signal. While idle,
-   * it polls every 500 ms. Returns the `stale` or `rejected` outcome, or undefined after an abort.
+   * Delivers messages until `signal` aborts. Pass the lease's own signal. While idle,
+   * it polls every 500 ms. Throws a `FenceError` if the lease is stale or rejected.
    *
    * It outlasts a database that is unreachable, slow, full or read-only. It throws other database errors, such as a
    * wrong password or a missing schema.
    */
-  run(lease: LeaseInput, signal: AbortSignal): Promise<Stale | Rejected | undefined>;
+  run(lease: LeaseInput, signal: AbortSignal): Promise<void>;
 }

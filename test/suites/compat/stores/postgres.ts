@@ -172,10 +172,10 @@ class PostgresStore implements Store {
         return Promise.resolve();
       },
     });
-    const earlierDispatcher = (await dispatcher.deliverDue(this.#dispatcherLease(lease, -1n))).status;
+    const earlierDispatcher = (await rowOutcome(dispatcher.deliverDue(this.#dispatcherLease(lease, -1n)))).status;
     for (;;) {
       const outcome = await dispatcher.deliverDue(this.#dispatcherLease(lease, 1n));
-      if (outcome.status !== 'applied' || outcome.value === 0) break;
+      if (outcome.value === 0) break;
     }
     const setAside = await this.#rows('select id, payload, state, attempts from fencing.outbox_set_aside');
     return { earlierDispatcher, delivered, setAside };

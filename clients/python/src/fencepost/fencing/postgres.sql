@@ -1213,7 +1213,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('2a151b5ab3b8e2850512488d913d81fb4cbba8cf22c75491787440a64cd92e7e',
+  exit definitions when fencing.is_installed('07de5791390e35814bb3a1e91b17bcf657ce0e433de4e20ea9bd101693c2e4b8',
     'outbox_keep_turn outbox_add_turns outbox_token outbox_queue_problem outbox_put enqueue outbox_setting
     outbox_report outbox_park outbox_pause_end outbox_heartbeat outbox_head outbox_end_turn outbox_claim
     outbox_mark outbox_status outbox_failures outbox_note outbox_overdue outbox_stalls outbox_retry outbox
@@ -1382,10 +1382,10 @@ declare
 begin
   -- A dispatcher with the tokens of another coordinator can serve any name.
   if problem is not null then raise warning '%', problem; end if;
-  -- A dispatcher with a fast link can deliver more, so an error would reject programs that work.
+  -- A dispatcher may never finish reading a larger payload, which would block its domain.
   if bytes > 16 * 1024 * 1024 then
-    raise warning 'a payload for the queue % has % bytes, and may never be delivered: the limit is 16 MiB. Store the data '
-      'elsewhere, and enqueue a reference', outbox_put.queue, bytes;
+    raise program_limit_exceeded using message = format('a payload for the queue %s has %s bytes, but the limit is 16 MiB. '
+      'Store the data elsewhere, and enqueue a reference', outbox_put.queue, bytes);
   end if;
   insert into fencing.outbox as o (queue, domain, token, payload, cancel_if_superseded)
     values (outbox_put.queue, outbox_put.domain, fencing.outbox_token(outbox_put.domain, 'outbox_put'), outbox_put.payload,
