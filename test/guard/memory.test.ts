@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { outcomeOf } from '../../src/guard/core/fenced.js';
 import { type FencedLease, memoryFence, type MemoryFence } from '../../src/guard/memory.js';
 import { D, lease, PROD } from './lease.js';

@@ -48,15 +48,12 @@ function handleOf<Tx>(tx: Tx): Handle<Tx> {
 }
 
 function checked(tx: unknown, check: Check): unknown {
-  switch (libraryOf(tx)) {
-    case 'TypeORM':
-      checkRunner((tx as { readonly queryRunner: Runner }).queryRunner, check);
-      return tx;
-    case 'Kysely':
-      return standIn(withCheckingPlugin(tx as Kysely, check), check);
-    default:
-      return standIn(tx, check);
+  const library = libraryOf(tx);
+  if (library === 'TypeORM') {
+    checkRunner((tx as { readonly queryRunner: Runner }).queryRunner, check);
+    return tx;
   }
+  return standIn(library === 'Kysely' ? withCheckingPlugin(tx as Kysely, check) : tx, check);
 }
 
 type Runner = Record<'query' | 'stream', Method>;

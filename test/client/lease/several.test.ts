@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { EndReason } from '../../../src/base/api.js';
 import { ZERO_REVISION } from '../../../src/base/revision.js';
 import { clientWorld, held, successReply, within } from '../world.js';

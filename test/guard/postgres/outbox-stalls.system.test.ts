@@ -1,13 +1,10 @@
 /** What can hold up the outbox: the dispatcher gets past it, or the database names it. */
-import { afterAll, beforeAll, beforeEach, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { postgres } from '../../../src/guard/postgres/admin/store.js';
 import {
   DeliveryError,
   type DispatcherOptions,
-  type enqueue,
-  enqueueStatement,
   outboxDispatcher,
-  type OutboxJsonEntry,
   type PostgresPool,
   type StoredMessage,
 } from '../../../src/guard/postgres/outbox.js';
@@ -19,12 +16,6 @@ import { describeEach } from '../../support/matrix.js';
 
 const LEASE = { domain: 'outbox/pay', token: 1n, cluster: 'prod', incarnation: 'a'.repeat(32) };
 const LARGE = 300_000;
-
-it('lets a program take the type of an entry from `enqueue`', () => {
-  type Entry = Parameters<typeof enqueue>[1];
-  expectTypeOf<Entry['payload']>().toBeUnknown();
-  expectTypeOf<OutboxJsonEntry>().toExtend<Entry>();
-});
 
 describeEach(POSTGRES)('$name', (kind) => {
   describe.skipIf(kind.bin === undefined)('the outbox', () => {

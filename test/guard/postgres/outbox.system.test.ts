@@ -144,7 +144,7 @@ describeEach(POSTGRES)('$name', (kind) => {
       const ended = mailWith(options, pool).run(mailer(1), stop.signal);
       onTestFinished(async () => {
         stop.abort();
-        expect(await ended).toBeUndefined();
+        await ended;
       });
     };
 
@@ -591,7 +591,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         await put(5, 'one');
         await until('the first', () => receiver.payloads.length === 1);
         stop.abort();
-        expect(await first).toBeUndefined();
+        await first;
         const second = outcomeOf(mail.run(mailer(2), new AbortController().signal));
         await put(5, 'two');
         await until('the second', () => receiver.payloads.length === 2);

@@ -36,9 +36,20 @@ const PLACES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
+/** The changes that the changelog asks for in the released examples, each with the heading of its step. */
+const UPGRADE_STEPS = [{ heading: '`withLease` throws after a lost lease', before: ', throwIfLost: true', after: '' }];
+
+function upgraded(released: string): string {
+  return UPGRADE_STEPS.reduce((text, { heading, before, after }) => {
+    const step = readPlace(`CHANGELOG.md # ${heading}`);
+    if (!step.includes(before)) throw new Error(`The changelog's step "${heading}" does not show ${before}.`);
+    return text.replaceAll(before, after);
+  }, released);
+}
+
 async function releasedText(places: readonly string[]): Promise<string> {
   const files = await releasedFiles(LAST_RELEASE, ...places.map((place) => place.split(' # ')[0] ?? place));
-  return places.map((place) => placeIn(place, (path) => files.get(path) ?? '')).join('\n');
+  return upgraded(places.map((place) => placeIn(place, (path) => files.get(path) ?? '')).join('\n'));
 }
 
 /** Returns today's text, and then that of the last release if it has a block in `languages` which today's lacks. */
