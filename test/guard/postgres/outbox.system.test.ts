@@ -347,10 +347,10 @@ describeEach(POSTGRES)('$name', (kind) => {
         await put(5, 'shipped');
         await mailWith({ deliver: fail }).deliverDue(mailer(1));
         await due();
-        expect(await dispatcher(fail, 1).deliverDue(mailer(2))).toEqual(applied(1));
+        expect(await mailWith({ deliver: fail, maxAttempts: 1 }).deliverDue(mailer(2))).toEqual(applied(1));
         expect(await setAside()).toEqual([]);
         await db.pool.query("update fencing.outbox set retry_at = now(), give_up_at = give_up_at - interval '72 h'");
-        await dispatcher(fail).deliverDue(mailer(2));
+        await mailWith({ deliver: fail }).deliverDue(mailer(2));
         expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/parked after attempt 3: "Error: down"/));
         const receiver = new Receiver();
         expect(await dispatcher(receiver.deliver).deliverDue(mailer(2))).toEqual(applied(0));
@@ -365,7 +365,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         await put(5, 'hopeless');
         const onParked = vi.fn();
         const deliver = () => Promise.reject(new DeliveryError("no user '\\", { park: true }));
-        await mailWith({ deliver, onParked }).deliverDue(mailer(1));
+        await mailWith({ deliver, onParked, keepOrder: false }).deliverDue(mailer(1));
         expect(onParked.mock.calls.flat()).toMatchObject([
           { domain: D, attempts: 10, error: 'claimed, and no dispatcher lived to mark it' },
           { domain: D, attempts: 1, error: "DeliveryError: no user '\\" },
