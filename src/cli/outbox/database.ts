@@ -1,33 +1,13 @@
 /** What `outbox run` asks its database, apart from the dispatcher's transactions. */
-import { loadDriver } from '../../guard/admin/driver.js';
 import { type QueueStatus, type Stall, stallsOf, statusOf } from '../../guard/postgres/admin/outbox.js';
 import { takeConnection, watchUntilGivenBack } from '../../guard/postgres/borrow.js';
-import type { PostgresPool } from '../../guard/postgres/outbox.js';
-import { SILENCE_MS } from '../../guard/postgres/outbox/dispatcher.js';
 import { IS_SCHEMA_CURRENT, outdatedSchemaError } from '../../guard/postgres/outbox/exchange.js';
 import { withSetupAdvice } from '../../guard/postgres/transaction.js';
-
-export interface Pool extends PostgresPool {
-  on(event: 'error', listener: () => void): this;
-  end(): Promise<void>;
-}
+import type { Pool } from './pool.js';
 
 export interface QueueReading {
   readonly status: QueueStatus | undefined;
   readonly stalls: readonly Stall[];
-}
-
-const ignore = (): undefined => undefined;
-
-export function openPool(connectionString: string, folder: string, timeoutMs: number): Pool {
-  const driver = loadDriver('pg', folder) as { readonly Pool: new (config: object) => Pool };
-  // The next transaction reports a lost connection.
-  return new driver.Pool({
-    connectionString,
-    connectionTimeoutMillis: timeoutMs,
-    query_timeout: SILENCE_MS,
-    application_name: 'fencepost outbox',
-  }).on('error', ignore);
 }
 
 /** Throws if the role cannot use the outbox, or if its schema is too old. */

@@ -1,5 +1,6 @@
 import { openFailure } from '../../guard/admin/open-failure.js';
-import { PostgresConnection } from '../../guard/postgres/admin/connection.js';
+import type { PostgresConnection } from '../../guard/postgres/admin/connection.js';
+import { connectTo } from '../../guard/postgres/admin/libpq/connector.js';
 import { postgres } from '../../guard/postgres/admin/store.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { CLUSTER_OPTIONS, readEndpoints } from '../connection/options.js';
@@ -90,9 +91,7 @@ the cluster returned an error. While the database or the cluster is unreachable,
 
 async function open({ address, source }: Resource, { folder }: Io, timeoutMs: number): Promise<PostgresConnection> {
   try {
-    const db = new PostgresConnection(address, { folder, timeoutMs });
-    await db.open();
-    return db;
+    return (await connectTo(address, { folder, timeoutMs })).connection;
   } catch (error) {
     throw openFailure(address, source, error);
   }

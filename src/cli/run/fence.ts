@@ -2,47 +2,51 @@
 import { addAbortListener } from 'node:events';
 import { errorMessage } from '../../base/error-message.js';
 import type { Lease } from '../../client/lease/lease.js';
-import { isAmbiguous, openFailure } from '../../guard/admin/open-failure.js';
+import { openFailure } from '../../guard/admin/open-failure.js';
 import { ResourceError } from '../../guard/admin/resource-error.js';
 import { LibpqAddress } from '../../guard/postgres/admin/libpq/address.js';
 import { type Connected, Connector } from '../../guard/postgres/admin/libpq/connector.js';
 import { checkDatabase, probeFailure, probeOptions, raiseFence } from '../../guard/postgres/admin/program-fence.js';
 import {
-  changeWarnings,
-  faultWarning,
+  changeProblems,
   lockerWarnings,
+  requireProtection,
   surveyTables,
   type TableSurvey,
-  unprotectedWarnings,
 } from '../../guard/postgres/admin/program-tables.js';
 import type { Io } from '../io.js';
+import type { Fence } from './job.js';
+
+export interface Review {
+  readonly messages: readonly string[];
+  /** Whether the command has written past the fence, or has removed it. */
+  readonly hasFailed: boolean;
+}
 
 /** The database of `--fence`, for one run of the command. Each method ends at once when its signal aborts. */
 export class FencedDatabase {
   readonly #address: string;
+  readonly #mayObserve: boolean;
   readonly #timeoutMs: number;
   readonly #io: Io;
   /** The domain's tables before the command. */
-  #before: TableSurvey | undefined;
+  #before: TableSurvey = { faults: [], ids: new Map() };
 
-  constructor(address: string, timeoutMs: number, io: Io) {
+  constructor({ address, mayObserve }: Fence, timeoutMs: number, io: Io) {
     this.#address = address;
+    this.#mayObserve = mayObserve;
     this.#timeoutMs = timeoutMs;
     this.#io = io;
   }
 
   /**
-   * Finds a wrong address before the lease is requested. A standby would otherwise find it only at its takeover.
-   * Calls `warn` for each unknown parameter. Rejects with a `ResourceError`.
+   * Finds a wrong address or an unprotected domain before the lease is requested. A standby would otherwise find them
+   * only at its takeover. Rejects with a `ResourceError`.
    */
-  async check(signal: AbortSignal, warn: (warning: string) => void): Promise<void> {
-    const address = new LibpqAddress(this.#address, this.#io.environment);
-    const warnings = address.unknownParameters().map(parameterWarning);
-    // Until the login has succeeded, such a name may be the rest of a password with an unescaped `?` or `&`.
-    const mayShowPassword = isAmbiguous(this.#address) || address.given('password') !== undefined;
-    if (!mayShowPassword) for (const warning of warnings) warn(warning);
-    await this.#use(signal, 0, () => Promise.resolve());
-    if (mayShowPassword) for (const warning of warnings) warn(warning);
+  async check(domain: string | undefined, signal: AbortSignal): Promise<void> {
+    await this.#use(signal, 0, async ({ connection }) => {
+      if (domain !== undefined) await requireProtection(connection, domain, this.#mayObserve);
+    });
   }
 
   /** Raises the fence to the lease's token. Returns warnings for the user, or rejects with a `ResourceError`. */
@@ -50,26 +54,23 @@ export class FencedDatabase {
     const { domain, ttlMs } = lease;
     // The survey of the tables may take one timeout.
     return await this.#use(signal, ttlMs + this.#timeoutMs, async ({ connection, warning }) => {
-      const warnings = warning === undefined ? [] : [warning];
-      warnings.push(...(await raiseFence(connection, lease, { ttlMs, timeoutMs: this.#timeoutMs })));
-      const unprotected = await unprotectedWarnings(connection, domain);
-      warnings.push(...(unprotected.length > 0 ? unprotected : await lockerWarnings(connection, domain, ttlMs)));
-      try {
-        this.#before = await surveyTables(connection, domain);
-        return [...warnings, ...this.#before.faults.map(faultWarning)];
-      } catch (error) {
-        return [...warnings, uncheckedWarning(error)];
-      }
+      const survivors = await raiseFence(connection, lease, { ttlMs, timeoutMs: this.#timeoutMs });
+      // The previous holder may have changed the tables during the wait for the lease.
+      this.#before = await requireProtection(connection, domain, this.#mayObserve);
+      const lockers = await lockerWarnings(connection, domain, ttlMs);
+      return [...(warning === undefined ? [] : [warning]), ...survivors, ...lockers];
     });
   }
 
-  /** Returns warnings for the tables that the command has replaced or left without protection. Never rejects. */
-  async review({ domain }: Lease, signal: AbortSignal): Promise<readonly string[]> {
+  /** Describes each table that the command has replaced or left without protection. Never rejects. */
+  async review({ domain }: Lease, signal: AbortSignal): Promise<Review> {
     try {
       const after = await this.#use(signal, 0, ({ connection }) => surveyTables(connection, domain));
-      return changeWarnings(this.#before, after);
+      const messages = changeProblems(this.#before, after);
+      return { messages, hasFailed: messages.length > 0 };
     } catch (error) {
-      return signal.aborted ? [] : [uncheckedWarning(error)];
+      // The next run checks the tables before it starts.
+      return { messages: signal.aborted ? [] : [uncheckedWarning(error)], hasFailed: false };
     }
   }
 
@@ -106,7 +107,11 @@ export class FencedDatabase {
     const { folder, environment } = this.#io;
     try {
       const address = new LibpqAddress(this.#address, environment);
-      const connector = new Connector(address, { folder, timeoutMs: this.#timeoutMs }, probeOptions(environment));
+      const connector = new Connector(
+        address,
+        { folder, timeoutMs: this.#timeoutMs },
+        { serverOptions: probeOptions(environment) },
+      );
       return { connector, searchMs: connector.limitMs };
     } catch (error) {
       throw openFailure(this.#address, '--fence', error);
@@ -116,8 +121,4 @@ export class FencedDatabase {
 
 function uncheckedWarning(error: unknown): string {
   return `The protection of the tables could not be checked (${errorMessage(error)}). To check it, run fencepost fence doctor.`;
-}
-
-function parameterWarning(name: string): string {
-  return `--fence ignores the unknown parameter ${JSON.stringify(name)} of its address. Check its spelling, or remove it.`;
 }

@@ -48,6 +48,10 @@ export const JOB_OPTIONS: readonly OptionSpec[] = [
     value: 'URL',
     about: "raise the fence in this PostgreSQL database, and pass the token to the command's database connections",
   },
+  {
+    flag: 'fence-observe',
+    about: 'with --fence: run although the tables are only in observe mode, and reject no write',
+  },
   { flag: 'signal', value: 'NAME', about: 'signal sent to the command when the lease is lost (default SIGTERM)' },
   {
     flag: 'kill-after-ms',
@@ -62,14 +66,20 @@ export const JOB_OPTIONS: readonly OptionSpec[] = [
   },
 ];
 
+/** The database that checks the lease of a command's connections. */
+export interface Fence {
+  readonly address: string;
+  /** Whether a table in observe mode is enough. */
+  readonly mayObserve: boolean;
+}
+
 /** A command and the way to stop it. */
 export interface Job {
   readonly command: readonly string[];
   readonly stopSignal: NodeJS.Signals;
   readonly killAfterMs: number;
   readonly timeLimitMs: number | undefined;
-  /** The address of the database that checks the lease of the command's connections. */
-  readonly fence: string | undefined;
+  readonly fence: Fence | undefined;
 }
 
 /** Reads {@link JOB_OPTIONS} for `command`, which runs under a lease of `ttlMs`. */
@@ -91,15 +101,17 @@ export function readJob(input: Input, command: readonly string[], ttlMs = DEFAUL
 }
 
 /** Errors never quote the address, because it may contain a password. */
-function readFence(input: Input): string | undefined {
+function readFence(input: Input): Fence | undefined {
   const given = input.text('fence');
+  const mayObserve = input.has('fence-observe');
+  if (given === undefined && mayObserve) input.addProblem('--fence-observe needs --fence');
   if (given === undefined) return undefined;
   const address = withoutDriverName(given);
   if (!/^postgres(?:ql)?:\/\//.test(address))
     input.addProblem('--fence must be postgres://USER@HOST:PORT/DATABASE; other databases need a guard in the program');
   else if (!isLibpqAddress(address)) input.addProblem('--fence is not a URL; write special characters as %XX');
   if (input.has('shared')) input.addProblem('--fence cannot be combined with --shared, because a reader may not write');
-  return address;
+  return { address, mayObserve };
 }
 
 /** Works like {@link readJob}, but returns undefined if `command` is empty. */

@@ -26,7 +26,8 @@ On Linux, the command keeps the terminal and the open file descriptors. Under no
 With --fence, a command that writes to PostgreSQL needs no change. It gets the lease in PGOPTIONS, and each table
 that you have protected with "fencepost fence migrate --protect" checks the token on every write. The command
 connects with its own settings, and must not use a connection pooler such as PgBouncer. Dropping and renaming a
-table are not fenced: a warning names each table that was replaced or has lost its protection. The URL of --fence
+table are not fenced. Unless a table is protected and none has lost its protection, the command does not start. If
+the command replaces a table, the exit code is ${RUN_EXIT.failed}. The URL of --fence
 may have sslmode, sslrootcert, several hosts and target_session_attrs. docs/guides/run.md says how each is used.
 
 If renewals fail, the command gets SIGKILL at the safe deadline, which is shortly before the lease can expire. The

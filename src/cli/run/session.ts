@@ -53,8 +53,8 @@ export class Session {
   readonly #io: Io;
   readonly #signals: Signals;
   #watchdog: Watchdog | undefined;
-  /** The check of the tables after the latest command under `--fence`. */
-  #reviewed: Promise<unknown> = Promise.resolve();
+  /** Whether the check of the tables has failed after any command under `--fence`. */
+  #hasFailedReview = Promise.resolve(false);
 
   /** Calls `work`, prints the cluster's errors, and releases all resources. Returns the exit code. */
   static async use(options: SessionOptions, io: Io, work: (session: Session) => Promise<number>): Promise<number> {
@@ -62,7 +62,8 @@ export class Session {
     const stopChecks = warnOfExpiry(options.connection.bearer, session.say);
     try {
       const code = await work(session);
-      await session.#reviewed;
+      // The command's own failure says more.
+      if ((await session.#hasFailedReview) && code === 0) return RUN_EXIT.failed;
       if (session.interrupted.aborted && code === session.interruptedCode)
         session.#signals.raiseAtExit(session.#signals.last);
       return code;
@@ -144,7 +145,8 @@ export class Session {
 
     const database = new FencedDatabase(job.fence, this.#options.connection.timeoutMs, this.#io);
     try {
-      await database.check(this.interrupted, this.say);
+      // The domain of a slot is known only once it is granted.
+      await database.check(args.slots === 0 ? args.domain : undefined, this.interrupted);
     } catch (error) {
       return this.#reportDatabase(error);
     }
@@ -177,10 +179,11 @@ export class Session {
 
   /** Only the exit waits for the check, so that a slow database cannot delay the release. A signal ends it. */
   #review(database: FencedDatabase, lease: Lease): void {
-    const printed = database.review(lease, this.interrupted).then((warnings) => {
-      warnings.forEach(this.say);
+    const earlier = this.#hasFailedReview;
+    this.#hasFailedReview = database.review(lease, this.interrupted).then(async ({ messages, hasFailed }) => {
+      messages.forEach(this.say);
+      return (await earlier) || hasFailed;
     });
-    this.#reviewed = Promise.all([this.#reviewed, printed]);
   }
 
   /** The database can know of a successor before the next renewal does. */

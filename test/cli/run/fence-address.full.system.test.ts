@@ -97,7 +97,7 @@ describe.each(POSTGRES)('$name', (kind) => {
 
     async function byFence(address: string, variables: Variables) {
       const libpq = new LibpqAddress(address, { HOME: home, ...variables });
-      const connector = new Connector(libpq, { folder: ROOT, timeoutMs: 60_000 }, '');
+      const connector = new Connector(libpq, { folder: ROOT, timeoutMs: 60_000 }, { serverOptions: '' });
       try {
         const { connection, warning } = await connector.connect();
         return { place: String((await connection.query(WHERE))[0]?.['place']), warning };
@@ -215,13 +215,13 @@ describe.each(POSTGRES)('$name', (kind) => {
       expect([places.has('fails'), places.size > 1]).toEqual([true, true]);
     });
 
-    it('accepts a verified certificate in place of channel binding, and warns if psql would fail', async () => {
+    it('takes no verified certificate in place of channel binding', async () => {
       const query = `sslmode=require&sslrootcert=${file('ca.pem')}&channel_binding=require`;
       const login = (role: string, host = at(primary)) =>
         byFence(`postgres://${role}:secret@${host}/postgres?${query}`, {});
       const place = `${primary.connection.port} postgres tls`;
       expect(await login('scram')).toEqual({ place, warning: undefined });
-      expect(await login('clear')).toEqual({ place, warning: expect.stringContaining('channel_binding') as string });
+      expect((await login('clear')).place).toBe('fails');
       expect((await login('clear', `localhost:${primary.connection.port}`)).place).toBe('fails');
     });
 
@@ -309,7 +309,6 @@ describe.each(POSTGRES)('$name', (kind) => {
         ['fence', 'doctor'],
         ['outbox', 'run', 'mail', '--post', 'http://127.0.0.1'],
       ]) {
-        expect((await command([...words, '--at', address])).stderr).toContain('add sslmode=verify-full');
         expect((await command([...words, '--at', `${address}?sslmode=require`])).stderr).toContain('add sslrootcert=');
       }
       const socket = `postgres://either@/postgres?host=${home}&port=${primary.connection.port}`;
@@ -324,7 +323,6 @@ describe.each(POSTGRES)('$name', (kind) => {
         code: 0,
         stderr: expect.stringContaining('no trusted certificate') as string,
       });
-      // These addresses worked in 0.6.0 with a CA that Node trusts, and with no other.
       for (const query of ['?sslmode=verify-ca', '?sslmode=verify-full', '?ssl=true']) {
         expect(await run(query, { NODE_EXTRA_CA_CERTS: file('ca.pem') })).toMatchObject({ code: 0, stderr: '' });
         expect(await run(query)).toMatchObject({

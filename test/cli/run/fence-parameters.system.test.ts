@@ -1,45 +1,53 @@
-/** Tests the warning for a parameter of `--fence` that nothing reads. */
-import { expect, it } from 'vitest';
-import { freePort } from '../../../src/testing/processes/ports.js';
-import { POSTGRES, PostgresServer } from '../../support/third-party/postgres.js';
-import { addressOf, fence, FOLDER } from '../fence/support.js';
+/** Tests that every command reads the address of a PostgreSQL database in the same way. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { FOLDER } from '../fence/support.js';
 import { run } from '../kit.js';
 
-const UNREACHABLE = 'postgres://app:hunter2@127.0.0.1:1/shop';
+const SSL_REQUEST_BYTES = 8;
+const CLEARTEXT_PASSWORD_REQUEST = Buffer.from('R\0\0\0\x08\0\0\0\x03');
 
-/** No cluster listens, because the warning must come before the lease. */
-const runWith = async (address: string) =>
-  await run(`run a --endpoints 127.0.0.1:${await freePort()} --timeout-ms 2000 --fence ${address} -- true`, undefined, {
-    folder: FOLDER,
+/** Runs a command against a server without TLS that asks for the password in clear, and then hangs up. */
+async function attempt(command: string, query: string) {
+  let received = '';
+  const server = createServer((socket) => {
+    socket.on('error', () => undefined);
+    socket.on('data', (data) => {
+      received += data.toString();
+      if (data.includes('hunter2')) socket.destroy();
+      else socket.write(data.length === SSL_REQUEST_BYTES ? 'N' : CLEARTEXT_PASSWORD_REQUEST);
+    });
   });
-const namesIn = (err: string) => err.match(/(?<=ignores the unknown parameter ")[^"]*/g) ?? [];
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const address = `postgres://app:hunter2@127.0.0.1:${(server.address() as AddressInfo).port}/shop?${query}`;
+  const { code, err } = await run(command.replace('ADDRESS', address), undefined, { folder: FOLDER });
+  expect([code === 0, err.includes('hunter2')]).toEqual([false, false]);
+  return { err, hasSentPassword: received.includes('hunter2') };
+}
 
-it.each([
-  ['sslmode=require&channelbinding=require', ['channelbinding']],
-  ['sslMode=require&requireauth=&sslMode=prefer', ['sslMode', 'requireauth']],
-  ['channel_binding=prefer&keepalives_idle=5&application_name=job', []],
-  ['uselibpqcompat=true&statement_timeout=5000', []],
-  ['schema=public&pgbouncer=true&connection_limit=1&pool_timeout=0', []],
-])('?%s warns of %j, and run still tries to connect', async (query, names) => {
-  const { code, err } = await runWith(`${UNREACHABLE}?${query}`);
-  expect([code, namesIn(err)]).toEqual([125, names]);
-  expect(err).toContain('ECONNREFUSED');
-  expect(err).not.toContain('hunter2');
+describe.for([
+  'fence doctor --at ADDRESS',
+  'outbox status --at ADDRESS',
+  'outbox run mail --post http://127.0.0.1 --endpoints 127.0.0.1:1 --at ADDRESS',
+  'run a --endpoints 127.0.0.1:1 --fence ADDRESS -- true',
+])('%s', (command) => {
+  it.for([
+    ['channel_binding=require', 'channel_binding=require demands'],
+    ['require_auth=scram-sha-256', 'require_auth excludes'],
+    ['ssl_mode=verify-full', 'unknown parameter, "ssl_mode"'],
+    ['sslmode=verify-ful', 'must be one of'],
+    ['password=a&hunter2=b', 'unknown parameter'],
+  ] as const)('sends no password with ?%s', async ([query, reason]) => {
+    expect(await attempt(command, query)).toEqual({
+      err: expect.stringContaining(reason) as string,
+      hasSentPassword: false,
+    });
+  });
 });
 
-it.each(['postgres://127.0.0.1:1?hunter2@db/shop', 'postgres://app@127.0.0.1:1/shop?password=a&hunter2=b'])(
-  'names no parameter of %s, because it may be a part of the password',
-  async (address) => {
-    const { code, err } = await runWith(address);
-    expect(code).toBe(125);
-    expect(err).not.toContain('hunter2');
-  },
-);
-
-it('names such a parameter once the login has succeeded', async (context) => {
-  const kind = POSTGRES.find(({ bin }) => bin !== undefined) ?? context.skip('apt-get install postgresql');
-  await using server = await PostgresServer.start(kind);
-  await fence(`migrate --at ${addressOf(server)}`);
-  for (const query of ['password=a&channelbinding=require', 'channelbinding=require'])
-    expect(namesIn((await runWith(`${addressOf(server)}?${query}`)).err)).toEqual(['channelbinding']);
+it('accepts the parameters of libpq, node-postgres and Prisma', async () => {
+  const query = 'channel_binding=prefer&keepalives_idle=5&statement_timeout=5000&schema=public&pgbouncer=true';
+  expect((await attempt('fence doctor --at ADDRESS', query)).hasSentPassword).toBe(true);
 });

@@ -67,14 +67,20 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect([stderr, await stage.updates()]).toEqual(['', 1]);
     });
 
-    it("spares another domain's program, and warns that its own domain has no table", async () => {
+    it("spares another domain's program, and starts none for a domain without a table", async () => {
       await pauseAfter(['begin', LOCK_ROW]);
-      const { stderr } = await stage.start(['lock', 'other', '--fence', stage.url, '--', 'true']).success();
+      const lock = () => stage.start(['lock', 'other', '--fence', stage.url, '--', 'echo', 'ran']);
+      const { code, stdout, stderr } = await lock().result();
+      expect([code, stdout]).toEqual([125, '']);
       expect(stderr).toMatch(/No table of .* is protected for other, so .* include jobs.* --protect TABLE=other/);
+      await stage.db.pool.query(
+        "create table parts (id int); select fencing.protect('parts', 'other', null, 'enforce')",
+      );
+      await lock().success();
       await expect(stage.db.pool.query(`${LOCK_ROW} nowait`)).rejects.toMatchObject({ code: '55P03' });
     });
 
-    it('names a table that the program has rebuilt, until its remedy is run, and keeps the exit code', async () => {
+    it('fails for a table that the program has rebuilt, and starts nothing until its remedy is run', async () => {
       await stage.db.pool.query(`create table revenue (who text); create table foreign_table (id int);
         select fencing.protect('revenue', '${stage.domain}', null, 'enforce'), fencing.protect('foreign_table', 'x', null, 'enforce');
         alter table foreign_table disable trigger all`);
@@ -89,11 +95,13 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(stderr).toMatch(/division by zero.*public.revenue was replaced.*public.revenue: has lost its protection/s);
       expect([code, stderr.includes('foreign_table')]).toEqual([1, false]);
 
-      const next = await stage.run(['sh', '-c', 'echo started >&2']).success();
-      const [, remedy = ''] = /^.*public.revenue: has lost .* run: (.*)\nstarted\n$/.exec(next.stderr) ?? [];
+      const next = await stage.run(['sh', '-c', 'echo started']).result();
+      expect([next.code, next.stdout]).toEqual([125, '']);
+      const [, remedy = ''] = /public.revenue: has lost .* run: (select .*\))/.exec(next.stderr) ?? [];
       await stage.db.pool.query(remedy);
       await expect(stage.db.pool.query("insert into revenue values ('stale')")).rejects.toThrow('is protected');
-      const protectedAgain = await stage.run(psql(rebuild, remedy), owner).success();
+      const protectedAgain = await stage.run(psql(rebuild, remedy), owner).result();
+      expect(protectedAgain.code).toBe(125);
       expect(protectedAgain.stderr).toMatch(/^.*public.revenue was replaced.*\n$/);
     });
 
@@ -104,10 +112,11 @@ describeEach(POSTGRES)('$name', (kind) => {
         await stage.db.pool.query("select fencing.unprotect('events'); drop table events");
       });
       const disable = psql('alter table all_events disable trigger user');
-      const { stderr } = await stage.run(disable, { variables: { PGUSER: 'postgres' } }).success();
+      const { stderr } = await stage.run(disable, { variables: { PGUSER: 'postgres' } }).result();
       expect(stderr).toMatch(/public.all_events: trigger \S+ does not fire/);
+      await stage.db.pool.query("select fencing.protect('events', null, 'domain', 'enforce')");
       const briefly = psql('alter table stock disable trigger user', 'alter table stock enable trigger user');
-      const restore = await stage.run(briefly, { variables: { PGUSER: 'postgres' } }).success();
+      const restore = await stage.run(briefly, { variables: { PGUSER: 'postgres' } }).result();
       expect(restore.stderr).toMatch(/triggers of public.stock were switched.*repeat your fencepost fence migrate/s);
     });
 
@@ -129,11 +138,10 @@ describeEach(POSTGRES)('$name', (kind) => {
       }
     });
 
-    it('warns of a table that only observes', FULL, async () => {
+    it('needs a flag for a table that only observes', FULL, async () => {
       await stage.db.pool.query(`select fencing.protect('stock', '${stage.domain}', null, 'observe')`);
-      // This leaves a fault for doctor, which must not hide the warning.
-      await stage.db.pool.query('alter table stock enable trigger user');
-      expect((await stage.run(['true']).success()).stderr).toContain('except in observe mode');
+      expect((await stage.run(['true']).result()).stderr).toContain('which needs --fence-observe');
+      await stage.start(['run', stage.domain, '--fence', stage.url, '--fence-observe', '--', 'true']).success();
     });
 
     it('warns of a session that it may not end', FULL, async () => {

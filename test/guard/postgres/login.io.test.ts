@@ -48,7 +48,7 @@ async function meet(replies: readonly Buffer[], query: string): Promise<{ error:
   const port = await freePort();
   await once(server.listen(port, '127.0.0.1'), 'listening');
   const address = new LibpqAddress(`postgres://app:${PASSWORD}@127.0.0.1:${port}/shop?sslmode=require&${query}`, {});
-  const connector = new Connector(address, { folder: ROOT, timeoutMs: 60_000 }, '');
+  const connector = new Connector(address, { folder: ROOT, timeoutMs: 60_000 }, { serverOptions: '' });
   const error = await connector.connect().then(() => '', String);
   connector.close();
   await once(server.close(), 'close');

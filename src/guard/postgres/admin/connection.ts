@@ -1,57 +1,11 @@
-import type { Duplex } from 'node:stream';
-import type { ConnectionOptions } from 'node:tls';
 import { loadDriver, unusableDriverError } from '../../admin/driver.js';
 import { codeOf, ResourceError, driverMessage } from '../../admin/resource-error.js';
 import type { OpenOptions } from '../../admin/store.js';
+import { asUrl, type Client, clientConfig, type ConnectionSettings, logIn, type LoginRules } from './client.js';
 import { tlsAdvice } from './tls-advice.js';
 
 /** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
-
-/** The subset of `pg`'s `Client` that this module uses. */
-interface Client {
-  readonly connection: {
-    readonly stream: Duplex;
-    on(event: 'message', listener: (message: { name: string; mechanisms?: string[] }) => void): unknown;
-  };
-  /** Older versions ignore the option of this name. */
-  readonly enableChannelBinding?: boolean;
-  connect(): Promise<unknown>;
-  query(text: string, values?: unknown[]): Promise<{ readonly rows: readonly Row[] }>;
-  end(): Promise<void>;
-  on(event: 'error', listener: (error: Error) => void): unknown;
-}
-
-/** A message of the server that the driver has not yet answered, or the end of the login. */
-export interface LoginStep {
-  /** The driver's name for the message, or `loggedIn`. */
-  readonly name: string;
-  /** The mechanisms of SASL that the message offers. */
-  readonly mechanisms: readonly string[];
-  readonly socket: Duplex;
-  /** Whether the driver uses channel binding if the server offers it. */
-  readonly driverBinds: boolean;
-}
-
-export interface LoginRules {
-  readonly bindsChannel: boolean;
-  /** Returns the reason to end the connection at this step, if there is one. */
-  problemOf(step: LoginStep): string | undefined;
-}
-
-/** The cause of a failure to connect, if the login broke the {@link LoginRules}. */
-export class LoginRefusedError extends Error {}
-
-/** What a connection needs beside its address. */
-export interface ConnectionSettings {
-  /** Replaces the variable `PGOPTIONS`. */
-  readonly serverOptions?: string;
-  /** Applies only if the address has no TLS parameter. */
-  readonly ssl?: ConnectionOptions | false | undefined;
-  readonly login?: LoginRules | undefined;
-  /** Default: the timeout of a statement. */
-  readonly connectTimeoutMs?: number;
-}
 
 /**
  * An admin connection to PostgreSQL. It wraps every failure in a `ResourceError`, with advice where possible. Every
@@ -66,18 +20,15 @@ export class PostgresConnection {
   #inTransaction = false;
 
   constructor(address: string, { folder, timeoutMs }: OpenOptions, settings: ConnectionSettings = {}) {
-    const { serverOptions, ssl, login, connectTimeoutMs = timeoutMs } = settings;
+    const { login, connectTimeoutMs = timeoutMs } = settings;
     const { Client } = loadDriver('pg', folder) as { readonly Client?: new (config: object) => Client };
     if (Client === undefined) throw unusableDriverError('pg', 'it has no Client');
     this.#timeoutMs = timeoutMs;
     this.#login = login;
     this.#client = new Client({
-      connectionString: withoutLonePort(address),
+      ...clientConfig(address, settings),
       connectionTimeoutMillis: connectTimeoutMs,
       application_name: 'fencepost fence',
-      options: serverOptions,
-      ssl,
-      enableChannelBinding: login?.bindsChannel,
     });
     const { protocol, host, pathname } = new URL(asUrl(address));
     this.displayAddress = `${protocol}//${host}${pathname}`;
@@ -88,7 +39,7 @@ export class PostgresConnection {
   /** Connects and returns the server's version. */
   async open(): Promise<string> {
     try {
-      await (this.#login === undefined ? this.#client.connect() : this.#connectUnder(this.#login));
+      await logIn(this.#client, this.#login, () => this.#client.connect());
     } catch (error) {
       const message = `${this.displayAddress} cannot be reached: ${driverMessage(error) || codeOf(error)}`;
       throw new ResourceError('NO_CONNECTION', message + tlsAdvice(error), { cause: error });
@@ -100,24 +51,6 @@ export class PostgresConnection {
       await this.close();
       throw error;
     }
-  }
-
-  async #connectUnder(rules: LoginRules): Promise<void> {
-    const { connection, enableChannelBinding: driverBinds = false } = this.#client;
-    let problem: string | undefined;
-    const check = ({ name, mechanisms = [] }: { name: string; mechanisms?: string[] }): void => {
-      problem ??= rules.problemOf({ name, mechanisms, socket: connection.stream, driverBinds });
-      // The driver sees the message after this listener, and can then no longer send a password.
-      if (problem !== undefined) connection.stream.destroy();
-    };
-    connection.on('message', check);
-    try {
-      await this.#client.connect();
-      check({ name: 'loggedIn' });
-    } catch (error) {
-      if (problem === undefined) throw error;
-    }
-    if (problem !== undefined) throw new LoginRefusedError(problem);
   }
 
   /** Runs a statement and returns its rows. Outside {@link transaction}, the statement must only read. */
@@ -200,20 +133,6 @@ export class PostgresConnection {
     // All queries have completed, so a failure to close cleanly loses nothing.
     await this.#client.end().catch(() => undefined);
   }
-}
-
-/** Makes a URL of an address with a user or a port but no host, such as `postgres://app@:5433/shop?host=/socket`. */
-export function asUrl(address: string): string {
-  return withoutLonePort(address).replace(/^([a-z]+:\/\/)[^/?#]*@(?=\/)/, '$1');
-}
-
-/** Moves a port that follows no host into the parameters, because `pg` rejects it where libpq accepts it. */
-function withoutLonePort(address: string): string {
-  const match = /^([a-z]+:\/\/(?:[^/?#]*@)?):(\d*)(\/[^?#]*)?(?:\?([^#]*))?$/.exec(address);
-  if (match === null) return address;
-  const [, start = '', port = '', path = '/', query = ''] = match;
-  // A later parameter `port` takes precedence, as in libpq.
-  return `${start}${path}?port=${port}&${query}`;
 }
 
 function adviceFor(error: unknown): string {

@@ -1,4 +1,5 @@
-/** Finds out whether the tables of a domain can fence a program, and words the warnings. */
+/** Finds out whether the tables of a domain can fence a program, and words the problems. */
+import { ResourceError } from '../../admin/resource-error.js';
 import type { Finding } from '../../admin/store.js';
 import { diagnoseRecord } from './check-record.js';
 import { diagnoseTriggers } from './check-tables.js';
@@ -59,39 +60,51 @@ export async function surveyTables(connection: PostgresConnection, domain: strin
   const expected = new Set((await connection.query(EXPECTED, [domain])).map(({ table }) => table));
   const findings = [...(await diagnoseRecord(connection)), ...(await diagnoseTriggers(connection))];
   return {
-    faults: findings.filter(({ weight, subject }) => weight === 'fault' && expected.has(subject)),
+    // The triggers of an earlier version still reject a stale write.
+    faults: findings.filter(
+      ({ code, weight, subject }) => weight === 'fault' && code !== 'trigger-outdated' && expected.has(subject),
+    ),
     ids: new Map(recorded.map(({ table, id }) => [String(table), String(id)])),
   };
 }
 
-export function faultWarning({ subject, message }: Finding): string {
+function describeFault({ subject, message }: Finding): string {
   const hasStatement = message.includes('select fencing.protect(');
   return `${subject}: ${message}${hasStatement ? '' : ', or repeat your fencepost fence migrate --protect'}`;
 }
 
-/** Returns the warnings for what a program has done to its tables. */
-export function changeWarnings(before: TableSurvey | undefined, after: TableSurvey): string[] {
-  // Without the earlier state, no fault can be blamed on the program.
-  if (before === undefined) return after.faults.map(faultWarning);
-  const known = new Set(before.faults.map(faultWarning));
-  const newFaults = after.faults.filter((fault) => !known.has(faultWarning(fault)));
+/** Describes what a program has done to its tables. */
+export function changeProblems(before: TableSurvey, after: TableSurvey): string[] {
   // `enable trigger` does not restore `enable always`, which is the only trace of a trigger that was disabled.
-  const disabled = new Set(newFaults.filter(({ code }) => code === 'trigger-not-always').map(({ subject }) => subject));
+  const disabled = new Set(
+    after.faults.filter(({ code }) => code === 'trigger-not-always').map(({ subject }) => subject),
+  );
   // A program that protects its new table again leaves no fault, but a stale run of it can still replace the table.
   const replaced = [...after.ids].filter(([table, id]) => (before.ids.get(table) ?? id) !== id);
   return [
-    ...replaced.map(([table]) => replacementWarning(table)),
-    ...[...disabled].map(disablingWarning),
-    ...newFaults.map(faultWarning),
+    ...replaced.map(([table]) => describeReplacement(table)),
+    ...[...disabled].map(describeDisabling),
+    ...after.faults.map(describeFault),
   ];
 }
 
-/** Returns a warning if no table rejects a stale write for the domain. */
-export async function unprotectedWarnings(connection: PostgresConnection, domain: string): Promise<string[]> {
+/** Returns the state of the domain's tables. Rejects with a `ResourceError` if a stale program could write to them. */
+export async function requireProtection(
+  connection: PostgresConnection,
+  domain: string,
+  mayObserve: boolean,
+): Promise<TableSurvey> {
+  const survey = await surveyTables(connection, domain);
+  const problems = [...(await absenceProblems(connection, domain, mayObserve)), ...survey.faults.map(describeFault)];
+  if (problems.length > 0) throw new ResourceError('REFUSED', problems.join(' '));
+  return survey;
+}
+
+async function absenceProblems(connection: PostgresConnection, domain: string, mayObserve: boolean): Promise<string[]> {
   const canProtect = await connection.has('fencing.protection');
   const tables = canProtect ? await connection.query(TABLES, [domain]) : [];
-  if (tables.some(({ mode }) => mode === 'enforce')) return [];
-  const observed = tables.length === 0 ? '' : ', except in observe mode';
+  if (tables.some(({ mode }) => mode === 'enforce' || mayObserve)) return [];
+  const observed = tables.length === 0 ? '' : ', except in observe mode, which needs --fence-observe';
   // After a typo, the suggested command would take a table away from its real domain.
   const others = canProtect ? await connection.query(OTHER_DOMAINS, [domain]) : [];
   const names = others.map((row) => String(row['domain'])).join(', ');
@@ -113,14 +126,14 @@ export async function lockerWarnings(connection: PostgresConnection, domain: str
   return lockers.map(lockerWarning);
 }
 
-function replacementWarning(table: string): string {
+function describeReplacement(table: string): string {
   return (
     `The table ${table} was replaced while the command ran. Dropping and renaming a table are not fenced, so a stale ` +
     "command can overwrite its successor's data in that way. Make the command change the table's rows instead."
   );
 }
 
-function disablingWarning(table: string): string {
+function describeDisabling(table: string): string {
   return `The triggers of ${table} were switched while the command ran. While they are disabled, no write is fenced.`;
 }
 

@@ -20,7 +20,9 @@ import { diagnoseRoles } from './check-roles.js';
 import { diagnoseServer } from './check-server.js';
 import { diagnoseTables } from './check-tables.js';
 import { isLibpqAddress } from './libpq/address.js';
-import { asUrl, PostgresConnection } from './connection.js';
+import { asUrl } from './client.js';
+import type { PostgresConnection } from './connection.js';
+import { connectTo } from './libpq/connector.js';
 import { grantStatement, installedVersion, migrate, printedMigration, protectStatement } from './migrate.js';
 import { diagnoseOutbox } from './outbox.js';
 
@@ -42,8 +44,8 @@ export const postgres: SchemaKind = {
       : 'is not a URL; write special characters as %XX';
   },
   async open(address, options) {
-    const connection = new PostgresConnection(address, options);
-    return new PostgresStore(connection, await connection.open());
+    const { connection, version } = await connectTo(address, options);
+    return new PostgresStore(connection, version);
   },
 };
 

@@ -1,4 +1,4 @@
-/** Reads a database address as libpq does, so that one address serves psql and `--fence`. */
+/** Reads a database address as libpq does, so that one address serves psql and our commands. */
 import type { Environment } from '../lease-option.js';
 import { KNOWN_PARAMETERS } from './parameters.js';
 
@@ -91,10 +91,15 @@ export class LibpqAddress {
     return value;
   }
 
-  /** Returns the names of the parameters that are probably misspelled, each once. */
-  unknownParameters(): readonly string[] {
+  /** Throws a `TypeError` for a parameter that nothing reads, because it may be a mistyped demand. */
+  checkParameters(): void {
     const names = new Set(new URLSearchParams(this.#query.join('&')).keys());
-    return [...names].filter((name) => !KNOWN_PARAMETERS.has(name));
+    const unknown = [...names].filter((name) => !KNOWN_PARAMETERS.has(name));
+    if (unknown.length === 0) return;
+    // Such a name may be the rest of a password with an unescaped `&`.
+    const shown =
+      this.given('password') === undefined ? unknown.map((name) => JSON.stringify(name)).join(', ') : 'after password';
+    throw new TypeError(`it has an unknown parameter, ${shown}: correct its spelling, or remove it`);
   }
 
   /** Returns the hosts in the order in which to try them. Throws a `TypeError` if the ports do not fit them. */

@@ -1,10 +1,11 @@
 /** Finds the server of an address as libpq does: host by host, until one fits `target_session_attrs`. */
 import { codeOf, ResourceError } from '../../../admin/resource-error.js';
 import type { OpenOptions } from '../../../admin/store.js';
-import { LoginRefusedError, PostgresConnection } from '../connection.js';
-import type { Host, LibpqAddress } from './address.js';
+import { type ConnectionSettings, LoginRefusedError } from '../client.js';
+import { PostgresConnection } from '../connection.js';
+import { type Host, LibpqAddress } from './address.js';
 import { hasLoginDemands, LoginCheck } from './login.js';
-import { tlsAttempts } from './tls.js';
+import { type TlsAttempt, tlsAttempts } from './tls.js';
 
 const IS_STANDBY = 'pg_is_in_recovery()';
 const IS_READ_ONLY = `(${IS_STANDBY} or current_setting('default_transaction_read_only')::boolean)`;
@@ -22,23 +23,38 @@ const CANNOT_CONNECT_NOW = '57P03';
 
 export interface Connected {
   readonly connection: PostgresConnection;
-  /** Says that the connection is less secure than the address once made it. */
+  /** The server's version. */
+  readonly version: string;
+  /** Says that the server was not verified, although the address asks for TLS. */
   readonly warning: string | undefined;
+  /** Returns what a further connection to the same server needs. Each connection needs its own login rules. */
+  readonly again: () => { readonly address: string; readonly settings: ConnectionSettings };
+}
+
+/** What `--fence` needs, whose address also serves psql. */
+export interface ProgramRules {
+  /** Replaces the variable `PGOPTIONS`. */
+  readonly serverOptions: string;
+}
+
+/** Connects for a command other than `--fence`. If the address asks for TLS, the server must be verified. */
+export function connectTo(address: string, options: OpenOptions): Promise<Connected> {
+  return new Connector(new LibpqAddress(address, process.env), options).connect();
 }
 
 /** Opens one connection. */
 export class Connector {
   readonly #address: LibpqAddress;
   readonly #options: OpenOptions;
-  readonly #serverOptions: string;
+  readonly #program: ProgramRules | undefined;
   #current: PostgresConnection | undefined;
   #isClosed = false;
 
-  /** `serverOptions` replaces the variable `PGOPTIONS`. */
-  constructor(address: LibpqAddress, options: OpenOptions, serverOptions: string) {
+  /** With `program`, the connector also takes a server that psql would not verify. */
+  constructor(address: LibpqAddress, options: OpenOptions, program?: ProgramRules) {
     this.#address = address;
     this.#options = options;
-    this.#serverOptions = serverOptions;
+    this.#program = program;
   }
 
   /** The longest time that the search waits for silent hosts. */
@@ -48,6 +64,7 @@ export class Connector {
 
   /** Rejects with a `ResourceError` that has each host's reason, or with a `TypeError` for a wrong parameter. */
   async connect(): Promise<Connected> {
+    this.#address.checkParameters();
     const failures: ResourceError[] = [];
     for (const condition of this.#conditions()) {
       for (const host of this.#address.hosts()) {
@@ -81,10 +98,9 @@ export class Connector {
 
   #conditions(): readonly string[] {
     const conditions = TARGETS.get(this.#address.setting('target_session_attrs') ?? 'any');
-    // 0.6.0 ignored the parameter, and knew only one host.
-    if (conditions === undefined && this.#address.hosts().length > 1)
+    if (conditions === undefined)
       throw new TypeError(`its target_session_attrs must be one of ${[...TARGETS.keys()].join(', ')}`);
-    return conditions ?? ['true'];
+    return conditions;
   }
 
   /** `connect_timeout` only shortens the way to the next host. */
@@ -94,31 +110,38 @@ export class Connector {
     return wantedMs > 0 && this.#address.hosts().length > 1 ? Math.min(wantedMs, timeoutMs) : timeoutMs;
   }
 
+  #attemptsFor(host: Host): readonly TlsAttempt[] {
+    const attempts = tlsAttempts(this.#address, host);
+    return this.#program === undefined ? attempts.filter(({ warning }) => warning === undefined) : attempts;
+  }
+
   async #connectTo(host: Host): Promise<Connected> {
     const deadline = performance.now() + this.#hostTimeoutMs();
     const failures: ResourceError[] = [];
     let isRejectedWithTls = false;
-    for (const attempt of tlsAttempts(this.#address, host)) {
-      const { ssl } = attempt;
+    for (const { ssl, warning } of this.#attemptsFor(host)) {
       if (this.#isClosed) throw new Error('the connection was closed');
       // Less verification cannot change the server's decision, and must not overrule a revocation.
       if (isRejectedWithTls && ssl !== false) continue;
       const connectTimeoutMs = Math.ceil(deadline - performance.now());
       if (connectTimeoutMs <= 0 && failures.length > 0) break;
-      const address = this.#address.forDriver(host, { keepsTls: ssl === undefined });
-      const login = hasLoginDemands(this.#address) ? new LoginCheck(this.#address, host, attempt) : undefined;
-      const settings = {
-        serverOptions: this.#serverOptions,
-        ssl,
-        login,
+      const again: Connected['again'] = () => ({
+        address: this.#address.forDriver(host, { keepsTls: ssl === undefined }),
+        settings: {
+          serverOptions: this.#program?.serverOptions,
+          ssl,
+          login: hasLoginDemands(this.#address) ? new LoginCheck(this.#address, host) : undefined,
+        },
+      });
+      const { address, settings } = again();
+      const connection = new PostgresConnection(address, this.#options, {
+        ...settings,
         connectTimeoutMs: Math.max(connectTimeoutMs, 1),
-      };
-      const connection = new PostgresConnection(address, this.#options, settings);
+      });
       this.#current = connection;
       try {
-        await connection.open();
-        const warning = login?.warning ?? attempt.warning;
-        return { connection, warning: warning && `${connection.displayAddress} ${warning}.` };
+        const version = await connection.open();
+        return { connection, version, again, warning: warning && `${connection.displayAddress} ${warning}.` };
       } catch (error) {
         if (!(error instanceof ResourceError)) throw error;
         this.#dropConnection();

@@ -5,9 +5,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { TLSSocket } from 'node:tls';
-import type { LoginRules, LoginStep } from '../connection.js';
+import type { LoginRules, LoginStep } from '../client.js';
 import { type Host, isSocket, type LibpqAddress } from './address.js';
-import { certificateModeOf, minimumTlsVersion, type TlsAttempt } from './tls.js';
+import { certificateModeOf, minimumTlsVersion } from './tls.js';
 
 /** The methods of `require_auth` for the requests that node-postgres can answer. */
 const REQUESTED_METHODS: Readonly<Record<string, string>> = {
@@ -22,32 +22,22 @@ export class LoginCheck implements LoginRules {
   readonly bindsChannel: boolean;
   readonly #address: LibpqAddress;
   readonly #host: Host;
-  readonly #verifiesHost: boolean;
-  readonly #needsBinding: boolean;
   readonly #needsGss: boolean;
   readonly #needsCertificate: boolean;
   readonly #minimumVersion: string | undefined;
   readonly #allowedMethods: readonly string[];
   /** The method whose exchange the server has completed. */
   #completedMethod = 'none';
-  #warning: string | undefined;
 
   /** Throws a `TypeError` for a value that libpq does not know, because it may be a mistyped demand. */
-  constructor(address: LibpqAddress, host: Host, { verifiesHost = false }: TlsAttempt) {
+  constructor(address: LibpqAddress, host: Host) {
     this.#address = address;
     this.#host = host;
-    this.#verifiesHost = verifiesHost;
-    this.#needsBinding = address.choice('channel_binding', ['disable', 'prefer', 'require']) === 'require';
+    this.bindsChannel = address.choice('channel_binding', ['disable', 'prefer', 'require']) === 'require';
     this.#needsGss = address.choice('gssencmode', ['disable', 'prefer', 'require']) === 'require';
     this.#allowedMethods = allowedMethodsOf(address);
     this.#needsCertificate = certificateModeOf(address) === 'require';
     this.#minimumVersion = minimumTlsVersion(address);
-    this.bindsChannel = this.#needsBinding && !verifiesHost;
-  }
-
-  /** Says which demand a verified certificate has stood in for. It continues a sentence that starts with the address. */
-  get warning(): string | undefined {
-    return this.#warning;
   }
 
   problemOf(step: LoginStep): string | undefined {
@@ -72,26 +62,13 @@ export class LoginCheck implements LoginRules {
     return undefined;
   }
 
-  /**
-   * Channel binding and GSSAPI prove the server's identity. So does a verified certificate, with which such an address
-   * has worked since 0.6.0.
-   */
-  #identityProblem(step: LoginStep, method: string): string | undefined {
-    const isVerified = this.#verifiesHost && step.socket instanceof TLSSocket && step.socket.authorized;
-    const unmet = this.#unmetDemand(step, method, isVerified);
-    if (unmet === undefined) return undefined;
-    if (!isVerified) return `${unmet}. To verify the server instead, add sslmode=verify-full and sslrootcert=CA_FILE`;
-    this.#warning = `was accepted for its verified certificate, although ${unmet}`;
-    return undefined;
-  }
-
-  #unmetDemand({ name, mechanisms, socket, driverBinds }: LoginStep, method: string, isVerified: boolean) {
+  #identityProblem({ name, mechanisms, socket, driverBinds }: LoginStep, method: string): string | undefined {
     if (this.#needsGss) return 'the driver pg lacks the encryption that gssencmode=require demands';
-    if (!this.#needsBinding) return undefined;
+    if (!this.bindsChannel) return undefined;
     const isOffered = name === 'loggedIn' ? method === 'scram-sha-256' : mechanisms.includes('SCRAM-SHA-256-PLUS');
     if (!isOffered || !(socket instanceof TLSSocket))
       return 'the server logs in without the channel binding that channel_binding=require demands';
-    return driverBinds || isVerified ? undefined : 'channel_binding=require needs version 8.14 of the driver pg';
+    return driverBinds ? undefined : 'channel_binding=require needs version 8.14 of the driver pg';
   }
 
   #methodProblem(method: string): string | undefined {

@@ -1,9 +1,8 @@
 /**
  * Turns `sslmode` and its files into the connections to try with one host.
  *
- * node-postgres verifies the certificate and the host name in every mode but `disable`, and `--fence` of 0.6.0 followed
- * it. An address that worked then must not become weaker in silence. So that verification is tried before any weaker
- * connection that libpq allows, and the weaker one has a warning. An address that names its CA never does without it.
+ * node-postgres verifies the certificate and the host name in every mode but `disable`, and libpq does not. That
+ * verification is tried before any weaker connection that libpq allows, and the weaker one has a warning. An address that names its CA never does without it.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,8 +21,6 @@ const ANY_HOST_NAME = { checkServerIdentity: (): undefined => undefined };
 export interface TlsAttempt {
   /** The driver's option. If it is undefined, the driver reads the address itself. */
   readonly ssl: ConnectionOptions | false | undefined;
-  /** Whether TLS checks the certificate's CA and host name, if the attempt uses TLS. */
-  readonly verifiesHost?: boolean;
   /** What to tell the user if this attempt succeeds. It continues a sentence that starts with the address. */
   readonly warning?: string | undefined;
 }
@@ -31,24 +28,23 @@ export interface TlsAttempt {
 /** Returns the attempts in their order. Throws a `TypeError` if a file that the address names cannot be read. */
 export function tlsAttempts(address: LibpqAddress, host: Host): readonly TlsAttempt[] {
   const mode = modeOf(address);
-  if (!MODES.includes(mode) || DRIVER_PARAMETERS.some((name) => address.given(name) !== undefined)) {
-    const mayNotVerify =
-      address.given('uselibpqcompat') !== undefined || [mode, address.given('ssl')].includes('no-verify');
-    return [{ ssl: undefined, verifiesHost: !mayNotVerify }];
-  }
+  if (!MODES.includes(mode) && mode !== 'no-verify')
+    throw new TypeError(`its sslmode, or PGSSLMODE, must be one of ${MODES.join(', ')}`);
+  if (mode === 'no-verify' || DRIVER_PARAMETERS.some((name) => address.given(name) !== undefined))
+    return [{ ssl: undefined }];
   if (isSocket(host) || address.given('sslmode') === 'disable') return [{ ssl: false }];
   if (mode === 'disable') return attemptsIfVariableDisables(address);
 
   const client = clientOptionsOf(address);
   const asksForTls = driverVerifies(address);
-  const byNodesCas = asksForTls ? [{ ssl: client, verifiesHost: true }] : [];
+  const byNodesCas = asksForTls ? [{ ssl: client }] : [];
   if (address.setting('sslrootcert') === 'system') {
-    const bySystem = { ssl: { ...client, ca: systemRoots(address) }, verifiesHost: true };
+    const bySystem = { ssl: { ...client, ca: systemRoots(address) } };
     return address.given('sslrootcert') === undefined ? [bySystem, ...byNodesCas] : [bySystem];
   }
   const ca = fileOf(address, 'sslrootcert', 'root.crt');
   const crl = ca === undefined ? undefined : revocationsOf(address);
-  const byOwnCa = { ssl: { ...client, ca, crl }, verifiesHost: true };
+  const byOwnCa = { ssl: { ...client, ca, crl } };
   const asLibpq = mode === 'verify-full' ? byOwnCa : { ssl: { ...byOwnCa.ssl, ...ANY_HOST_NAME } };
 
   if (address.given('sslrootcert') !== undefined) {
@@ -92,10 +88,7 @@ function attemptsIfVariableDisables(address: LibpqAddress): readonly TlsAttempt[
   const [ca, cert, key] = paths.map((path) => (path === undefined ? undefined : textIfReadable(path)));
   const warning =
     'was reached without TLS, because PGSSLMODE is disable. To use TLS, add sslmode=verify-full to the address';
-  return [
-    { ssl: { ca, cert, key }, verifiesHost: true },
-    { ssl: false, warning },
-  ];
+  return [{ ssl: { ca, cert, key } }, { ssl: false, warning }];
 }
 
 /** Whether node-postgres would use TLS for this address, given that its mode is not `disable`. */
