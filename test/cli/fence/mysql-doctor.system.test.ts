@@ -109,6 +109,11 @@ const faultsOf = ({
     [`account-writes-fences 'keepers'@'${roleHost}'`],
   ],
   [
+    ['create role wide', 'grant delete on *.* to wide', 'grant wide to app'],
+    ['drop role wide'],
+    [`account-writes-fences 'wide'@'${roleHost}'`],
+  ],
+  [
     ['set global innodb_flush_log_at_trx_commit = 2'],
     [`set global innodb_flush_log_at_trx_commit = ${durableFlush}`],
     ['not-durable innodb_flush_log_at_trx_commit'],
@@ -177,6 +182,14 @@ describeEach(MARIADB_AND_MYSQL)('fence doctor on $name', (kind) => {
       await all(repair);
       // The fix clears every finding, so the findings had no other cause.
       expect(await doctor(at)).toMatchObject({ code: 0, faults: [] });
+    });
+
+    it('reports the members of a role that is accepted, also of a mandatory one', async () => {
+      const give = isMysql ? "set global mandatory_roles = '`wide`@`%`'" : 'grant wide to app';
+      await all(['create role wide', 'grant delete on fencing_fence to wide', give]);
+      const { code, out } = await fence(`doctor --at ${at} --accept account-writes-fences=wide@${dialect.roleHost}`);
+      await all([...(isMysql ? ["set global mandatory_roles = ''"] : []), 'drop role wide']);
+      expect([code, out]).toEqual([1, expect.stringMatching(/'app'@'%'.*has the role 'wide'/s)]);
     });
 
     it('reports the objects that an interrupted migration did not create', async () => {

@@ -199,13 +199,19 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
       expect([await tried(INSERT, UPDATE, DELETE), await findings()]).toEqual(['FT002 ok ok', []]);
     });
 
-    it('is told only of cascades that make a covered change', async () => {
-      asOwner(
-        'create table p (id int primary key); alter table account add foreign key (parent) references p (id) on delete set null',
-      );
-      await store.migrate('app', [{ ...BY_DOMAIN, columns: ['qty'] }]);
+    it('cannot protect a table whose writes would escape its triggers', async () => {
+      asOwner(`create table p (id int primary key); create table log (id int) engine = MyISAM;
+        alter table account add foreign key (parent) references p (id) on delete set null`);
+      const protect = (...more: object[]) =>
+        store.migrate(
+          'app',
+          more.map((each) => ({ ...BY_DOMAIN, ...each })),
+        );
+      await expect(protect({ table: 'log' })).rejects.toThrow('log cannot be protected: its engine MyISAM');
+      await expect(protect({ columns: ['parent'] })).rejects.toThrow('a cascade from p fires no trigger');
+      await protect({ columns: ['qty'] });
       expect(await findings()).toEqual([]);
-      await store.migrate('app', [{ ...BY_DOMAIN, columns: ['parent'] }]);
+      await protect({ columns: ['parent'] }, { table: 'p' });
       expect(await findings()).toEqual(['cascade-unprotected']);
     });
 

@@ -1457,6 +1457,34 @@ begin
             and locate(/*M! 'p.info is null' */ /*!80029 'handler for 1300' */, t.action_statement) = 0));
 end /*!999999 " */
 //
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_require_protectable(p_table varchar(64) character set utf8mb4, p_exempt mediumtext character set utf8mb4, p_delete boolean)
+begin
+  declare v_others longtext character set utf8mb4 default coalesce(json_extract(@fencing_protecting, '$[*].table'), '[]');
+  declare v_message text character set utf8mb4 default (
+    select concat('its engine ', t.engine, ' cannot roll back. Run alter table ... engine = InnoDB')
+    from information_schema.tables t
+    where t.table_schema = database() and t.table_name = p_table and hex(lower(t.table_name)) = hex(lower(p_table))
+      and t.engine <> 'InnoDB' limit 1);
+  if v_message is null then
+    select min(concat('a cascade from ', r.referenced_table_name, ' fires no trigger. Protect that table too, or use RESTRICT'))
+    into v_message from information_schema.referential_constraints r
+    join information_schema.key_column_usage k
+      on k.table_schema = database() and k.table_name = p_table and hex(k.constraint_name) = hex(r.constraint_name)
+    where r.constraint_schema = database() and r.table_name = p_table and hex(r.referenced_table_name) <> hex(r.table_name)
+      and (p_delete and r.delete_rule = 'CASCADE'
+        or (r.update_rule = 'CASCADE' or 'SET NULL' in (r.delete_rule, r.update_rule))
+          and (p_exempt = 'false' or locate(hex(lower(concat('`', k.column_name, '`'))), hex(lower(p_exempt))) > 0))
+      and not json_contains(v_others, json_quote(r.referenced_table_name))
+      and not exists (select 1 from information_schema.triggers t where t.trigger_schema = database()
+        and hex(t.event_object_table) = hex(r.referenced_table_name) and left(t.trigger_name, 8) = 'fencing_');
+  end if;
+  if v_message is not null then
+    set @fencing_protecting = null, v_message = left(concat(p_table, ' cannot be protected: ', v_message), 128);
+    signal sqlstate '22023' set message_text = v_message;
+  end if;
+end /*!999999 " */
+//
 drop procedure if exists fencing_plan_triggers
 //
 create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
@@ -1464,9 +1492,10 @@ fencing_plan_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
   p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
 )
-comment 'since version 8'
+comment 'since version 9'
 begin
   declare v_awaits boolean;
+  call fencing_require_protectable(p_table, p_exempt, p_delete);
   call fencing_plan_table(p_table, p_old, p_new, p_insert, p_exempt, p_delete, o_plan);
   if json_length(o_plan) > 0 then
     call fencing_awaits_only_upgrade(p_table, p_old, p_insert, p_exempt, p_delete, o_plan, v_awaits);
@@ -1549,6 +1578,7 @@ begin
   declare v_plan longtext character set utf8mb4;
   declare v_wait bigint unsigned default @@session.lock_wait_timeout;
   declare exit handler for sqlexception begin set session lock_wait_timeout = v_wait; resignal; end;
+  if p_old is not null then call fencing_require_protectable(p_table, 'false', true); end if;
   call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   set session lock_wait_timeout = 1;
   while json_length(v_plan) > 0 do
@@ -1594,6 +1624,7 @@ fencing_trigger_sql(
 )
 begin
   declare v_plan longtext character set utf8mb4;
+  if p_old is not null then call fencing_require_protectable(p_table, 'false', true); end if;
   call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   call fencing_plan_locks(p_table, v_plan);
   call fencing_plan_sql(v_plan);
@@ -1637,6 +1668,7 @@ begin
   if not json_type(p_tables) <=> 'ARRAY' then
     signal sqlstate '22023' set message_text = 'fencing_protect_all_sql: pass a JSON array with an object for each table';
   end if;
+  set @fencing_protecting = p_tables;
   while v_at < json_length(p_tables) do
     -- The patch removes the members that are null.
     set v_entry = json_merge_patch('{}', json_extract(p_tables, concat('$[', v_at, ']'))), v_at = v_at + 1;
@@ -1656,7 +1688,7 @@ begin
         then 'columns need update among the operations'
     end;
     if v_message is not null then
-      set v_message = left(concat(coalesce(v_table, 'null'), ' cannot be protected: ', v_message), 128);
+      set @fencing_protecting = null, v_message = left(concat(coalesce(v_table, 'null'), ' cannot be protected: ', v_message), 128);
       signal sqlstate '22023' set message_text = v_message;
     end if;
 
@@ -1681,6 +1713,7 @@ begin
     call fencing_plan_locks(v_table, v_plan);
     set v_all = json_merge_preserve(v_all, v_plan);
   end while;
+  set @fencing_protecting = null;
   call fencing_plan_sql(v_all);
 end /*!999999 " */
 //

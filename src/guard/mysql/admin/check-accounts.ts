@@ -5,12 +5,34 @@ import { PROTECTED } from './check-tables.js';
 import type { MysqlConnection, Row } from './connection.js';
 import type { Server } from './server.js';
 
+/** Lists each role of MySQL that every account has. The setting names a role as `name` or `name@host`, with any quotes. */
+const MANDATORY_ROLES = `select u.user, u.host from mysql.user u,
+    (select regexp_replace(@@global.mandatory_roles, '[\`''" ]', '') as names) m
+  where find_in_set(cast(concat(u.user, '@', u.host) as binary), cast(m.names as binary))
+    or u.host = '%' and find_in_set(cast(u.user as binary), cast(m.names as binary))`;
+
 /** Lists the accounts that can log in, and the roles. A MySQL role is a locked account that was granted to another. */
 const UNLOCKED = {
   MariaDB: `select g.user, g.host from mysql.global_priv g where coalesce(json_value(g.priv, '$.account_locked'), 0) = 0`,
   MySQL: `select u.user, u.host from mysql.user u where u.account_locked = 'N'
-    union select e.from_user, e.from_host from mysql.role_edges e`,
+    union select e.from_user, e.from_host from mysql.role_edges e union ${MANDATORY_ROLES}`,
 };
+
+/** MariaDB's information schema omits the global privileges of roles. */
+const GLOBAL_PRIVILEGES_OF_ROLES = Object.entries({
+  SUPER: 'super_priv',
+  TRIGGER: 'trigger_priv',
+  DROP: 'drop_priv',
+  ALTER: 'alter_priv',
+  INSERT: 'insert_priv',
+  UPDATE: 'update_priv',
+  DELETE: 'delete_priv',
+})
+  .map(
+    ([privilege, column]) => `union all select concat('''', r.user, '''@'''''), '${privilege}', null from mysql.user r
+      where cast(r.is_role as binary) = 'Y' and cast(r.${column} as binary) = 'Y'`,
+  )
+  .join('\n');
 
 /**
  * Collects the privileges of accounts and roles: global ones, those on this database (a grant may name it by pattern),
@@ -27,6 +49,7 @@ const accountsSql = ({ product }: Server): string => `
       where t.table_schema = database()
     union all select c.grantee, c.privilege_type, c.table_name from information_schema.column_privileges c
       where c.table_schema = database()
+    ${product === 'MariaDB' ? GLOBAL_PRIVILEGES_OF_ROLES : ''}
   ),
   unlocked as (select concat('''', a.user, '''@''', a.host, '''') as grantee from (${UNLOCKED[product]}) a)
   select r.grantee as account, max(r.what in ('SUPER', 'SET USER', 'SET_USER_ID', 'SET_ANY_DEFINER')) as superuser,
@@ -45,15 +68,28 @@ const SEPARATE_OWNER = `
     where p.db = database() and p.routine_name in ('fencing_advance', 'fencing_enter')
       and hex(concat(p.user, '@', p.host)) <> hex(r.definer))`;
 
-/** Lists each role of MySQL with the accounts that can log in and have it, directly or through other roles. */
-const MEMBERS = `
-  with recursive members as (
-    select e.from_user, e.from_host, e.to_user, e.to_host from mysql.role_edges e
+/** Lists each grant of a role. MariaDB also grants a role to its creator, with the option to administer it. */
+const GRANTED_ROLES = {
+  MariaDB: `select m.role as from_user, '' as from_host, m.user as to_user, m.host as to_host from mysql.roles_mapping m`,
+  MySQL: `select e.from_user, e.from_host, e.to_user, e.to_host from mysql.role_edges e
+    union select r.user, r.host, u.user, u.host from (${MANDATORY_ROLES}) r, mysql.user u`,
+};
+
+const CAN_LOG_IN = {
+  MariaDB: `${UNLOCKED.MariaDB} and g.host <> ''`,
+  MySQL: `select u.user, u.host from mysql.user u where u.account_locked = 'N'`,
+};
+
+/** Lists each role with the accounts that can log in and have it, directly or through other roles. */
+const membersSql = ({ product }: Server): string => `
+  with recursive edges as (${GRANTED_ROLES[product]}),
+  members as (
+    select e.from_user, e.from_host, e.to_user, e.to_host from edges e
     union select m.from_user, m.from_host, e.to_user, e.to_host
-    from members m join mysql.role_edges e on e.from_user = m.to_user and e.from_host = m.to_host
+    from members m join edges e on e.from_user = m.to_user and e.from_host = m.to_host
   )
   select concat('''', m.from_user, '''@''', m.from_host, '''') as role, concat('''', u.user, '''@''', u.host, '''') as account
-  from members m join mysql.user u on u.user = m.to_user and u.host = m.to_host where u.account_locked = 'N' order by 2, 1`;
+  from members m join (${CAN_LOG_IN[product]}) u on u.user = m.to_user and u.host = m.to_host order by 2, 1`;
 
 /** Every installation has these accounts. */
 const BUILT_IN = /^'(?:root|mysql)'@/;
@@ -66,7 +102,7 @@ export async function diagnoseAccounts(
   const [row] = await connection.query(SEPARATE_OWNER);
   const owner = row && String(row['owner']).replace(/^(.*)@(.*)$/s, "'$1'@'$2'");
   const findings = (await connection.query(accountsSql(server))).flatMap((account) => findingsOf(account, owner));
-  const members = server.product === 'MySQL' ? await connection.query(MEMBERS) : [];
+  const members = await connection.query(membersSql(server));
   const inherited = members
     .filter(({ account }) => account !== owner && !BUILT_IN.test(String(account)))
     .flatMap(({ role, account }) =>

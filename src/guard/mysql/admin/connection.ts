@@ -25,6 +25,13 @@ interface CallbackClient {
   promise(): Client;
 }
 
+/** By default, the driver accepts a trusted certificate for any host name. */
+function tlsOptionsOf({ searchParams }: URL): { readonly ssl?: object } {
+  const given = searchParams.get('ssl');
+  if (given?.startsWith('{') !== true) return {};
+  return { ssl: { verifyIdentity: true, ...(JSON.parse(given) as object) } };
+}
+
 /** An admin connection to MySQL or MariaDB. It wraps every failure in a `ResourceError`, with advice where possible. */
 export class MysqlConnection {
   /** The address without credentials, for messages. */
@@ -49,6 +56,7 @@ export class MysqlConnection {
       user: decodeURIComponent(address.username),
       password: decodeURIComponent(address.password),
       database: decodeURIComponent(pathname.slice(1)),
+      ...tlsOptionsOf(address),
       connectTimeout: timeoutMs,
       charset: 'utf8mb4',
     });
@@ -136,7 +144,7 @@ export const BINARY_LOG_RULE =
 /** Advice to append to a failure to connect, by the driver's code. */
 const LOGIN_ADVICE: Readonly<Record<string, string>> = {
   // The driver has one code for every failed handshake.
-  HANDSHAKE_SSL_ERROR: EXTRA_CA_ADVICE,
+  HANDSHAKE_SSL_ERROR: `${EXTRA_CA_ADVICE}. To accept a certificate for another host name, use ssl={"verifyIdentity":false}`,
   // The driver's message ends with a full stop, and names its options but not their form in an address.
   PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED:
     ' Append ?ssl=%7B%7D to the address to use TLS, or ?allowPublicKeyRetrieval=true if you trust the network',

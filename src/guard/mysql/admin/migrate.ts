@@ -20,7 +20,8 @@ export const REVERTED_PROCEDURES = `select routine_name as name from information
     routine_comment in ('', 'planner') and routine_name in (
       /*M! 'fencing_try_advance', 'fencing_enter', */ 'fencing_plan_locks', 'fencing_write_trigger')
     or routine_comment in ('', 'planner', 'since version 6', 'since version 7')
-      and routine_name in ('fencing_plan_triggers', 'fencing_plan_upgrade'))`;
+      and routine_name in ('fencing_plan_triggers', 'fencing_plan_upgrade')
+    or routine_comment = 'since version 8' and routine_name = 'fencing_plan_triggers')`;
 
 const UNLOCK = 'unlock tables;\ndrop view if exists fencing_locked';
 

@@ -170,6 +170,36 @@ begin
             and locate(/*M! 'p.info is null' */ /*!80029 'handler for 1300' */, t.action_statement) = 0));
 end /*!999999 " */ //
 
+-- Fails if a write to a table could escape its triggers. The other arguments are those of fencing_plan_table. A cascade is
+-- allowed from a table that is protected, or that fencing_protect_all_sql is about to protect.
+create /*!999999 " */ /*M! or replace */ procedure /*!80029 if not exists */
+fencing_require_protectable(p_table varchar(64) character set utf8mb4, p_exempt mediumtext character set utf8mb4, p_delete boolean)
+begin
+  declare v_others longtext character set utf8mb4 default coalesce(json_extract(@fencing_protecting, '$[*].table'), '[]');
+  declare v_message text character set utf8mb4 default (
+    select concat('its engine ', t.engine, ' cannot roll back. Run alter table ... engine = InnoDB')
+    from information_schema.tables t
+    where t.table_schema = database() and t.table_name = p_table and hex(lower(t.table_name)) = hex(lower(p_table))
+      and t.engine <> 'InnoDB' limit 1);
+  if v_message is null then
+    select min(concat('a cascade from ', r.referenced_table_name, ' fires no trigger. Protect that table too, or use RESTRICT'))
+    into v_message from information_schema.referential_constraints r
+    join information_schema.key_column_usage k
+      on k.table_schema = database() and k.table_name = p_table and hex(k.constraint_name) = hex(r.constraint_name)
+    where r.constraint_schema = database() and r.table_name = p_table and hex(r.referenced_table_name) <> hex(r.table_name)
+      and (p_delete and r.delete_rule = 'CASCADE'
+        or (r.update_rule = 'CASCADE' or 'SET NULL' in (r.delete_rule, r.update_rule))
+          and (p_exempt = 'false' or locate(hex(lower(concat('`', k.column_name, '`'))), hex(lower(p_exempt))) > 0))
+      and not json_contains(v_others, json_quote(r.referenced_table_name))
+      and not exists (select 1 from information_schema.triggers t where t.trigger_schema = database()
+        and hex(t.event_object_table) = hex(r.referenced_table_name) and left(t.trigger_name, 8) = 'fencing_');
+  end if;
+  if v_message is not null then
+    set @fencing_protecting = null, v_message = left(concat(p_table, ' cannot be protected: ', v_message), 128);
+    signal sqlstate '22023' set message_text = v_message;
+  end if;
+end /*!999999 " */ //
+
 -- Plans a table for fencing_protect_all_sql, which MySQL keeps from an earlier version. A table that only awaits an upgrade
 -- is left to fencing_upgrade_tables_sql, so that an unchanged migration passes even if the triggers cannot be replaced.
 --
@@ -181,9 +211,10 @@ fencing_plan_triggers(
   p_table varchar(64) character set utf8mb4, p_old text character set utf8mb4, p_new text character set utf8mb4,
   p_insert boolean, p_exempt mediumtext character set utf8mb4, p_delete boolean, out o_plan longtext character set utf8mb4
 )
-comment 'since version 8'
+comment 'since version 9'
 begin
   declare v_awaits boolean;
+  call fencing_require_protectable(p_table, p_exempt, p_delete);
   call fencing_plan_table(p_table, p_old, p_new, p_insert, p_exempt, p_delete, o_plan);
   if json_length(o_plan) > 0 then
     call fencing_awaits_only_upgrade(p_table, p_old, p_insert, p_exempt, p_delete, o_plan, v_awaits);

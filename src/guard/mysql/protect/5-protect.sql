@@ -25,6 +25,7 @@ begin
   declare v_plan longtext character set utf8mb4;
   declare v_wait bigint unsigned default @@session.lock_wait_timeout;
   declare exit handler for sqlexception begin set session lock_wait_timeout = v_wait; resignal; end;
+  if p_old is not null then call fencing_require_protectable(p_table, 'false', true); end if;
   call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   set session lock_wait_timeout = 1;
   while json_length(v_plan) > 0 do
@@ -76,6 +77,7 @@ fencing_trigger_sql(
 )
 begin
   declare v_plan longtext character set utf8mb4;
+  if p_old is not null then call fencing_require_protectable(p_table, 'false', true); end if;
   call fencing_plan_table(p_table, p_old, p_new, true, 'false', true, v_plan);
   call fencing_plan_locks(p_table, v_plan);
   call fencing_plan_sql(v_plan);
@@ -128,6 +130,7 @@ begin
   if not json_type(p_tables) <=> 'ARRAY' then
     signal sqlstate '22023' set message_text = 'fencing_protect_all_sql: pass a JSON array with an object for each table';
   end if;
+  set @fencing_protecting = p_tables;
   while v_at < json_length(p_tables) do
     -- The patch removes the members that are null.
     set v_entry = json_merge_patch('{}', json_extract(p_tables, concat('$[', v_at, ']'))), v_at = v_at + 1;
@@ -147,7 +150,7 @@ begin
         then 'columns need update among the operations'
     end;
     if v_message is not null then
-      set v_message = left(concat(coalesce(v_table, 'null'), ' cannot be protected: ', v_message), 128);
+      set @fencing_protecting = null, v_message = left(concat(coalesce(v_table, 'null'), ' cannot be protected: ', v_message), 128);
       signal sqlstate '22023' set message_text = v_message;
     end if;
 
@@ -172,5 +175,6 @@ begin
     call fencing_plan_locks(v_table, v_plan);
     set v_all = json_merge_preserve(v_all, v_plan);
   end while;
+  set @fencing_protecting = null;
   call fencing_plan_sql(v_all);
 end /*!999999 " */ //
