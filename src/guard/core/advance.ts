@@ -16,6 +16,9 @@ export interface Joiner<Tx> {
   abandon(tx: Tx): Promise<unknown>;
 }
 
+/** The transactions that have raised a fence. Their own further calls find that raise before it is committed. */
+const raisers = new WeakSet();
+
 /** Returns a guard's `advance`. The guard has validated the options. */
 export function advanceSql<Tx>(
   joiner: Joiner<Tx>,
@@ -34,7 +37,8 @@ export function advanceSql<Tx>(
     checkFences(call, report);
     observe(call.leases, { status: 'applied', value: undefined, earlierIncarnation: report.earlier ?? undefined });
     // A raise is lost if the caller rolls back, and no hook tells the guard whether it does.
-    if (report.status === 'ready') call.remember();
+    if (report.status === 'raised') raisers.add(Object(tx) as object);
+    else if (!raisers.has(Object(tx) as object)) call.remember();
   }
 
   return (tx, given) =>

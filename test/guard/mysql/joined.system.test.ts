@@ -58,6 +58,10 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
     expect(await join({ token: 4 })).toBe('stale ok 0');
   });
 
+  it('the call may be the statement that begins the transaction', async () => {
+    expect(await join({ before: [READ_COMMITTED, 'set autocommit = 0'], after: [WRITE] })).toBe('raised ok ok 0');
+  });
+
   it('a transaction that has read needs a snapshot with the raise', async () => {
     expect(await join({ before: ['begin', READ] })).toBe('unsafe ok 10');
     await join({});

@@ -50,6 +50,18 @@ export function describeAdapterGuard<T extends Tx>(
     expect([caught, await stored(dialect())]).toMatchObject([{ code: 'MOVED_BACK' }, { qty: 10, fence: 5 }]);
   });
 
+  it('advance does not take its own undone raise for a lost commit', async () => {
+    const adapter = adapterOf();
+    const guard = create(adapter, {});
+    const twice = adapter.transaction(async (tx) => {
+      for (let call = 0; call < 2; call++) await guard.advance(tx, joinable(6));
+      throw new Error('rolled back');
+    });
+    await expect(twice).rejects.toThrow('rolled back');
+    await guard.fenced(joinable(6), put(6));
+    expect(await stored(dialect())).toEqual({ qty: 6, fence: 6 });
+  });
+
   it('fenced never repeats work that has been committed', async () => {
     const adapter = adapterOf();
     await create(adapter, PATIENT).fenced(lease(5), () => undefined);

@@ -705,6 +705,8 @@ begin
     end; end if;
   end if;
 
+  -- A locking read fixes no snapshot. With autocommit off, it also begins the transaction whose id tags the claims.
+  select concat_ws('/', max(s.id), hex(database())) into v_database from fencing_settings s lock in share mode;
   if v_message is null then
     call fencing_tag_claims();
     call fencing_start_locks(p_leases, true, v_status, v_fences, v_message, v_earlier);
@@ -713,8 +715,6 @@ begin
       call fencing_start_locks(p_leases, true, v_unused, v_unused, v_unused, v_unused);
     end if;
   end if;
-  -- A locking read fixes no snapshot.
-  select concat_ws('/', max(s.id), hex(database())) into v_database from fencing_settings s lock in share mode;
   set @fencing_report = json_object('status', v_status, 'fences', json_extract(coalesce(v_fences, '[]'), '$'),
     'message', v_message, 'earlier', convert(v_earlier using utf8mb4), 'database', v_database);
 end /*!999999 " */
