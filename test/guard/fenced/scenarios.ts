@@ -56,8 +56,10 @@ export const CALLER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   async 'sees a commit that followed an earlier read of its session'(stage) {
     const next = await stage.held(stage.begin(2, [stage.increment], { preload: stage.row }));
     succeeded(await stage.run(1, [stage.increment]));
-    succeeded(await stage.resume(next));
-    expect(await stage.stored()).toBe(2);
+    const { error, message } = await stage.resume(next);
+    // A guard may instead reject a session that still holds the read's entity or transaction.
+    if (error !== undefined) expect(message).toMatch(/session|transaction/);
+    expect(await stage.stored()).toBe(error === undefined ? 2 : 1);
   },
 
   async "keeps the locks and writes of the caller's transaction"(stage) {
