@@ -156,7 +156,7 @@ def run_threads():
 
         def lead(lease):
             with reporting(command, None, lease):
-                while lease.is_held() and not abort.wait(0.05):
+                while lease.state == "held" and not abort.wait(0.05):
                     pass
 
         try:

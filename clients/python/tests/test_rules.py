@@ -284,10 +284,20 @@ def test_only_a_renewal_after_a_clock_jump_ends_the_jeopardy(node, scripted, sus
     until(lambda: node.received["Renew"])
     assert not lease.in_jeopardy()
     monkeypatch.setattr(fencepost._clock, "unix_time", lambda: real() + 4000)
-    assert (lease.in_jeopardy(), lease.state, lease.is_held()) == (True, "held", True)
+    assert (lease.in_jeopardy(), lease.state, lease.is_held()) == (True, "held", False)
+    with pytest.raises(fencepost.LeaseLostError, match="jeopardy"):
+        lease.check()
+    assert not lease.wait_ended(0)
     respond.release()
     until(lambda: len(node.received["Renew"]) == 2)
     assert lease.in_jeopardy()
     respond.release()
     until(lambda: not lease.in_jeopardy())
+    lease.check()
+
+
+def test_a_broken_lifeline_alone_fails_no_check(scripted):
+    lease = scripted.acquire("a", ttl=6000)
+    lease._holding.doubt()
+    assert (lease.in_jeopardy(), lease.is_held()) == (True, True)
     lease.check()

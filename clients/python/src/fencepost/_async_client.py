@@ -178,5 +178,6 @@ class AsyncClient(BaseClient):
             raise cancellation
         if leading.cancelled():
             self._raise_if_closed()
-            lease.check()
+            if lease.state != "held":
+                lease.check()
         return leading.result()

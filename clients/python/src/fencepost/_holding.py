@@ -59,7 +59,9 @@ class Holding:
         self.hangs_at = math.inf
         """When the progress timeout passes."""
         self._checked_at, self._skew = sent_at, skew
-        self._jeopardy_since: float | None = None
+        # The starts of the two kinds of jeopardy.
+        self._jumped_at: float | None = None
+        self._lifeline_broke_at: float | None = None
         self._outcome: dict[str, list[tuple[str, ...]]] = {}
         self.ended = Latch()
         self.work: Work | None = None
@@ -126,18 +128,21 @@ class Holding:
         return None if end is None else LeaseLostError(self.info.domain, self.info.token, *end)
 
     def in_jeopardy(self) -> bool:
+        return (self.doubts_clocks() or self._lifeline_broke_at is not None) and self.remaining() > 0
+
+    def doubts_clocks(self) -> bool:
+        """Whether a pause or a clock jump has made the safe deadline unreliable."""
         # `check_clocks` records a jeopardy before it forgets the cause, so the cause is read first.
-        doubtful = self._clocks_jumped(_clock.now(), _clock.skew()) or self._jeopardy_since is not None
-        return doubtful and self.remaining() > 0
+        return self._clocks_jumped(_clock.now(), _clock.skew()) or self._jumped_at is not None
 
     def doubt(self) -> None:
-        """Starts a jeopardy, which the next renewal ends."""
-        self._jeopardy_since = _clock.now()
+        """Starts the jeopardy of a broken lifeline, which the next renewal ends."""
+        self._lifeline_broke_at = _clock.now()
 
     def check_clocks(self, now: float, skew: float) -> bool:
         """Returns whether a jeopardy begins. Only the renewer calls this method."""
         if jumped := self._clocks_jumped(now, skew):
-            self._jeopardy_since = now
+            self._jumped_at = now
             self._skew = skew
             log(logging.WARNING, "The lease on %s is in jeopardy after a pause or a clock jump.", self.info.domain)
         self._checked_at = now
@@ -154,9 +159,12 @@ class Holding:
         self.renewal_error = None
         self.check_clocks(now, skew)
         # A renewal from before the jeopardy says nothing about the time that the clock may have missed.
-        if self._jeopardy_since is not None and sent_at < self._jeopardy_since:
+        if self._jumped_at is not None and sent_at < self._jumped_at:
             return False
-        self._jeopardy_since, self._skew = None, skew
+        self._jumped_at, self._skew = None, skew
+        if self._lifeline_broke_at is not None and sent_at < self._lifeline_broke_at:
+            return False
+        self._lifeline_broke_at = None
         return True
 
     def mark_ended(self, ended: pb.Ended) -> None:

@@ -74,8 +74,8 @@ class BaseLease:
         return self._holding.state()
 
     def is_held(self) -> bool:
-        """Reads the clock and returns whether the state is `held`."""
-        return self._holding.remaining() > 0
+        """Reads the clock and returns whether `check` passes."""
+        return not self._holding.doubts_clocks() and self.remaining() > 0
 
     def in_jeopardy(self) -> bool:
         """Reads the clocks and returns whether the lease is held, but its safe deadline is unreliable.
@@ -95,9 +95,17 @@ class BaseLease:
         self._holding.progress()
 
     def check(self) -> None:
-        """Raises `LeaseLostError` unless the lease is held."""
+        """Raises `LeaseLostError` unless the lease is surely held.
+
+        After a pause or a clock jump, the error has the reason `jeopardy` until a renewal succeeds. A broken lifeline
+        alone causes no error, or else every crash of a node would end the work of healthy holders.
+        """
+        doubts_clocks = self._holding.doubts_clocks()
         if error := self._holding.error():
             raise error
+        if doubts_clocks:
+            detail = "It may have expired during a pause or a clock jump, and no renewal has confirmed it since."
+            raise LeaseLostError(self.domain, self.token, "jeopardy", detail)
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.domain} token={self.token} {self.state}>"
@@ -159,7 +167,7 @@ class Lease(BaseLease):
         """Blocks until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
         for duration in self._waits(timeout):
             self._holding.ended.wait(duration)
-        return not self.is_held()
+        return self.remaining() == 0
 
     def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
         """Calls `callback` in a new thread when the lease is lost, or now if it is lost. A release is not a loss."""
@@ -175,7 +183,7 @@ class Lease(BaseLease):
             if not self._holding.inherited:
                 on_end()
 
-        if under_gevent() and self.is_held():
+        if under_gevent() and self.remaining() > 0:
             # The new thread is a greenlet, which the engine's native thread cannot start.
             threading.Thread(target=await_end, daemon=True).start()
         else:
@@ -205,7 +213,7 @@ class AsyncLease(BaseLease):
         """Waits until the lease is lost or released, or for `timeout` seconds. Returns whether it has ended."""
         for duration in self._waits(timeout):
             await self._holding.ended.wait_async(duration)
-        return not self.is_held()
+        return self.remaining() == 0
 
     def on_lost(self, callback: Callable[[LeaseLostError], object]) -> None:
         """Calls `callback` on the running event loop when the lease is lost, but not at a release. It may be async."""
