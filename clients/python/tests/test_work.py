@@ -10,7 +10,6 @@ import pytest
 from support import LIMIT
 
 import fencepost
-from fencepost import _work
 
 
 def plain(body, *_):
@@ -57,15 +56,10 @@ LAZY = [generator, async_generator, wrapped(generator), wrapped(async_generator)
 LAZY += [contextlib.contextmanager(generator), contextlib.asynccontextmanager(async_generator)]
 
 
-@pytest.fixture(autouse=True)
-def forget_warnings():
-    _work._warnings.clear()
-
-
 @pytest.mark.parametrize("function", [plain, *AWAITABLE, *LAZY])
 @pytest.mark.parametrize("api", ["decorator", "elect"])
 @pytest.mark.parametrize("kind", [fencepost.Client, fencepost.AsyncClient])
-def test_a_body_runs_under_the_lease_or_is_reported(node, kind, api, function, caplog):
+def test_a_body_runs_under_the_lease_or_is_reported(node, kind, api, function):
     client, held = kind(node.address), []
 
     def body():
@@ -84,9 +78,6 @@ def test_a_body_runs_under_the_lease_or_is_reported(node, kind, api, function, c
 
     if function is plain or (kind is fencepost.AsyncClient and function in AWAITABLE):
         assert (asyncio.run(run()), held) == ("result", [True])
-    elif function is task:
-        assert isinstance(asyncio.run(run()), asyncio.Task)
-        assert "task returned a pending future" in caplog.text
     else:
         with pytest.raises(fencepost.InvalidOptionsError, match="only after the call"):
             asyncio.run(run())
@@ -95,7 +86,7 @@ def test_a_body_runs_under_the_lease_or_is_reported(node, kind, api, function, c
 
 @pytest.mark.parametrize("api", ["decorator", "elect"])
 @pytest.mark.parametrize("kind", [fencepost.Client, fencepost.AsyncClient])
-def test_finished_work_returns_its_result_untouched(node, kind, api, caplog):
+def test_only_a_finished_result_is_returned(node, kind, api):
     def call(client, work):
         return client.elect("a", work) if api == "elect" else client.lease("a")(work)()
 
@@ -106,29 +97,14 @@ def test_finished_work_returns_its_result_untouched(node, kind, api, caplog):
         async with kind(node.address) as client:
             return await call(client, lambda *_: asyncio.sleep(0, result))
 
-    rows, done, queued = (row for row in [1, 2]), concurrent.futures.Future(), concurrent.futures.Future()
+    done, queued = concurrent.futures.Future(), concurrent.futures.Future()
     done.set_result(1)
-    for result, warnings in [(done, 0), (rows, 1), (rows, 1), (queued, 2)]:
-        assert asyncio.run(through_a_lease(result)) is result
-        assert caplog.text.count("may run after the release") == warnings
-    assert (list(rows), queued.cancelled()) == ([1, 2], False)
-
-
-def test_a_wrapper_may_consume_its_generator_under_the_lease(node, scripted):
-    @scripted.lease("a")
-    @functools.wraps(generator)
-    def eager(body):
-        loaded = list(generator(body))
-        return (row for row in loaded)
-
-    assert list(eager(lambda: len(node.received["Release"]))) == [0]
-
-
-def test_a_generator_that_nothing_would_read_is_rejected():
-    with pytest.raises(fencepost.InvalidOptionsError, match="a generator"):
-        _work.run_for_effect(lambda: generator(int))
-    with pytest.raises(fencepost.InvalidOptionsError, match="a generator"):
-        asyncio.run(_work.run_for_effect_async(lambda: async_generator(int)))
+    assert asyncio.run(through_a_lease(done)) is done
+    for unfinished in (row for row in [1, 2]), map(str, [1, 2]), queued:
+        with pytest.raises(fencepost.InvalidOptionsError, match="only after the call") as caught:
+            asyncio.run(through_a_lease(unfinished))
+        assert caught.value.outcome == "unknown"
+    assert queued.cancelled()
 
 
 def test_a_decorated_method_keeps_its_signature_and_acquires_for_each_call(node, scripted):

@@ -5,18 +5,17 @@ import concurrent.futures
 import contextlib
 import functools
 import inspect
-import logging
 from collections.abc import Callable, Coroutine
 from typing import Any, cast
 
 from ._errors import InvalidOptionsError
 
 _ASYNC = "Use AsyncClient for asynchronous work."
-_GENERATOR = "Hold the lease in a `with` block inside the generator, or around the loop that reads it."
+_GENERATOR = "Return a list, or hold the lease in a `with` block inside the generator or around the loop that reads it."
+_FUTURE = "Wait for its result in the function."
 
 # An event loop keeps only weak references to its tasks.
 _tasks: set[asyncio.Task[object]] = set()
-_warnings: set[str] = set()
 
 
 def check_work(work: object, *, awaited: bool) -> None:
@@ -30,20 +29,11 @@ def check_work(work: object, *, awaited: bool) -> None:
 
 
 def run_work[T](work: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
-    return _finished(work, work(*args, **kwargs), is_read=True)
+    return _finished(work, work(*args, **kwargs))
 
 
 async def run_work_async(work: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-    return _finished(work, await _awaited(work(*args, **kwargs)), is_read=True)
-
-
-def run_for_effect(work: Callable[..., object], /, *args: Any) -> None:
-    """Runs work whose result nothing reads. A returned generator would never run, so it is rejected."""
-    _finished(work, work(*args), is_read=False)
-
-
-async def run_for_effect_async(work: Callable[..., object], /, *args: Any) -> None:
-    _finished(work, await _awaited(work(*args)), is_read=False)
+    return _finished(work, await _awaited(work(*args, **kwargs)))
 
 
 async def _awaited(result: Any) -> Any:
@@ -103,44 +93,24 @@ class _AsyncBlock:
         return functools.wraps(work)(self._manager(functools.partial(run_work_async, work)))
 
 
-def _finished[T](work: Callable[..., Any], result: T, *, is_read: bool) -> T:
-    """Rejects work that has not run. Finished work may return a generator or a future that needs no lease."""
+def _finished[T](work: Callable[..., Any], result: T) -> T:
+    """Rejects a result that would do its work after the release, and stops that work where it can."""
     if inspect.iscoroutine(result):
         result.close()
         raise _runs_later(work, "a coroutine", _ASYNC)
-    if isinstance(result, asyncio.Future | concurrent.futures.Future) and not result.done():
-        _warn_once(work, "a pending future", "wait for its result in the function")
     # `contextlib.contextmanager` hides its generator in this attribute.
     manager = isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator)
     body = getattr(result, "gen", None) if manager else result
-    if inspect.isgenerator(body):
-        code = body.gi_code
-    elif inspect.isasyncgen(body):
-        code = body.ag_code
+    if isinstance(result, asyncio.Future | concurrent.futures.Future) and not result.done():
+        result.cancel()
+        error = _runs_later(work, "a pending future", _FUTURE)
+    elif inspect.isgenerator(body) or inspect.isasyncgen(body) or isinstance(body, map | filter):
+        error = _runs_later(work, "a generator", _GENERATOR)
     else:
         return result
-    # A wrapper may have consumed its function's generator under the lease, so the function's kind is not enough.
-    if not is_read or code is getattr(_innermost(work), "__code__", None):
-        raise _runs_later(work, "a generator", _GENERATOR)
-    _warn_once(work, "a generator", "read it in the function")
-    return result
-
-
-def _innermost(work: Callable[..., Any]) -> object:
-    """Returns the function behind decorators, partial applications and a callable object."""
-    inner = inspect.unwrap(work)
-    if isinstance(inner, functools.partial):
-        return _innermost(inner.func)
-    return inner if inspect.isroutine(inner) else inspect.unwrap(type(inner).__call__)
-
-
-def _warn_once(work: Callable[..., Any], result: str, next_step: str) -> None:
-    name = getattr(_innermost(work), "__qualname__", "The function")
-    line = f"{name} returned {result}, which may run after the release. If it needs the lease, {next_step}."
-    if line not in _warnings:
-        _warnings.add(line)
-        # A filter of the `warnings` module could turn this into an error, after the work has taken effect.
-        logging.getLogger("fencepost").warning(line)
+    # The function itself has run.
+    error.outcome = "unknown"
+    raise error
 
 
 def _runs_later(work: object, result: str, next_step: str) -> InvalidOptionsError:

@@ -15,7 +15,7 @@ from .._gevent import under_gevent
 from .._holding import Holding, Work, recording_work
 from .._lease import AsyncLease, Lease
 from .._threads import Latch
-from .._work import run_for_effect, run_for_effect_async, start_task
+from .._work import run_work, run_work_async, start_task
 from .lifecycle import take_part
 from .worker import Done, Worker
 
@@ -95,7 +95,7 @@ class ThreadRunner(_Runner[threading.Event]):
 
         def run_in_scope() -> None:
             with recording_work([holding]), holding.around_work():
-                run_for_effect(self._work, shard, Lease(self.engine, holding), stop)
+                run_work(self._work, shard, Lease(self.engine, holding), stop)
 
         def run() -> None:
             try:
@@ -139,7 +139,7 @@ class TaskRunner(_Runner[asyncio.Task[object]]):
     def start_work(self, shard: int, holding: Holding, done: Done) -> None:
         async def run_in_scope() -> None:
             with recording_work([holding]), holding.around_work():
-                await run_for_effect_async(self._work, shard, AsyncLease(self.engine, holding))
+                await run_work_async(self._work, shard, AsyncLease(self.engine, holding))
 
         self._running[holding] = task = start_task(run_in_scope())
         holding.work = work = Work(task)
