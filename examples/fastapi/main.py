@@ -21,7 +21,7 @@ REPORT_SECONDS = int(os.environ.get("REPORT_SECONDS", "10"))
 
 async def report(client: fencepost.AsyncClient) -> None:
     if lease := await client.try_acquire("jobs/report", min_hold=0.9 * REPORT_SECONDS):
-        async with lease, new_session() as session, fencepost.fenced(session, lease):
+        async with lease, fencepost.fenced(new_session, lease) as session:
             session.add(Report(total=await session.scalar(select(func.sum(Account.balance)))))
 
 
@@ -67,13 +67,13 @@ async def lock(request: Request, domain: str) -> fencepost.AsyncLease:
 
 
 @app.post("/accounts/{id}/deposits")
-async def deposit(id: AccountId, deposit: Deposit, request: Request, session: Session) -> Balance:
+async def deposit(id: AccountId, deposit: Deposit, request: Request) -> Balance:
     async with await lock(request, f"account/{id}") as lease:
-        async with fencepost.fenced(session, lease):
-            account = await find_account(session, id)
-            before = account.balance
+        async with fencepost.fenced(new_session, lease) as session:
+            before = (await find_account(session, id)).balance
         balance = await review(before, deposit.amount)
-        async with fencepost.fenced(session, lease):
+        async with fencepost.fenced(new_session, lease) as session:
+            account = await find_account(session, id)
             account.balance = balance
     return Balance(balance=balance)
 

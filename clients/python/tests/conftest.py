@@ -68,13 +68,6 @@ def suspend(monkeypatch):
 
 
 @pytest.fixture
-def warned(caplog):
-    """Returns a function that counts a text in the warnings that a guard gives once for each process."""
-    fencepost._guard.support.warn_once.cache_clear()
-    return lambda text: caplog.text.count(text)
-
-
-@pytest.fixture
 def lease(domain, monkeypatch):
     monkeypatch.setenv("DJANGO_ALLOW_ASYNC_UNSAFE", "1")
     return fencepost.Grant(domain, 5, "fencepost:prod", "a")

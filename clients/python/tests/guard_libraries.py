@@ -83,6 +83,15 @@ class Core(Plain):
 
 
 class Session(Core):
+    @contextlib.asynccontextmanager
+    async def fenced(self, lease, **options):
+        try:
+            async with super().fenced(lease, **options):
+                yield
+        finally:
+            # The next block would reject the session.
+            self.kept = None
+
     async def read(self, row):
         # The session forgets an entity that nothing refers to.
         self.kept = await settled(self.db.get(entity(), row))

@@ -122,7 +122,7 @@ def steps():
     stale = client.acquire(PREFIX + "fenced", ttl=LONG)
     stale.release()
     current = client.acquire(PREFIX + "fenced", ttl=LONG)
-    cache = fencepost.RedisFence(redis.Redis("127.0.0.1", int(REDIS_PORT)))
+    cache = fencepost.RedisFence(redis.Redis("127.0.0.1", int(REDIS_PORT)), cache=True)
     cache.fenced(current, [])
     with pytest.raises(fencepost.StaleTokenError):
         cache.fenced(stale, [])
@@ -170,7 +170,7 @@ async def async_steps():
     await stale.release()
     current = await client.acquire(PREFIX + "fenced", ttl=LONG)
     async with redis.asyncio.Redis(host="127.0.0.1", port=int(REDIS_PORT)) as connection:
-        cache = fencepost.AsyncRedisFence(connection)
+        cache = fencepost.AsyncRedisFence(connection, cache=True)
         await cache.fenced(current, [])
         with pytest.raises(fencepost.StaleTokenError):
             await cache.fenced_script(stale, "return 1")

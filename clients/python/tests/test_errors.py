@@ -18,8 +18,9 @@ ERRORS = [
     fencepost.FenceBusyError("message"),
     fencepost.FenceMovedBackError("a", 7, 5),
     fencepost.FenceRejectedError("message", reason="issuer"),
-    fencepost.FenceSetupError("message"),
+    fencepost.FenceSetupError("message", "NOT_MIGRATED"),
     fencepost.FencepostError("message"),
+    fencepost.GuardError("message"),
     fencepost.InvalidOptionsError("message"),
     fencepost.LeaseLostError("a", 7, "deadline"),
     fencepost.LeftTransactionError(),
@@ -32,6 +33,7 @@ ERRORS = [
     fencepost.StaleTokenError("message", "stale"),
     fencepost.UnexpectedResponseError("message"),
     fencepost.UnreachableError("message"),
+    fencepost.UnsafeUseError("message"),
     fencepost.WorkTimeoutError(1.5),
 ]
 each_error = pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
@@ -44,6 +46,25 @@ def family_of(kind: type) -> set[type]:
 def test_every_class_has_an_example() -> None:
     ours = {kind for kind in family_of(fencepost.FencepostError) if kind.__module__.startswith("fencepost.")}
     assert {type(error) for error in ERRORS} == ours
+
+
+def test_every_error_of_a_guard_has_its_code() -> None:
+    assert {type(error).__name__: error.code for error in ERRORS if isinstance(error, fencepost.GuardError)} == {
+        "FenceBusyError": "CONTENTION",
+        "FenceMovedBackError": "MOVED_BACK",
+        "FenceRejectedError": "FT003",
+        "FenceSetupError": "NOT_MIGRATED",
+        "GuardError": "",
+        "LeftTransactionError": "LEFT_TRANSACTION",
+        "NoTransactionError": "UNSAFE_USE",
+        "OpenTransactionError": "UNSAFE_USE",
+        "RedisCommandError": "REDIS_COMMAND",
+        "SharedLeaseError": "SHARED_LEASE",
+        "StaleInstanceError": "UNSAFE_USE",
+        "StaleTokenError": "FT001",
+        "UnsafeUseError": "UNSAFE_USE",
+        "WorkTimeoutError": "WORK_TIMEOUT",
+    }
 
 
 @each_error

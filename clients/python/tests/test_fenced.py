@@ -30,17 +30,23 @@ SETTINGS = {
 @pytest.mark.parametrize(("library", "url"), PAIRS)
 @in_loop
 async def test_the_connection_is_left_as_it_was(library, url, lease):
+    async def settings():
+        found = await db.sql(SETTINGS[url])
+        if library == "sqlalchemy-core":
+            await db.commit()
+        return found
+
     async with opened(library, url) as db:
-        before, row = await db.sql(SETTINGS[url]), next(ROWS)
+        before, row = await settings(), next(ROWS)
         with contextlib.suppress(KeyboardInterrupt):
             async with db.fenced(lease, isolation="serializable"):
                 await db.sql(insert(row, lease))
                 raise KeyboardInterrupt
-        assert await db.sql(SETTINGS[url]) == before
+        assert await settings() == before
         with pytest.raises(fencepost.LeftTransactionError):
             async with db.fenced(lease):
                 await db.sql("rollback")
-        assert await db.sql(SETTINGS[url]) == before
+        assert await settings() == before
         with pytest.raises(fencepost.StaleTokenError):
             async with db.fenced(replace(lease, token=4)):
                 pass
@@ -49,7 +55,7 @@ async def test_the_connection_is_left_as_it_was(library, url, lease):
             with pytest.raises(fencepost.OpenTransactionError):
                 async with db.fenced(lease):
                     pass
-        assert (await db.sql(SETTINGS[url]), stored(url, "counters", row)) == (before, 1)
+        assert (await settings(), stored(url, "counters", row)) == (before, 1)
         with pytest.raises(Exception, match="protected"):
             await db.sql(insert(-row, lease))
 
@@ -198,15 +204,17 @@ def test_a_session_cannot_end_its_transaction(url, end, lease):
 def test_unsuitable_sessions(lease):
     own = engine(POSTGRES, False)
     with orm.Session(own, binds={entity(): engine(MARIADB, False)}) as session:
-        with pytest.raises(fencepost.InvalidOptionsError, match="default bind"), fencepost.fenced(session, lease):
+        with pytest.raises(fencepost.UnsafeUseError, match="default bind"), fencepost.fenced(session, lease):
             session.get(entity(), 1)
         with session.begin(), pytest.raises(fencepost.OpenTransactionError), fencepost.fenced(session, lease):
             pass
         session.add(entity()(id=0))
         with pytest.raises(fencepost.OpenTransactionError), fencepost.fenced(session, lease):
             pass
+    autocommitting = orm.Session(own.execution_options(isolation_level="AUTOCOMMIT"))
+    with pytest.raises(fencepost.UnsafeUseError, match="AUTOCOMMIT"), fencepost.fenced(autocommitting, lease):
+        pass
     for db, advice in [
-        (orm.Session(own.execution_options(isolation_level="AUTOCOMMIT")), "AUTOCOMMIT"),
         (sqlalchemy.ext.asyncio.AsyncSession(), "async with"),
         (own, "Take a connection"),
     ]:

@@ -50,17 +50,36 @@ async def test_a_lock_of_the_session_is_no_obstacle(lock, lease):
 
 
 @pytest.mark.parametrize(
-    ("library", "url"), [("psycopg", POSTGRES), ("pymysql", MARIADB), ("sqlalchemy", MARIADB)], ids=range(3)
+    ("library", "url", "statement"),
+    [
+        ("psycopg", POSTGRES, "select (select id from notes where id = -1 for update)"),
+        ("pymysql", MARIADB, "insert into notes values (-1) returning id"),
+        ("sqlalchemy", MARIADB, "insert into notes values (-1) returning id"),
+    ],
+    ids=range(3),
 )
 @in_loop
-async def test_a_possible_lock_gets_a_warning(library, url, lease, warned):
+async def test_a_possible_lock_or_write_is_rejected(library, url, statement, lease):
     async with opened(library, url) as db:
         for _ in range(2):
             await db.write(lease, [])
-        assert not warned("take locks inside")
-        await db.sql("select (select id from notes where id = 0 for update)")
-        await db.write(lease, [])
-        assert warned("take locks inside")
+        await db.sql(statement)
+        await assert_rejected(db, lease)
+    assert stored(url, "notes", -1) == 0
+
+
+@pytest.mark.parametrize(
+    ("library", "url"), [("psycopg", POSTGRES), ("sqlalchemy-async", POSTGRES), ("pymysql", MARIADB)], ids=range(3)
+)
+@in_loop
+async def test_a_call_on_another_connection_cannot_be_nested(library, url, lease):
+    async with opened(library, url) as outer, opened(library, url) as inner:
+        statements = [f"insert into notes values ({(row := next(ROWS))})"]
+        async with outer.fenced(lease):
+            with pytest.raises(fencepost.OpenTransactionError, match="inside a block of fenced"):
+                await inner.write(lease, statements)
+        await inner.write(lease, statements)
+    assert stored(url, "notes", row) == 1
 
 
 @pytest.mark.parametrize("library", ["pymysql", "sqlalchemy", "django"])
@@ -98,15 +117,17 @@ async def test_django_asks_the_server_if_the_driver_has_no_status(lease, monkeyp
         assert stored(MARIADB, "notes", row) == 0
 
 
-def test_migrate_warns_if_no_block_or_write_promises_a_commit(warned):
-    for start, warnings in (engine(POSTGRES, False).begin, 0), (engine(POSTGRES, False).connect, 1):
-        with start() as db:
+def test_migrate_joins_only_if_a_block_or_a_write_promises_a_commit():
+    with engine(POSTGRES, False).connect() as db:
+        with db.begin():
             db.exec_driver_sql("select pg_advisory_xact_lock(9)")
             fencepost.migrate(db)
-        assert warned("Commit after migrate") == warnings
+        db.exec_driver_sql("select pg_advisory_xact_lock(9)")
+        with pytest.raises(fencepost.OpenTransactionError, match="nothing shows that you will"):
+            fencepost.migrate(db)
 
 
-def test_an_explicit_begin_is_kept(lease, warned):
+def test_an_explicit_begin_is_kept(lease):
     with psycopg.connect(POSTGRES) as db, db.transaction(), pytest.raises(fencepost.OpenTransactionError):
         fencepost.write(db, lease, [])
     with engine(POSTGRES, False).connect() as db:
@@ -116,8 +137,8 @@ def test_an_explicit_begin_is_kept(lease, warned):
                 fencepost.write(each, lease, [])
         assert transaction.is_active
         db.exec_driver_sql("select 1")
-        fencepost.write(db, lease, [])
-        assert warned("whether begin() opened it")
+        with pytest.raises(fencepost.OpenTransactionError):
+            fencepost.write(db, lease, [])
     with orm.Session(engine(MARIADB, False)) as session:
         session.begin()
         with pytest.raises(fencepost.OpenTransactionError):
@@ -127,7 +148,6 @@ def test_an_explicit_begin_is_kept(lease, warned):
 @pytest.mark.parametrize("url", [POSTGRES, MARIADB], ids=["postgres", "mariadb"])
 def test_an_engine_with_execution_options(url, lease):
     with sqlalchemy.create_engine(engine(url, False).url).execution_options(logging_token="a").connect() as db:
-        db.exec_driver_sql("select count(*) from notes").all()
         with contextlib.suppress(KeyError), fencepost.fenced(db, lease):
             db.exec_driver_sql(insert(row := next(ROWS), lease))
             raise KeyError

@@ -18,9 +18,9 @@ def admin():
 
 
 @contextlib.asynccontextmanager
-async def incrementer(module, kind, port, domain):
+async def incrementer(module, kind, port, domain, **options):
     client = getattr(module, kind)(host="127.0.0.1", port=port)
-    guard = (fencepost.RedisFence if module is redis else fencepost.AsyncRedisFence)(client)
+    guard = (fencepost.RedisFence if module is redis else fencepost.AsyncRedisFence)(client, **options)
     lease = fencepost.Grant(domain, 5, "fencepost:prod", "a")
     yield lambda: settled(guard.fenced(lease, [["INCR", f"{{{domain}}}:n"]]))
     await settled(getattr(client, "aclose", client.close)())
@@ -51,6 +51,38 @@ def test_a_lost_response_is_not_retried(module, kind, admin, domain, monkeypatch
 
     monkeypatch.setattr(module.Connection, "read_response", read_sync if module is redis else read_async)
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("module", [redis, redis.asyncio])
+def test_every_primary_must_keep_its_fences(module, admin, domain):
+    own = admin.get_node_from_key(domain)
+    other = next(node for node in admin.get_primaries() if node != own)
+
+    async def main():
+        async with incrementer(module, "RedisCluster", own.port, domain) as increment:
+            admin.config_set("maxmemory-policy", "allkeys-lru", "appendfsync", "no", target_nodes=other)
+            try:
+                for _ in range(2):
+                    with pytest.raises(fencepost.FenceSetupError, match=r"fsync is no.*lru.*cache=True") as caught:
+                        await increment()
+                assert caught.value.code == "UNSAFE_SETUP"
+                async with incrementer(module, "Redis", own.port, domain) as alone:
+                    assert await alone() == [1]
+                async with incrementer(module, "RedisCluster", own.port, domain, cache=True) as in_cache:
+                    assert await in_cache() == [2]
+            finally:
+                admin.config_set("maxmemory-policy", "noeviction", "appendfsync", "always", target_nodes=other)
+            assert await increment() == [3]
+
+    asyncio.run(main())
+
+
+def test_hidden_settings_are_rejected(admin, lease):
+    node = admin.get_node_from_key(lease.domain)
+    admin.execute_command("ACL SETUSER", "managed", "on", "nopass", "~*", "+@all", "-config", target_nodes=node)
+    client = redis.Redis("127.0.0.1", node.port, username="managed", password="unused")
+    with client, pytest.raises(fencepost.FenceSetupError, match="appendonly is hidden"):
+        fencepost.RedisFence(client).fenced(lease, [])
 
 
 @pytest.mark.parametrize("module", [redis, redis.asyncio])

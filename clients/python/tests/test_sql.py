@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+from dataclasses import replace
 from datetime import timedelta
 
 import asyncpg
@@ -19,13 +20,15 @@ from support import SERVERS, until
 
 import fencepost
 
-MY = SERVERS["mariadb"]
+# On MariaDB, `fence` needs a connection that already has the time limit.
+IDLE_LIMIT = "set session idle_transaction_timeout = 15"
+MY = {**SERVERS["mariadb"], "init_command": IDLE_LIMIT}
 URLS = {
     "asyncpg": DSN.replace(":", "+asyncpg:", 1),
     "psycopg": DSN.replace(":", "+psycopg:", 1),
     "async": DSN.replace(":", "+psycopg:", 1),
     "psycopg2": DSN.replace(":", "+psycopg2:", 1),
-    "mariadb": "mysql+pymysql://{user}@{host}:{port}/{database}".format(**MY),
+    "mariadb": "mysql+pymysql://{user}@{host}:{port}/{database}?init_command={init_command}".format(**MY),
 }
 
 
@@ -100,6 +103,8 @@ def with_sqlalchemy_async(open_transaction, driver="async"):
 def with_django(alias):
     def write(lease, statement, autocommit):
         db = django.db.connection if alias == "default" else django.db.connections[alias]
+        if alias == "mariadb":
+            db.cursor().execute(IDLE_LIMIT)
         with contextlib.nullcontext() if autocommit else django.db.transaction.atomic(alias):
             fencepost.fence(db, lease)
             db.cursor().execute(statement)
@@ -161,20 +166,6 @@ def test_a_stale_token_and_autocommit_are_rejected(client, domain, writer):
             ledger.write(new, autocommit=True)
     assert caught.value.reason == "stale"
     assert ledger.tokens(domain) == [old.token, new.token, new.token]
-
-
-@pytest.mark.parametrize("writer", [name for name in WRITERS if not name.startswith(("MariaDB", "asyncpg"))])
-def test_a_fence_takes_one_statement(client, domain, writer, monkeypatch):
-    steps, sent = fencepost._sql._postgres_steps, []
-
-    def recorded(*arguments):
-        for step in steps(*arguments):
-            sent.append(step)
-            yield step
-
-    monkeypatch.setattr(fencepost._sql, "_postgres_steps", recorded)
-    Ledger(writer).write(client.acquire(domain))
-    assert len(sent) == (2 if "Async" in writer and "asyncpg" in URLS["async"] else 1)
 
 
 def test_a_commit_that_the_driver_missed_is_rejected(client, domain):
@@ -242,14 +233,12 @@ SHORTEST_LIMIT = "select min(setting::int) from pg_settings where name ~ 'transa
 
 
 @pytest.mark.parametrize("library", ["Django", "psycopg", "SQLAlchemy"])
-def test_a_nested_block_sets_no_limit_on_an_unfenced_transaction(client, domain, library):
+def test_a_nested_block_is_rejected(client, domain, library):
     with client.lease(domain) as lease, nestable(library) as (db, nested, query):
-        with nested(), pytest.raises(fencepost.InvalidOptionsError, match="outermost block"):
+        with nested(), pytest.raises(fencepost.UnsafeUseError, match="outermost block"):
             fencepost.fence(db, lease)
         assert query(SHORTEST_LIMIT).fetchone()[0] is None
         fencepost.fence(db, lease)
-        with nested():
-            fencepost.fence(db, lease)
         assert query(SHORTEST_LIMIT).fetchone()[0] <= 15_000
 
 
@@ -257,7 +246,7 @@ class TestInsideDjangoTestCase(django.test.TestCase):
     def test_the_transaction_of_the_test_is_not_an_outer_block(self):
         with fencepost.Client(SERVERS["plain"]) as client, nestable("Django") as (db, _, query):
             fencepost.fence(db, client.acquire("py/test-case"))
-        assert query(SHORTEST_LIMIT).fetchone()[0] > 3_600_000
+        assert query(SHORTEST_LIMIT).fetchone()[0] is None
 
 
 def test_a_rejection_aborts_the_transaction(client, domain):
@@ -289,55 +278,72 @@ def test_a_database_without_the_functions(client, domain, connect):
         fencepost.fence(db, client.acquire(domain))
 
 
-def test_a_block_after_a_query_gets_a_warning(client, domain, warned):
-    with psycopg.connect(DSN) as db:
-        for expected in 0, 1, 1:
-            with client.lease(domain) as lease, db.transaction():
-                fencepost.fence(db, lease)
-            assert warned("called in a savepoint") == expected
-            db.execute("select 1")
-
-
-def test_a_nested_block_of_asyncpg_gets_a_warning(client, domain, warned):
+def test_a_savepoint_that_the_driver_hides_is_rejected(lease):
     async def main():
-        async with asyncpg.create_pool(DSN, min_size=1) as pool, pool.acquire() as db:
-            for expected, inner in enumerate([contextlib.nullcontext, db.transaction]):
-                with client.lease(domain) as lease:
-                    async with db.transaction(), inner():
-                        await fencepost.fence_async(db, lease)
-                assert warned("called in a savepoint") == expected
+        async with asyncpg.create_pool(DSN, min_size=1) as pool, pool.acquire() as db, db.transaction():
+            with pytest.raises(fencepost.UnsafeUseError, match="savepoint"):
+                async with db.transaction():
+                    await fencepost.fence_async(db, lease)
 
+    with psycopg.connect(DSN) as db:
+        with db.transaction():
+            fencepost.fence(db, lease)
+        db.execute("select 1")
+        with pytest.raises(fencepost.UnsafeUseError, match="savepoint"), db.transaction():
+            fencepost.fence(db, lease)
     asyncio.run(main())
 
 
-def test_a_second_bind_gets_a_warning(client, domain, warned):
+def test_a_second_bind_is_rejected(lease):
     with orm.Session(engine_of(URLS["psycopg"], False)) as session:
-        fencepost.fence(session, client.acquire(domain))
-        assert not warned("default bind")
-        session.connection({"bind": engine_of(URLS["mariadb"], False)})
-        assert warned("default bind")
+        fencepost.fence(session, lease)
+        use_other = lambda: session.connection({"bind": engine_of(URLS["mariadb"], False)})  # noqa: E731
+        for step in use_other, session.commit:
+            with pytest.raises(fencepost.UnsafeUseError, match="default bind"):
+                step()
+        session.rollback()
+        use_other()
+        with pytest.raises(fencepost.UnsafeUseError, match="default bind"):
+            fencepost.fence(session, lease)
 
 
-def test_mariadb_keeps_the_transaction_and_warns(client, domain, warned):
-    class Entry(orm.declarative_base()):
-        __tablename__ = "ledger"
-        token = sqlalchemy.Column(sqlalchemy.BigInteger, primary_key=True)
-        domain = sqlalchemy.Column(sqlalchemy.Text)
+@pytest.mark.parametrize(
+    ("earlier", "change", "message"),
+    [
+        ("do 0", {"token": 4}, "is stale"),
+        ("do 0", {"shared": True}, "shared lease"),
+        ("select count(*) from ledger", {"token": 6}, "snapshot"),
+        ("set session idle_transaction_timeout = 0", {}, "idle_transaction_timeout"),
+    ],
+)
+def test_mariadb_cannot_write_after_a_rejection(earlier, change, message, lease):
+    Ledger("MariaDB PyMySQL").write(lease)
+    with pymysql.connect(**MY) as db:
+        db.cursor().execute(earlier)
+        with pytest.raises(fencepost.GuardError, match=message):
+            fencepost.fence(db, replace(lease, **change))
+        with pytest.raises(pymysql.Error, match="READ ONLY"):
+            db.cursor().execute("delete from ledger where false")
 
-    with client.lease(domain) as old:
-        pass
-    with client.lease(domain) as new, orm.Session(engine_of(URLS["mariadb"], False)) as session:
-        fencepost.fence(session, new)
-        session.add(entry := Entry(token=new.token, domain=domain))
-        with pytest.raises(fencepost.StaleTokenError), session.begin_nested():
-            fencepost.fence(session, old)
-        session.commit()
-        assert Ledger("MariaDB PyMySQL").tokens(domain) == [entry.token]
-        fencepost.fence(session, new, limit=5)
-        assert (warned("loaded before fence"), warned("reloads no entity")) == (0, 1)
-        fencepost.fence(session, client.acquire(f"{domain}/other"))
-    assert warned("ignores limit")
-    assert list(map(warned, ["open for writes", "called in a savepoint", "loaded before fence"])) == [1, 1, 1]
+
+@pytest.mark.parametrize("writer", ["psycopg", "SQLAlchemy Session", "Django", "MariaDB PyMySQL"])
+def test_a_fence_that_has_moved_back_is_rejected(writer, lease):
+    ledger = Ledger(writer)
+    for _ in range(2):
+        ledger.write(lease)
+    ledger.sql(f"update fencing{'_' if ledger.mariadb else '.'}fence set token = 4 where domain = '{lease.domain}'")
+    with pytest.raises(fencepost.FenceMovedBackError):
+        ledger.write(lease)
+
+
+@pytest.mark.parametrize("connect", [lambda: psycopg.connect(DSN), lambda: pymysql.connect(**MY)])
+def test_a_raise_that_was_rolled_back_has_not_moved_back(connect, lease):
+    leases = [lease, replace(lease, domain=f"{lease.domain}/other")]
+    with connect() as db:
+        for _ in range(2):
+            fencepost.fence(db, leases)
+            fencepost.fence(db, leases)
+            db.rollback()
 
 
 def test_unsuitable_arguments(client, domain):
@@ -347,7 +353,7 @@ def test_unsuitable_arguments(client, domain):
         async with await psycopg.AsyncConnection.connect(DSN) as db:
             with pytest.raises(fencepost.InvalidOptionsError, match="Use fence_async"):
                 fencepost.fence(db, lease)
-        with psycopg.connect(DSN) as db, pytest.raises(fencepost.InvalidOptionsError, match="Use fence for"):
+        with psycopg.connect(DSN) as db, pytest.raises(fencepost.InvalidOptionsError, match=r"Use fence\."):
             await fencepost.fence_async(db, lease)
 
     asyncio.run(mix_up())

@@ -12,6 +12,7 @@ from ._errors import (
     FencepostError,
     FenceRejectedError,
     FenceSetupError,
+    GuardError,
     InvalidOptionsError,
     LeaseLostError,
     LeftTransactionError,
@@ -24,8 +25,10 @@ from ._errors import (
     StaleTokenError,
     UnexpectedResponseError,
     UnreachableError,
+    UnsafeUseError,
     WorkTimeoutError,
 )
+from ._guard.fence import fence, fence_async
 from ._guard.fenced import fenced
 from ._guard.grant import Grant, from_headers, to_headers
 from ._guard.migrate import migrate, migrate_async
@@ -37,7 +40,6 @@ from ._listener import LeaseEvent, LeaseListener
 from ._names import encode_domain, shard_of
 from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions
 from ._settings import Tls
-from ._sql import fence, fence_async
 from ._views import Change, DomainInfo, DomainSummary, Ended, Granted, LeaseInfo, Observation, QueueChanged, Successor
 
 __version__ = "0.9.0"
@@ -65,6 +67,7 @@ __all__ = [
     "Grant",
     "Granted",
     "GroupOptions",
+    "GuardError",
     "InvalidOptionsError",
     "Lease",
     "LeaseEvent",
@@ -88,6 +91,7 @@ __all__ = [
     "Tls",
     "UnexpectedResponseError",
     "UnreachableError",
+    "UnsafeUseError",
     "WorkTimeoutError",
     "encode_domain",
     "enqueue",

@@ -138,7 +138,10 @@ class LeaseLostError(FencepostError):
         self.domain = domain
         self.token = token
         self.reason = reason
-        """`deadline`, `no_progress`, `forked`, `released`, or the cluster's, such as `expired` or `force_released`."""
+        """`deadline`, `no_progress`, `forked`, `released`, or the cluster's, such as `expired` or `force_released`.
+
+        `check` also reports `jeopardy`, which a renewal can end.
+        """
         self.by = by
         """`lifeline` if the crash grace ended the lease, or the principal that force-released it. Otherwise empty."""
 
@@ -156,12 +159,32 @@ class CompactedError(FencepostError):
         """The oldest revision from which a watch can start."""
 
 
-class FenceRejectedError(FencepostError):
+class GuardError(FencepostError):
+    """The base class of the guards' own errors.
+
+    A driver's error stays as it is. At the commit, such an error means that the result is unknown.
+    """
+
+    code: str = ""
+    """The stable reason, which is the same in all languages; see docs/errors.md."""
+
+
+class UnsafeUseError(GuardError):
+    """This call cannot be made safe. The message names the way that works."""
+
+    code = "UNSAFE_USE"
+
+
+REJECTION_CODES = {"stale": "FT001", "issuer": "FT003", "incarnation": "FT004", "jump": "FT005"}
+
+
+class FenceRejectedError(GuardError):
     """The database rejected the lease. Roll the transaction back, and stop the work of this lease."""
 
     @_or_message(reason="")
     def __init__(self, message: str, reason: str) -> None:
         super().__init__(message)
+        self.code = REJECTION_CODES[reason]
         self.reason = reason
         """`stale`, `issuer`, `incarnation` or `jump`."""
 
@@ -169,12 +192,12 @@ class FenceRejectedError(FencepostError):
 class StaleTokenError(FenceRejectedError):
     """The database has accepted a higher token, so another holder has taken over."""
 
-    @_or_message(reason="stale")
+    @_or_message(reason="stale", code="FT001")
     def __init__(self, message: str, reason: str) -> None:
         super().__init__(message, reason)
 
 
-class NoTransactionError(FencepostError):
+class NoTransactionError(UnsafeUseError):
     """The connection is in autocommit mode and outside a transaction, where a fence would protect nothing."""
 
     @_or_message()
@@ -185,12 +208,24 @@ class NoTransactionError(FencepostError):
         )
 
 
-class FenceSetupError(FencepostError):
-    """The fencing functions are missing or not granted, a table cannot be protected, or a fence is damaged."""
+class FenceSetupError(GuardError):
+    """The store is not set up for the guard.
+
+    `code` is `NOT_MIGRATED` or `NOT_GRANTED` if the fencing functions are missing or forbidden, and `CONTENTION` if
+    another session blocks `migrate`. It is `UNSAFE_SETUP` for a table that cannot be protected, a damaged fence, a
+    query cache, or a Redis that can lose fences.
+    """
+
+    @_or_message()
+    def __init__(self, message: str, code: str) -> None:
+        super().__init__(message)
+        self.code = code
 
 
-class FenceMovedBackError(FencepostError):
+class FenceMovedBackError(GuardError):
     """The store has lost commits, so a stale holder may have written since this lease read."""
+
+    code = "MOVED_BACK"
 
     @_or_message()
     def __init__(self, domain: str, reached: int, found: int) -> None:
@@ -201,14 +236,17 @@ class FenceMovedBackError(FencepostError):
         )
 
 
-class FenceBusyError(FencepostError):
+class FenceBusyError(GuardError):
     """Other transactions blocked the fence during all attempts, so the block of `fenced` did not run."""
 
+    code = "CONTENTION"
     retryable = True
 
 
-class WorkTimeoutError(FencepostError):
+class WorkTimeoutError(GuardError):
     """The block of `fenced` exceeded its limit. The connection may be closed."""
+
+    code = "WORK_TIMEOUT"
 
     @_or_message()
     def __init__(self, limit: float) -> None:
@@ -218,48 +256,54 @@ class WorkTimeoutError(FencepostError):
         )
 
 
-class SharedLeaseError(FencepostError):
+class SharedLeaseError(GuardError):
     """Fenced work tried to write under a shared lease."""
+
+    code = "SHARED_LEASE"
 
     @_or_message()
     def __init__(self) -> None:
         super().__init__("The lease is shared, so its work may only read. Acquire an exclusive lease to write.")
 
 
-class OpenTransactionError(FencepostError):
-    """`fenced` or `migrate` found a transaction that it must not end. That transaction is unchanged."""
+class OpenTransactionError(UnsafeUseError):
+    """A guard found a transaction that it must not end, or that encloses its call. That transaction is unchanged."""
 
-    @_or_message()
-    def __init__(self) -> None:
+    def __init__(self, message: str = "") -> None:
         super().__init__(
-            "This call needs its own transaction, but the connection is in a transaction block or may have uncommitted "
-            "writes or locks. Commit or roll back first, or remove the outer block, and take locks inside fenced. "
+            message
+            or "This call needs its own transaction, but the connection is in a transaction block or may have "
+            "uncommitted writes or locks. Commit or roll back first, even after a read, or remove the outer block. "
+            "Take locks inside fenced. "
             "To write under several leases, pass them to one call of fenced as a list. "
             "In a transaction that a framework owns, as with Django's ATOMIC_REQUESTS, call fence. "
             "In a test that rolls back, use fencepost.testing.savepoints."
         )
 
 
-class LeftTransactionError(FencepostError):
+class LeftTransactionError(GuardError):
     """The block of `fenced` ended its transaction, so its writes are not one fenced commit."""
 
+    code = "LEFT_TRANSACTION"
     outcome: Outcome = "unknown"
 
     @_or_message()
     def __init__(self) -> None:
         super().__init__(
-            "The work left its fenced transaction by a commit, a rollback or an error that it ignored. Some of its "
-            "writes may be committed. Check the data, and let fenced end the transaction."
+            "The work left its fenced transaction by a commit, a rollback or an error that it ignored. Its later "
+            "writes may be committed, and on MySQL and MariaDB also its earlier ones. Check the data, and let fenced "
+            "end the transaction."
         )
 
 
-class StaleInstanceError(FencepostError):
-    """The block of `fenced` tried to save a Django instance that was not loaded under its lease."""
+class StaleInstanceError(UnsafeUseError):
+    """An entity of SQLAlchemy or an instance of Django was loaded outside the fenced transaction."""
 
 
-class RedisCommandError(FencepostError):
+class RedisCommandError(GuardError):
     """A command of a list failed. Redis does not roll back, so the earlier commands stay applied."""
 
+    code = "REDIS_COMMAND"
     outcome: Outcome = "unknown"
 
     @_or_message(replies=[])

@@ -1,8 +1,10 @@
 """Remembers committed tokens, so that a guard notices a store that has lost a raise."""
 
 from collections import OrderedDict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
+from .._errors import FenceMovedBackError
 from .._fork import this_process
 from .grant import Grant
 
@@ -31,3 +33,14 @@ class CommittedTokens:
                 self._tokens.move_to_end(key)
                 if len(self._tokens) > _MAX_DOMAINS:
                     self._tokens.popitem(last=False)
+
+
+committed = CommittedTokens()
+"""The tokens of all SQL databases."""
+
+
+def require_reached(grants: Sequence[Grant], reached: Sequence[Mapping[str, int]], report: Mapping[str, Any]) -> None:
+    """Compares the fences in the report of an SQL function with what `reached` has returned before its call."""
+    for grant, known, found in zip(grants, reached, report["fences"], strict=False):
+        if int(found) < (token := known.get(report["database"], 0)):
+            raise FenceMovedBackError(grant.domain, token, int(found))

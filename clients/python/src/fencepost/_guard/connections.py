@@ -136,6 +136,15 @@ class Psycopg(Driver):
         # An interrupted BEGIN or COMMIT can leave a transaction outside the block.
         await settled(self.db.rollback())
 
+    def is_in_savepoint(self) -> bool | None:
+        if self.in_test:
+            return False
+        blocks = getattr(self.db, "_num_transactions", None)
+        # Without autocommit, an earlier query makes even the outermost block a savepoint.
+        if blocks is None or (blocks == 1 and not self.db.autocommit):
+            return None
+        return bool(blocks > 1)
+
     def disconnect(self) -> None:
         self.db.pgconn.finish()
 
@@ -241,6 +250,9 @@ class Asyncpg(Driver):
         else:
             await starting
             await self._transaction.rollback()
+
+    def is_in_savepoint(self) -> bool | None:
+        return None
 
     def disconnect(self) -> None:
         self.db.terminate()

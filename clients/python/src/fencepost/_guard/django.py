@@ -2,13 +2,13 @@
 
 import contextlib
 import importlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
-from .._errors import LeftTransactionError, OpenTransactionError
-from .django_instances import checking_instances
+from .._errors import LeftTransactionError, NoTransactionError, OpenTransactionError, UnsafeUseError
+from .django_caches import bypass_caches_in_block, bypass_caches_in_transaction
+from .django_instances import check_instances, stop_checking
 from .driver import MYSQL_ROLLBACK, Driver, first_column, is_mysql, killer, start_timer
-from .grant import Grant
 from .open_transaction import in_transaction, reject_locked_tables, reject_mysql_transaction
 from .support import is_a
 
@@ -24,12 +24,18 @@ def from_test_case(atomic: object) -> bool:
 
 
 class Django(Driver):
+    has_session_level = True
+
     def __init__(self, db: Any) -> None:
         # In the timer's thread, a proxy would stand for another connection.
         super().__init__(importlib.import_module("django.db").connections[db.alias])
         self.mysql = is_mysql(db.vendor)
         self._block = contextlib.ExitStack()
         self._begun = False
+
+    @property
+    def raw(self) -> Any:
+        return self.db.connection
 
     async def take(self) -> None:
         blocks = getattr(self.db, "atomic_blocks", ())
@@ -51,8 +57,37 @@ class Django(Driver):
     async def query(self, sql: str, *values: object) -> list[Any]:
         return first_column(self.db.cursor(), sql, values)
 
-    async def before_work(self, grants: Sequence[Grant]) -> None:
-        self._block.enter_context(checking_instances(self.db.alias, grants))
+    async def before_work(self) -> None:
+        if self.uses_entities:
+            self._block.enter_context(bypass_caches_in_block(self.db.alias))
+            check_instances(self.db, lambda _: True)
+            self._block.callback(stop_checking, self.db)
+
+    def prepare_join(self) -> None:
+        if not self.db.in_atomic_block:
+            if self.db.get_autocommit():
+                raise NoTransactionError
+            raise UnsafeUseError("fence cannot tell when a manual transaction of Django ends. Use fenced or atomic().")
+        self.in_test = any(map(from_test_case, self.db.atomic_blocks))
+        bypass_caches_in_transaction(self.db.alias)
+
+    def is_in_savepoint(self) -> bool | None:
+        if self.in_test:
+            return sum(not from_test_case(block) for block in self.db.atomic_blocks) > 1
+        return bool(self.db.savepoint_ids)
+
+    def follow_transaction(self, on_commit: Callable[[], None] | None) -> bool:
+        if on_commit is None:
+            # A test never commits, so the fenced part ends with the current block.
+            savepoints = list(self.db.savepoint_ids)
+            check_instances(
+                self.db, lambda db: db.in_atomic_block and db.savepoint_ids[: len(savepoints)] == savepoints
+            )
+            return False
+        self.db.on_commit(on_commit)
+        # Django has no hook for a rollback, but drops the hooks of a transaction however it ends.
+        check_instances(self.db, lambda db: any(hook is on_commit for _, hook, *_ in db.run_on_commit))
+        return True
 
     async def after_work(self) -> None:
         if self.db.get_rollback():

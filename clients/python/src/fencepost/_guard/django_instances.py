@@ -1,123 +1,133 @@
-"""Django keeps no list of its instances, so a block cannot refresh them. It rejects the save of an old one."""
+"""Rejects the save of a Django instance from outside the fenced transaction.
 
-import contextlib
+Django keeps no list of its instances, so each one records the transaction that has loaded it.
+"""
+
 import functools
 import importlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import uuid
+from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
-from typing import Any
+from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary
 
 from .._errors import StaleInstanceError
-from .grant import Grant
-from .support import warn_once
-
-# Domains and tokens, by the alias of their database.
-type Tokens = Mapping[str, frozenset[tuple[str, int]]]
-
-_NO_TOKENS: Tokens = {}
-_running: ContextVar[Tokens] = ContextVar("fencepost_tokens", default=_NO_TOKENS)
-# The tokens at the start of a query, while it builds an instance under other ones.
-_at_query: ContextVar[Tokens] = ContextVar("fencepost_query_tokens")
 
 
-@contextlib.contextmanager
-def checking_instances(alias: str, grants: Sequence[Grant]) -> Iterator[None]:
+class _FencedTransaction(NamedTuple):
+    mark: str
+    """Unique across processes, because a cache pickles it with the instance."""
+    is_open: Callable[[Any], bool]
+
+
+# The latest fenced transaction of each connection.
+_latest: WeakKeyDictionary[Any, _FencedTransaction] = WeakKeyDictionary()
+# The mark of the transaction that ran the query whose instance is being built.
+_building: ContextVar[str | None] = ContextVar("fencepost_building", default=None)
+
+
+def check_instances(connection: Any, is_open: Callable[[Any], bool]) -> None:
+    """Checks the saves on this connection for as long as `is_open(connection)` is true."""
     _install()
-    outer = _running.get()
-    _running.set({**outer, alias: frozenset((grant.domain, grant.token) for grant in grants)})
-    try:
-        yield
-    finally:
-        _running.set(outer)
+    _latest[connection] = _FencedTransaction(uuid.uuid4().hex, is_open)
+
+
+def stop_checking(connection: Any) -> None:
+    _latest.pop(connection, None)
+
+
+def _current_mark(alias: str) -> str | None:
+    connection = importlib.import_module("django.db").connections[alias]
+    transaction = _latest.get(connection)
+    return transaction.mark if transaction and transaction.is_open(connection) else None
 
 
 @functools.cache
 def _install() -> None:
-    """Django has no signal for a refresh or for the start of a query."""
+    """Django has no signal for a refresh, for the start of a query, or for a bulk operation."""
     models = importlib.import_module("django.db.models")
     # A library such as FieldTracker gives a model a method that calls the original, and not `super()`.
     for model in _with_subclasses(models.Model):
         if "refresh_from_db" in vars(model):
-            model.refresh_from_db = _marking(model.refresh_from_db)
-    for name in "ModelIterable", "RawModelIterable":
-        if iterable := getattr(models.query, name, None):
-            iterable.__iter__ = _dating(iterable.__iter__)
-        else:
-            warn_once("On this Django, fenced cannot check the instances of iterator(). Start it inside the block.")
-    models.signals.post_init.connect(_mark)
-    models.signals.pre_save.connect(_check)
+            model.refresh_from_db = _marking_refresh(model.refresh_from_db)
+    for iterable in models.query.ModelIterable, models.query.RawModelIterable:
+        iterable.__iter__ = _marking_query(iterable.__iter__)
+    # `bulk_create` overwrites rows with `update_conflicts`.
+    for name in "bulk_update", "bulk_create":
+        setattr(models.QuerySet, name, _checking_bulk(getattr(models.QuerySet, name)))
+    models.signals.post_init.connect(_mark_if_queried)
+    models.signals.pre_save.connect(_before_save)
 
 
 def _with_subclasses(model: Any) -> set[Any]:
     return {model}.union(*map(_with_subclasses, model.__subclasses__()))
 
 
-def _marking(refresh: Callable[..., object]) -> Callable[..., object]:
+def _marking_refresh(refresh: Callable[..., object]) -> Callable[..., object]:
     @functools.wraps(refresh)
     def refresh_from_db(self: Any, *arguments: object, **named: object) -> object:
         result = refresh(self, *arguments, **named)
         fields = arguments[1] if len(arguments) > 1 else named.get("fields")
-        if fields is None:
-            _mark(self)
+        if fields is None and self._state.db is not None:
+            self._state.fencepost_mark = _current_mark(self._state.db)
         return result
 
     return refresh_from_db
 
 
-def _dating(iterate: Callable[[Any], Iterator[Any]]) -> Callable[[Any], Iterator[Any]]:
+def _marking_query(iterate: Callable[[Any], Iterator[Any]]) -> Callable[[Any], Iterator[Any]]:
     @functools.wraps(iterate)
     def instances(self: Any) -> Iterator[Any]:
-        tokens, rows = _running.get(), iterate(self)
-        while True:
-            instance = next(rows, None) if _running.get() is tokens else _next_under(tokens, rows)
-            if instance is None:
-                return
+        # This line and the query both run when the first instance is fetched. Later ones may be fetched much later.
+        mark, rows = _current_mark(self.queryset.db), iterate(self)
+        if mark is None:
+            yield from rows
+            return
+        while (instance := _build_next(rows, mark)) is not None:
             yield instance
 
     return instances
 
 
-def _next_under(tokens: Tokens, rows: Iterator[Any]) -> Any:
-    previous = _at_query.set(tokens)
+def _build_next(rows: Iterator[Any], mark: str) -> Any:
+    """The signal `post_init` also reaches the instances of `select_related`."""
+    previous = _building.set(mark)
     try:
         return next(rows, None)
     finally:
-        _at_query.reset(previous)
+        _building.reset(previous)
 
 
-def _mark(instance: Any, **_: object) -> None:
-    running = _running.get()
-    queried = _at_query.get(running)
-    if running or queried:
-        instance._state.fencepost_tokens, instance._state.fencepost_built = queried, running
+def _mark_if_queried(instance: Any, **_: object) -> None:
+    if mark := _building.get():
+        instance._state.fencepost_mark = mark
 
 
-def _check(instance: Any, using: str, **_: object) -> None:
-    if not (tokens := _running.get().get(using)):
+def _checking_bulk(store: Callable[..., object]) -> Callable[..., object]:
+    @functools.wraps(store)
+    def checked(self: Any, objs: Iterable[Any], *arguments: object, **named: object) -> object:
+        instances = list(objs)
+        # Both methods begin with this assignment, which makes `db` ask the routers for a write.
+        self._for_write = True
+        _check(instances, self.db)
+        return store(self, instances, *arguments, **named)
+
+    return checked
+
+
+def _before_save(instance: Any, using: str, **_: object) -> None:
+    _check([instance], using)
+
+
+def _check(instances: list[Any], alias: str) -> None:
+    if (mark := _current_mark(alias)) is None:
         return
-    state = instance._state
-
-    def covers(mark: str) -> bool:
-        return state.db == using and tokens.issubset(getattr(state, mark, {}).get(using, ()))
-
-    if state.adding or instance.pk is None:
-        _mark(instance)
-    elif covers("fencepost_tokens"):
-        # Each block has its own set of tokens.
-        if state.fencepost_tokens[using] is not tokens:
-            warn_once(
-                f"An instance of {instance._meta.label} was loaded in an earlier block of fenced, so saving it undoes "
-                "any other write to its row since then. If there can be one, call refresh_from_db() in this block."
+    for instance in instances:
+        if instance._state.adding or instance.pk is None:
+            instance._state.fencepost_mark = mark
+        elif getattr(instance._state, "fencepost_mark", None) != mark:
+            raise StaleInstanceError(
+                f"{instance._meta.label} {instance.pk} was not loaded from the database {alias!r} in this fenced "
+                "transaction, so saving it could undo another write. Inside the transaction, query it again or call "
+                "refresh_from_db() without fields, and then change it."
             )
-    elif covers("fencepost_built"):
-        # This save is correct if it depends on no value that was read.
-        warn_once(
-            f"An instance of {instance._meta.label} comes from an iterator() that started before this lease, so saving "
-            "it can undo a write of the previous holder. Inside fenced, start a new query or call refresh_from_db()."
-        )
-    else:
-        raise StaleInstanceError(
-            f"{instance._meta.label} {instance.pk} was not loaded from the database {using!r} under this lease, so "
-            "saving it could undo a write of the previous holder. Inside fenced, query it again or call "
-            "refresh_from_db() without fields, and then change it."
-        )

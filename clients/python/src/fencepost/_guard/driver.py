@@ -10,7 +10,6 @@ from typing import Any
 
 from .._errors import InvalidOptionsError
 from .._threads import log
-from .grant import Grant
 
 type Values = Sequence[Any] | Mapping[str, Any]
 
@@ -26,15 +25,20 @@ class Driver(ABC):
     """Whether the transactions are savepoints in the transaction of a test, which is never committed."""
     isolation: str | None = None
     """The isolation level of the transactions, unless it is the connection's own."""
-    only_statements = False
-    """Whether the work is that of `write`, which neither uses nor updates an ORM's entities."""
-    reload_once = False
-    """Whether a session skips the entities that it has loaded under the same tokens."""
+    uses_entities = False
+    """Whether the work is a block, which may use an ORM's entities. That of `write` and `migrate` is only SQL."""
+    has_session_level = False
+    """Whether the library sets MySQL's isolation level for the session, and never for a single transaction."""
     must_leave = False
     """Whether `fencing_start` has changed the settings of a MySQL session."""
 
     def __init__(self, db: Any) -> None:
         self.db = db
+
+    @property
+    def raw(self) -> Any:
+        """The connection of the database driver, below any ORM."""
+        return self.db
 
     async def run[T](self, steps: Coroutine[Any, Any, T]) -> T:
         """Runs the steps of an asynchronous driver."""
@@ -71,7 +75,7 @@ class Driver(ABC):
             cursor.execute(sql, values or None)
             return int(cursor.rowcount)
 
-    async def before_work(self, grants: Sequence[Grant]) -> None:
+    async def before_work(self) -> None:
         """Keeps the work from using what an ORM has loaded before the fence."""
         return
 
@@ -109,9 +113,17 @@ class Driver(ABC):
             if not isinstance(error, Exception):
                 raise
 
-    async def abandon_attempt(self) -> None:
-        """Like `abandon`, but another attempt to start the work follows."""
-        await self.abandon()
+    def prepare_join(self) -> None:
+        """Lets `query` run in the caller's transaction, or rejects a transaction that `fence` cannot make safe."""
+        return
+
+    def is_in_savepoint(self) -> bool | None:
+        """Whether the caller's innermost block is a savepoint, or None if the library has blocks but cannot tell."""
+        return False
+
+    def follow_transaction(self, on_commit: Callable[[], None] | None) -> bool:
+        """Like `before_work`, for the caller's transaction. Returns whether the library will call `on_commit`."""
+        return False
 
     def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
         """Sends `kill` on another MySQL connection after `delay` seconds. Returns a function that cancels this."""

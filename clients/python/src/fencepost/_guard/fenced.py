@@ -2,15 +2,14 @@
 
 import contextlib
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from datetime import timedelta
 from types import TracebackType
-from typing import Any, Literal, get_args
+from typing import Any, Literal, get_args, overload
 
 from .. import _clock, _times
 from .._errors import (
     FenceBusyError,
-    FenceMovedBackError,
     InvalidOptionsError,
     LeftTransactionError,
     OpenTransactionError,
@@ -19,11 +18,13 @@ from .._errors import (
 )
 from .._lease import BaseLease
 from .._options import DAY, milliseconds, seconds
-from .committed import CommittedTokens
+from .committed import committed, require_reached
 from .django import Django
 from .driver import Driver
-from .grant import Leases, grants_of, listed, note_write, reporting
+from .grant import Grant, Leases, grants_of, leases_json, listed, note_write, reporting
 from .libraries import driver_of
+from .nesting import reject_nested, running_work
+from .own_session import OwnSession, SessionFactory, is_factory
 from .sql_errors import CONTENTION, READ_ONLY, STANDBY_STATES, diagnosis, left_transaction, rejection, typed_errors
 from .support import run_now
 
@@ -36,32 +37,36 @@ _ATTEMPTS = 5
 # In a test's transaction, these close the protected tables again, as a commit would.
 _DROP_CLAIMS = "set_config('fencing.claims', '', true)"
 _MYSQL_DROP_CLAIMS = "set @fencing_claims = '{}'"
-committed = CommittedTokens()
 # The running call of each connection, by its id. psycopg lets threads and tasks share a connection and its transaction.
 _running: dict[int, Call] = {}
 
 
+@overload
+def fenced[S](
+    db: SessionFactory[S], lease: Leases, *, limit: float | timedelta | None = None, isolation: Isolation | None = None
+) -> Fenced[S]: ...
+
+
+@overload
 def fenced[T](
-    db: T,
-    lease: Leases,
-    *,
-    limit: float | timedelta | None = None,
-    isolation: Isolation | None = None,
-    reload_once: bool = False,
-) -> Fenced[T]:
+    db: T, lease: Leases, *, limit: float | timedelta | None = None, isolation: Isolation | None = None
+) -> Fenced[T]: ...
+
+
+def fenced(
+    db: Any, lease: Leases, *, limit: float | timedelta | None = None, isolation: Isolation | None = None
+) -> Fenced[Any]:
     """Runs a `with` or `async with` block in a transaction that no stale holder can follow. It commits or raises.
 
     The block sees every commit of earlier holders. Under a shared lease it may only read. The database decides, so a
     lost lease passes until a higher token has arrived.
 
     Args:
-        db: A connection of psycopg 3, psycopg2, asyncpg, PyMySQL, Django or SQLAlchemy, or a SQLAlchemy session. An
-            implicit transaction that has only read is ended first.
+        db: A connection of psycopg 3, psycopg2, asyncpg, PyMySQL, Django or SQLAlchemy, or a SQLAlchemy session. For
+            a `sessionmaker` or `async_sessionmaker`, the block gets a new session, which is closed afterwards.
         lease: A lease, a `Grant`, or a sequence of them with different domains.
         limit: How long the block may take, from 0.1 to 86 400 seconds. Default: the shortest TTL, or 15 for a `Grant`.
         isolation: The isolation level. Default: that of `db`.
-        reload_once: Reloads a SQLAlchemy session's entities once for each token, instead of on every call. They then
-            miss what raw SQL or another session writes under the same lease.
 
     Raises:
         StaleTokenError: The database has accepted a higher token.
@@ -70,13 +75,15 @@ def fenced[T](
         FenceBusyError: Other transactions blocked the fence during five attempts.
         WorkTimeoutError: The block exceeded `limit`. The connection may be closed.
         SharedLeaseError: The block wrote under a shared lease.
-        OpenTransactionError: `db` is in a transaction block, or its transaction holds writes or locks.
+        OpenTransactionError: `db` is in a transaction that may matter, or the call is in another block of `fenced`.
+        StaleInstanceError: The session holds a loaded entity, or the block stored an entity from outside.
         LeftTransactionError: The block committed, rolled back, or ignored an error that ended the transaction.
         FenceSetupError: `migrate` has not been run for this database and role.
         LeaseLostError: The lease belongs to the parent of this process.
     """
     duration = checked_limit(lease, limit, isolation)
-    return Fenced(db, lambda driver: Call(driver, lease, duration, isolation, reload_once=reload_once))
+    kind = _FencedInOwnSession if is_factory(db) else Fenced
+    return kind(db, lambda driver: Call(driver, lease, duration, isolation))
 
 
 def checked_limit(lease: Leases, limit: float | timedelta | None, isolation: Isolation | None) -> float:
@@ -95,17 +102,23 @@ class Fenced[T]:
         self._create = create
         self._unused = [True]
 
-    def _new_call(self, driver: Driver) -> Call:
+    def _use(self) -> None:
         # Behind a scoped session or Django's proxy, a second thread would replace the call of the first.
         try:
             self._unused.pop()
         except IndexError:
             raise InvalidOptionsError("The result of fenced serves one block. Call fenced again.") from None
+
+    def _new_call(self, *, asynchronous: bool) -> Call:
+        self._use()
+        otherwise = "`with fenced`" if asynchronous else "`async with fenced`"
+        driver = driver_of(self._db, asynchronous=asynchronous, otherwise=otherwise)
+        driver.uses_entities = True
         self._call = self._create(driver)
         return self._call
 
     def __enter__(self) -> T:
-        run_now(self._new_call(driver_of(self._db, asynchronous=False, otherwise="`async with fenced`")).enter())
+        run_now(self._new_call(asynchronous=False).enter())
         return self._db
 
     def __exit__(
@@ -114,7 +127,7 @@ class Fenced[T]:
         run_now(self._call.exit(error))
 
     async def __aenter__(self) -> T:
-        call = self._new_call(driver_of(self._db, asynchronous=True, otherwise="`with fenced`"))
+        call = self._new_call(asynchronous=True)
         await call.driver.run(call.enter())
         return self._db
 
@@ -124,21 +137,55 @@ class Fenced[T]:
         await self._call.driver.run(self._call.exit(error))
 
 
-class Call:
-    def __init__(
-        self, driver: Driver, leases: Leases, limit: float, isolation: Isolation | None, *, reload_once: bool = False
+class _FencedInOwnSession(Fenced[Any]):
+    """A call that fails to start has ended its transaction, so only a block's session needs closing."""
+
+    def _use(self) -> None:
+        super()._use()
+        self._own = OwnSession(self._db)
+        self._db = self._own.session
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
+        failure = self._own.end_work(error)
+        try:
+            self._own.wait_until_idle()
+        except BaseException as interruption:
+            failure = interruption
+        with self._own.finishing(), contextlib.closing(self._db):
+            run_now(self._call.exit(failure))
+        if failure is not None and failure is not error:
+            raise failure
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        failure = self._own.end_work(error)
+        try:
+            await self._own.wait_until_idle_async()
+        except BaseException as interruption:
+            failure = interruption
+        with self._own.finishing():
+            async with self._db:
+                await self._call.driver.run(self._call.exit(failure))
+        if failure is not None and failure is not error:
+            raise failure
+
+
+class Call:
+    def __init__(self, driver: Driver, leases: Leases, limit: float, isolation: Isolation | None) -> None:
         self.driver = driver
         self._leases = leases
         self._grants = grants_of(leases)
         self._limit = limit
         driver.isolation = isolation
-        driver.reload_once = reload_once
         self._report: dict[str, Any] = {}
         self._raised_early = False
         self._deadline = 0.0
         self._stop_timer: Callable[[], object] | None = None
         self._claim = contextlib.ExitStack()
+        self._work = contextlib.ExitStack()
 
     async def enter(self) -> None:
         driver = self.driver
@@ -151,13 +198,16 @@ class Call:
             try:
                 if kill := self._report.get("cancel"):
                     self._stop_timer = driver.kill_after(self._deadline - _clock.now(), kill)
-                await driver.before_work(self._grants)
+                await driver.before_work()
             except BaseException as error:
                 await self._fail(error)
                 raise
             self._claim = claim.pop_all()
+            self._work.enter_context(running_work(self._report["database"]))
 
     async def exit(self, error: BaseException | None) -> None:
+        # A hook of the commit may start the next call.
+        self._work.close()
         with self._claim:
             if error is not None:
                 await self._fail(error)
@@ -187,10 +237,6 @@ class Call:
             yield
         finally:
             del _running[id(self.driver.db)]
-
-    def _leases_json(self, *, only_raises: bool = False) -> str:
-        more = {"raise": True} if only_raises else {}
-        return json.dumps([{**vars(grant), "token": str(grant.token), **more} for grant in self._grants])
 
     def _has_new_token(self) -> bool:
         """Whether the call has one exclusive lease, whose token this process has not committed."""
@@ -227,7 +273,7 @@ class Call:
                         self._retire_connection()
                     await self.driver.abandon()
                     raise
-                await self.driver.abandon_attempt()
+                await self.driver.abandon()
                 cause = error
         raise FenceBusyError(
             f"Other transactions blocked the fence of {', '.join(grant.domain for grant in self._grants)} during "
@@ -244,18 +290,19 @@ class Call:
         self._deadline = sent + int(report["waited"]) / 1000 + self._limit
         if report["status"] not in ("ready", "raised"):
             raise rejection(report["message"], report["status"])
-        for grant, known, found in zip(self._grants, reached, report["fences"], strict=False):
-            if int(found) < (token := known.get(report["database"], 0)):
-                raise FenceMovedBackError(grant.domain, token, int(found))
+        require_reached(self._grants, reached, report)
+        reject_nested(report["database"])
         if raised := report["status"] == "raised":
             await self._finish()
         return not raised
 
     async def _start(self) -> dict[str, Any]:
         driver, ms = self.driver, milliseconds(self._limit)
-        leases = self._leases_json()
+        leases = leases_json(self._grants)
         if driver.mysql and driver.in_test:
-            return await self._start_in_mysql_test()
+            # `fencing_start` would commit the test's transaction.
+            await advance_in_test(driver, self._grants)
+            return {"status": "ready", "waited": 0, "fences": [], "database": f"the test of {id(driver.db)}"}
         if driver.mysql:
             driver.must_leave = True
             try:
@@ -270,20 +317,11 @@ class Call:
             ms = milliseconds(DAY)
         if driver.can_chain() and self._has_new_token():
             self._raised_early = True
-            first = _literal_start(ms, self._leases_json(only_raises=True))
+            first = _literal_start(ms, leases_json(self._grants, only_raises=True))
             [report] = await driver.chained_query(first, _literal_start(ms, leases))
         else:
             [report] = await driver.first_query(START, ms, leases)
         return dict(json.loads(report))
-
-    async def _start_in_mysql_test(self) -> dict[str, Any]:
-        """`fencing_start` would commit the test's transaction."""
-        for grant in sorted(self._grants, key=lambda grant: not grant.shared):
-            values = grant.domain, grant.token, grant.issuer, grant.incarnation
-            await self.driver.query("call fencing_advance(%s, %s, %s, %s)", *values)
-            if grant.shared:
-                await self.driver.query(_MYSQL_DROP_CLAIMS)
-        return {"status": "ready", "waited": 0, "fences": []}
 
     async def _finish(self) -> None:
         driver = self.driver
@@ -330,6 +368,23 @@ class Call:
             raise WorkTimeoutError(self._limit) from error
         if read_only and only_shared:
             raise SharedLeaseError from error
+        if diagnosis(error)[0] == "FT008" and not isinstance(error, LeftTransactionError):
+            raise LeftTransactionError from error
+
+
+async def advance_in_test(driver: Driver, grants: Sequence[Grant]) -> None:
+    """Checks and raises the fences, but sets no limit or mode, which would last until the end of the test."""
+    if driver.mysql:
+        advance, drop_claims = "call fencing_advance(%s, %s, %s, %s)", _MYSQL_DROP_CLAIMS
+    else:
+        advance = (
+            "select 1 from fencing.advance(cast(%s as text), cast(%s as bigint), cast(%s as text), cast(%s as text))"
+        )
+        drop_claims = f"select {_DROP_CLAIMS}"
+    for grant in sorted(grants, key=lambda grant: not grant.shared):
+        await driver.query(advance, grant.domain, grant.token, grant.issuer, grant.incarnation)
+        if grant.shared:
+            await driver.query(drop_claims)
 
 
 def _literal_start(ms: int, leases: str) -> str:

@@ -1,6 +1,7 @@
 """The part of a lease that a guard checks, and its form in HTTP headers."""
 
 import contextlib
+import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import KW_ONLY, dataclass
@@ -105,6 +106,12 @@ def grants_of(leases: Leases) -> list[Grant]:
     if not domains or len(set(domains)) < len(domains):
         raise InvalidOptionsError(f"Pass at least one lease, and only one for each domain, not leases on {domains}.")
     return grants
+
+
+def leases_json(grants: Sequence[Grant], *, only_raises: bool = False) -> str:
+    """Returns the argument `leases` of the SQL functions."""
+    more = {"raise": True} if only_raises else {}
+    return json.dumps([{**vars(grant), "token": str(grant.token), **more} for grant in grants])
 
 
 def _grant_of(lease: AnyLease) -> Grant:

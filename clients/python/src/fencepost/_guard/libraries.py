@@ -41,14 +41,20 @@ def _connection_of(db: Any) -> object:
 
 def driver_of(db: Any, *, asynchronous: bool, otherwise: str) -> Driver:
     """`otherwise` names the call for the other kind of connection."""
+    driver = library_of(db, asynchronous=asynchronous, otherwise=otherwise)
+    if not driver.in_test or isinstance(driver, SessionInTest):
+        return driver
+    if isinstance(driver, SqlAlchemyConnection):
+        driver.join()
+    return Joined(driver)
+
+
+def library_of(db: Any, *, asynchronous: bool, otherwise: str) -> Driver:
+    """Like `driver_of`, for a call that begins no transaction, and so needs no savepoints in a test."""
     driver = _recognise(unscoped(db))
     if driver.asynchronous != asynchronous:
         raise InvalidOptionsError(f"{type(db)} is {'not ' if asynchronous else ''}asynchronous. Use {otherwise}.")
-    if is_in_test(driver.db) and not isinstance(driver, SessionInTest):
-        driver.in_test = True
-        if isinstance(driver, SqlAlchemyConnection):
-            driver.join()
-        return Joined(driver)
+    driver.in_test = is_in_test(driver.db)
     return driver
 
 

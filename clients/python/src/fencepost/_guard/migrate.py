@@ -16,7 +16,7 @@ from .libraries import driver_of
 from .open_transaction import in_transaction
 from .sql_errors import CONTENTION, diagnosis
 from .sqlalchemy import SqlAlchemyConnection, autocommits, in_block
-from .support import run_now, shipped, warn_once
+from .support import run_now, shipped
 
 _MYSQL_ATTEMPTS = 4
 _UNLOCK = ("unlock tables", "drop view if exists fencing_locked")
@@ -49,7 +49,7 @@ def migrate(
     """Creates or upgrades the fencing objects, like `fencepost fence migrate`. It is safe to repeat.
 
     On PostgreSQL, the schema, the grant and the protections are one transaction. Tables with the triggers of an earlier
-    release are then upgraded one at a time. If `db` is in a transaction block or holds writes or locks, as under
+    release are then upgraded one at a time. If `db` is in a transaction block or holds writes, as under
     Alembic or in a Django migration, all steps join that transaction, which the caller then commits.
     On MySQL and MariaDB, the steps before an error stay applied.
 
@@ -64,7 +64,7 @@ def migrate(
 
     Raises:
         FenceSetupError: A table cannot be protected.
-        OpenTransactionError: On MySQL and MariaDB, `db` is in a transaction block, or holds writes or locks.
+        OpenTransactionError: `db` is in a transaction that `migrate` can neither end nor join.
     """
     driver = driver_of(db, asynchronous=False, otherwise="migrate_async")
     tables = _protections(protect or {}, protect_column or {}, only_columns or {}, only_operations or {})
@@ -140,7 +140,7 @@ async def _take_or_join(driver: Driver) -> Driver:
         except OpenTransactionError:
             if driver.mysql:
                 raise
-            await _warn_if_commit_is_unlikely(driver)
+            await _require_promised_commit(driver)
         else:
             # DDL would commit the test's transaction.
             if driver.mysql and driver.in_test:
@@ -156,17 +156,19 @@ async def _take_or_join(driver: Driver) -> Driver:
     return Joined(driver)
 
 
-async def _warn_if_commit_is_unlikely(driver: Driver) -> None:
+async def _require_promised_commit(driver: Driver) -> None:
     """A caller with neither a block nor writes may just close the connection. A commit here would release its locks."""
     if isinstance(driver, SqlAlchemyConnection):
         connection = driver.join()
         implicit = not in_block(driver.db) and not in_block(connection) and not autocommits(connection)
     else:
         implicit = not isinstance(driver, Django) and not getattr(driver.db, "autocommit", True)
+        # psycopg has no public sign of `with db.transaction()`.
+        implicit = implicit and not getattr(driver.db, "_num_transactions", 0)
     if implicit and await driver.query("select 1 where pg_current_xact_id_if_assigned() is null"):
-        warn_once(
-            "migrate has joined the connection's open transaction, and does not commit it. "
-            "Commit after migrate, or the schema and the protection are rolled back."
+        raise OpenTransactionError(
+            "migrate cannot commit the connection's open transaction, and nothing shows that you will. Commit or roll "
+            "back first, or call migrate in a `with` block of a transaction."
         )
 
 
@@ -187,7 +189,7 @@ def _protecting(*tables: _Protection) -> Iterator[None]:
         raise
     except Exception as error:
         names = " or ".join(each.table for each in tables)
-        raise FenceSetupError(f"{names} cannot be protected: {diagnosis(error)[1] or error}") from error
+        raise FenceSetupError(f"{names} cannot be protected: {diagnosis(error)[1] or error}", "UNSAFE_SETUP") from error
 
 
 async def _install_postgres(driver: Driver, role: str | None) -> None:
@@ -222,7 +224,9 @@ async def _migrate_mysql(driver: Driver, account: str | None, tables: list[_Prot
         "', innodb_lock_wait_timeout = ', @@innodb_lock_wait_timeout)"
     )
     if await driver.query("select get_lock('fencing_migrate', 600)") != [1]:
-        raise FenceSetupError("Another session has held the lock fencing_migrate for 10 minutes. End it, and retry.")
+        raise FenceSetupError(
+            "Another session has held the lock fencing_migrate for 10 minutes. End it, and retry.", "CONTENTION"
+        )
     release = "do release_lock('fencing_migrate')"
     try:
         await _install_mysql(driver, account)
@@ -273,7 +277,8 @@ async def _run_all(driver: Driver, statements: list[str]) -> None:
                 if attempt == _MYSQL_ATTEMPTS:
                     raise FenceSetupError(
                         "An open transaction blocks the migration. Find it in information_schema.innodb_trx, and try "
-                        "again when it has ended."
+                        "again when it has ended.",
+                        "CONTENTION",
                     ) from error
             await driver.query("do sleep(0.5)")
 

@@ -4,17 +4,18 @@ from typing import Any
 
 from .._errors import OpenTransactionError
 from .driver import Driver
-from .support import is_a, warn_once
+from .support import is_a
 
 # libpq's PQTRANS_IDLE and PQTRANS_UNKNOWN. The second means a lost connection, which the driver reports better.
 _NO_TRANSACTION = (0, 4)
+# Its PQTRANS_INTRANS.
+_IN_TRANSACTION = 2
 _MYSQL_IN_TRANSACTION, _MYSQL_AUTOCOMMIT = 1, 2
 _TABLE_NOT_LOCKED, _TABLE_DENIED, _NO_TABLE = 1100, 1142, 1146
 _TRANSACTION_IN_PROGRESS = 1568
 
 # A write or a row lock gives the transaction an id, on which it holds a lock too.
-_LOCKS = """select distinct case when locktype = 'advisory' then 'advisory'
-  when mode in ('RowShareLock', 'RowExclusiveLock') then 'weak' else 'strong' end
+_LOCKS = """select distinct case when locktype = 'advisory' then 'advisory' else 'other' end
 from pg_catalog.pg_locks
 where pid = pg_backend_pid() and locktype <> 'virtualxid' and mode not in ('AccessShareLock', 'SIReadLock')"""
 
@@ -46,21 +47,21 @@ def in_transaction(raw: Any) -> bool | None:
     return None if status is None else status not in _NO_TRANSACTION
 
 
-def warn_of_commit(doubt: str) -> None:
-    warn_once(
-        f"Fencepost commits the connection's open transaction, which seems to have only read. {doubt} "
-        "Commit or roll back before the call, and take locks inside fenced."
-    )
+def is_surely_in_transaction(raw: Any) -> bool:
+    """Whether PostgreSQL's last response has said that a transaction is open."""
+    if is_a(raw, "asyncpg", "Connection"):
+        return bool(raw.is_in_transaction())
+    return getattr(getattr(raw, "info", None), "transaction_status", None) == _IN_TRANSACTION
 
 
 async def require_only_reads(driver: Driver, raw: Any) -> None:
-    """Raises `OpenTransactionError` for writes and locks, and warns where the server cannot tell."""
+    """Raises `OpenTransactionError` for writes and locks, and where the server cannot rule them out."""
     await (_check_mysql(driver, raw) if driver.mysql else _check_postgres(driver))
 
 
 async def _check_postgres(driver: Driver) -> None:
     locks = await driver.query(_LOCKS)
-    if "strong" in locks:
+    if "other" in locks:
         raise OpenTransactionError
     if "advisory" in locks:
         await driver.query("savepoint fencepost_locks")
@@ -69,8 +70,6 @@ async def _check_postgres(driver: Driver) -> None:
         await driver.query("release savepoint fencepost_locks")
         if not all(lasting):
             raise OpenTransactionError
-    if "weak" in locks:
-        warn_of_commit("It has a ROW SHARE or ROW EXCLUSIVE table lock, as after a write that matched no row.")
 
 
 async def _check_mysql(driver: Driver, raw: Any) -> None:
@@ -79,9 +78,10 @@ async def _check_mysql(driver: Driver, raw: Any) -> None:
     if raw.server_status & _MYSQL_AUTOCOMMIT:
         await reject_locked_tables(driver)
         return
+    # This statement updates the status. The server cannot tell a read from FOR UPDATE or INSERT … RETURNING.
     await driver.query("do 0")
     if in_transaction(raw):
-        warn_of_commit("MySQL and MariaDB cannot tell a read from SELECT ... FOR UPDATE or INSERT ... RETURNING.")
+        raise OpenTransactionError
 
 
 async def reject_mysql_transaction(driver: Driver) -> None:

@@ -1,14 +1,12 @@
 """The guard for Redis and Valkey. One Lua script checks the fences, raises them and runs the work."""
 
 import hashlib
-import logging
 import math
 import sys
 from collections.abc import Sequence
 from typing import Any
 
 from .._errors import FenceMovedBackError, FenceSetupError, InvalidOptionsError, RedisCommandError, SharedLeaseError
-from .._threads import log
 from .committed import CommittedTokens
 from .grant import Grant, Leases, grants_of, note_write, reporting
 from .sql_errors import rejection
@@ -20,6 +18,7 @@ Value = str | bytes | int | float
 # Lua's `unpack` returns at most 8 000 values.
 _MAX_PARTS = 7_000
 _FORBIDDEN_WRITE = "not allowed from read-only scripts"
+_POLICY = "maxmemory-policy"
 _DURABLE = {"appendonly": "yes", "appendfsync": "always", "no-appendfsync-on-rewrite": "no"}
 _REJECTIONS = {
     "stale": "is stale: token {token} has already been accepted. Stop the work of this lease.",
@@ -34,10 +33,14 @@ class RedisFence:
 
     An operation is never sent twice, whatever the client's retry settings. After a connection error its result is
     unknown. On a cluster, each key needs the domain as its hash tag, as in `{orders/eu}:stock`.
+
+    Args:
+        cache: Declares that this Redis is a cache, so that lost fences are acceptable. Otherwise calls fail until the
+            guard has verified that no primary can evict a fence, or lose one in a crash.
     """
 
-    def __init__(self, client: Any) -> None:
-        self._guard = _Guard(client, "redis")
+    def __init__(self, client: Any, *, cache: bool = False) -> None:
+        self._guard = _Guard(client, "redis", cache)
 
     def fenced(self, lease: Leases, commands: Sequence[Sequence[Value]]) -> list[Any]:
         """Atomically checks and raises the fence, runs commands such as `["INCR", "n"]`, and returns their replies.
@@ -47,7 +50,7 @@ class RedisFence:
             FenceMovedBackError: The server has lost a token that this guard has stored.
             SharedLeaseError: A command wrote under a shared lease.
             RedisCommandError: A command failed. The earlier ones stay applied.
-            FenceSetupError: The stored fence is damaged.
+            FenceSetupError: The server can lose fences or hides its settings, or the stored fence is damaged.
         """
         return run_now(self._guard.commands(lease, commands))
 
@@ -62,8 +65,8 @@ class RedisFence:
 class AsyncRedisFence:
     """Works like `RedisFence`, for a client of `redis.asyncio`."""
 
-    def __init__(self, client: Any) -> None:
-        self._guard = _Guard(client, "redis.asyncio")
+    def __init__(self, client: Any, *, cache: bool = False) -> None:
+        self._guard = _Guard(client, "redis.asyncio", cache)
 
     async def fenced(self, lease: Leases, commands: Sequence[Sequence[Value]]) -> list[Any]:
         """Works like `RedisFence.fenced`."""
@@ -77,7 +80,9 @@ class AsyncRedisFence:
 
 
 class _Guard:
-    def __init__(self, client: Any, module: str) -> None:
+    def __init__(self, client: Any, module: str, cache: bool) -> None:
+        if not isinstance(cache, bool):
+            raise InvalidOptionsError(f"cache must be True or False, not {cache!r:.100}.")
         pipeline = is_a(client, f"{module}.client", "Pipeline") or is_a(client, f"{module}.cluster", "ClusterPipeline")
         if pipeline or not is_a(client, module, "Redis", "RedisCluster"):
             raise InvalidOptionsError(
@@ -89,7 +94,7 @@ class _Guard:
         self._cluster = is_a(client, module, "RedisCluster")
         self._errors = sys.modules["redis.exceptions"]
         self._committed = CommittedTokens()
-        self._checked = False
+        self._must_verify = not cache
 
     async def commands(self, leases: Leases, commands: Sequence[Sequence[Value]]) -> list[Any]:
         args: list[Value] = []
@@ -127,8 +132,9 @@ class _Guard:
         return result
 
     async def _run(self, grants: list[Grant], lua: str, keys: Sequence[Value] | None, args: Sequence[Value]) -> Any:
-        if not self._checked:
-            await self._warn_of_settings(_fence_key(grants[0]))
+        if self._must_verify:
+            await self._verify_settings()
+            self._must_verify = False
         if all(grant.shared for grant in grants):
             # A script that cannot write cannot raise a fence either.
             if not all(map(self._committed.reached, grants)):
@@ -179,19 +185,37 @@ class _Guard:
         finally:
             await settled(client.connection_pool.release(connection))
 
-    async def _warn_of_settings(self, key: str) -> None:
-        try:
-            reply = await self._send_once(key, "CONFIG GET", "maxmemory-policy", *_DURABLE)
-        except self._errors.ResponseError:
-            # Managed services hide their settings.
-            reply = {}
-        found = {_text(name): _text(value) for name, value in reply.items()}
-        changes = [f"{name} to {safe}" for name, safe in _DURABLE.items() if found.get(name, safe) != safe]
-        if found.get("maxmemory-policy", "").startswith("allkeys-"):
-            changes.append("maxmemory-policy to noeviction")
-        checked, self._checked = self._checked, True
-        if changes and not checked:
-            log(logging.WARNING, "Redis can lose fences, and then accept stale writes. Set %s.", ", ".join(changes))
+    async def _verify_settings(self) -> None:
+        client = self._client
+        if self._cluster:
+            await settled(client)
+            primaries = {f"The Redis primary {node.name}": {"target_nodes": node} for node in client.get_primaries()}
+        else:
+            primaries = {"Redis": {}}
+        for name, target in primaries.items():
+            try:
+                reply = await settled(client.execute_command("CONFIG GET", _POLICY, *_DURABLE, **target))
+            except self._errors.ResponseError:
+                # Managed services hide their settings.
+                reply = {}
+            if problems := _unsafe_settings({_text(key): _text(value) for key, value in reply.items()}):
+                raise FenceSetupError(
+                    f"{name} may lose fences, and then accept stale writes: {'; '.join(problems)}. Correct these "
+                    "settings, and allow CONFIG GET. If this Redis is a cache, so that lost fences are acceptable, "
+                    "create the guard with cache=True.",
+                    "UNSAFE_SETUP",
+                )
+
+
+def _unsafe_settings(found: dict[str, str]) -> list[str]:
+    problems = [
+        f"{name} is {found.get(name, 'hidden')}, and must be {safe}"
+        for name, safe in _DURABLE.items()
+        if found.get(name) != safe
+    ]
+    if _POLICY not in found or found[_POLICY].startswith("allkeys-"):
+        problems.append(f"{_POLICY} is {found.get(_POLICY, 'hidden')}, and must not be allkeys-*")
+    return problems
 
 
 def _error_of(reply: list[str], grants: list[Grant], reached: list[int]) -> Exception:
@@ -201,7 +225,9 @@ def _error_of(reply: list[str], grants: list[Grant], reached: list[int]) -> Exce
     if reply[0] == "moved":
         return FenceMovedBackError(grant.domain, reached[at], int(reply[2]))
     if reply[0] == "damaged":
-        return FenceSetupError(f"The fence of {grant.domain} is damaged: {reply[2]}. Run `fencepost fence reset`.")
+        return FenceSetupError(
+            f"The fence of {grant.domain} is damaged: {reply[2]}. Run `fencepost fence reset`.", "UNSAFE_SETUP"
+        )
     problem = _REJECTIONS[reply[5]].format(token=reply[2], issuer=reply[3])
     return rejection(f"Token {grant.token} of {grant.domain} {problem}", reply[5])
 

@@ -3,14 +3,22 @@
 import contextlib
 from collections.abc import Iterator
 
-from .._errors import FencepostError, FenceRejectedError, FenceSetupError, NoTransactionError, StaleTokenError
+from .._errors import (
+    REJECTION_CODES,
+    FencepostError,
+    FenceRejectedError,
+    FenceSetupError,
+    NoTransactionError,
+    OpenTransactionError,
+    StaleTokenError,
+)
 
 # A serialization failure, a deadlock, and a lock timeout.
 CONTENTION = {"40001", "40P01", "55P03"}
 READ_ONLY = "25006"
 # At the start of a transaction, a standby also rejects the level serializable, as an unsupported feature.
 STANDBY_STATES = {READ_ONLY, "0A000"}
-_REJECTIONS = {"FT001": "stale", "FT003": "issuer", "FT004": "incarnation", "FT005": "jump"}
+_REJECTIONS = {code: reason for reason, code in REJECTION_CODES.items()}
 # An unknown schema, an unknown function, and a missing privilege.
 SETUP_STATES = {"3F000", "42883", "42501"}
 # MySQL's drivers report an error number and a message, but no SQLSTATE.
@@ -55,9 +63,12 @@ def typed_errors() -> Iterator[None]:
             raise rejection(message, _REJECTIONS[state]) from error
         if state == "FT006":
             raise NoTransactionError from error
+        if state == "FT010":
+            raise OpenTransactionError from error
         if state in SETUP_STATES:
             raise FenceSetupError(
-                f"{message}. Call fencepost.migrate, or run `fencepost fence migrate --grant ROLE --at URL`."
+                f"{message}. Call fencepost.migrate, or run `fencepost fence migrate --grant ROLE --at URL`.",
+                "NOT_GRANTED" if state == "42501" else "NOT_MIGRATED",
             ) from error
         raise
 

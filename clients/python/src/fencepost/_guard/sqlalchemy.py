@@ -3,23 +3,16 @@
 import asyncio
 import contextlib
 import sys
-from collections.abc import Callable, Coroutine, Iterator, Sequence
+from collections.abc import Callable, Coroutine
 from typing import Any, cast
 
-from .._errors import InvalidOptionsError, LeftTransactionError, OpenTransactionError
+from .._errors import InvalidOptionsError, LeftTransactionError, OpenTransactionError, UnsafeUseError
 from .._work import start_task
 from .driver import MYSQL_ROLLBACK, Driver, Values, first_column, is_mysql, killer, start_timer
-from .entities import loaded_entities, reload
-from .grant import Grant
-from .open_transaction import in_transaction, require_only_reads, warn_of_commit
-from .repeated_reload import others_than, reload_again
-from .session_tokens import tokens_of
+from .open_transaction import in_transaction, require_only_reads
+from .session_entities import has_pending_changes, other_bind_error, reject_loaded_values, watch_transaction
 from .support import is_a, run_now
 from .versions import require_usable
-
-_MAYBE_EXPLICIT = (
-    "SQLAlchemy does not record whether begin() opened it. A test that rolls back needs fencepost.testing.savepoints."
-)
 
 
 def unscoped(db: Any) -> Any:
@@ -29,6 +22,8 @@ def unscoped(db: Any) -> Any:
 
 class SqlAlchemyConnection(Driver):
     """Ends its transactions in event listeners, because a session then returns the connection to its pool at once."""
+
+    has_session_level = True
 
     def __init__(self, db: Any, twin: Any = None) -> None:
         """`twin` is the asynchronous object, if the caller has one."""
@@ -42,6 +37,10 @@ class SqlAlchemyConnection(Driver):
         self._transaction: Any = None
         self._last: tuple[Any, ...] | None = None
         self._left = False
+
+    @property
+    def raw(self) -> Any:
+        return self._connection.connection.driver_connection
 
     async def run[T](self, steps: Coroutine[Any, Any, T]) -> T:
         return cast(T, await self._twin.run_sync(lambda _: run_now(steps)))
@@ -58,20 +57,20 @@ class SqlAlchemyConnection(Driver):
         self.mysql = is_mysql(self._connection.dialect.name)
         return self._connection
 
+    def prepare_join(self) -> None:
+        self.join()
+
+    def is_in_savepoint(self) -> bool | None:
+        return not self.in_test and bool(self._connection.in_nested_transaction())
+
     async def take(self) -> None:
         db = self.join()
-        begun = db.in_transaction()
-        if begun and in_block(db):
+        # A connection does not record whether `begin()` has opened its transaction, whose owner may still roll it back.
+        if db.in_transaction():
             raise OpenTransactionError
-        on_server = in_transaction(db.connection.driver_connection)
-        # On PostgreSQL, the statement that begins an implicit transaction also begins the server's.
-        if begun and on_server is False and not self.mysql and not autocommits(db):
-            raise OpenTransactionError
-        if begun or on_server:
+        if in_transaction(self.raw):
             await _require_only_reads(db)
-            if begun:
-                warn_of_commit(_MAYBE_EXPLICIT)
-            db.commit()
+            db.connection.commit()
 
     async def begin(self) -> None:
         self._last, self._left = None, False
@@ -81,7 +80,7 @@ class SqlAlchemyConnection(Driver):
         self._listen(self._connection, "commit", self._on_commit)
         self._listen(self._connection, "rollback", self._on_rollback)
         if not self.mysql and autocommits(self._connection):
-            raise InvalidOptionsError(
+            raise UnsafeUseError(
                 "SQLAlchemy begins no transaction at the isolation level AUTOCOMMIT. "
                 'Connect through engine.execution_options(isolation_level="READ COMMITTED").'
             )
@@ -163,7 +162,7 @@ class SqlAlchemyConnection(Driver):
         self.disconnect()
 
     def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
-        run = killer(self._connection.connection.driver_connection, self._connect_again, kill)
+        run = killer(self.raw, self._connect_again, kill)
         if not self._connection.dialect.is_async:
             return start_timer(delay, run)
         # The empty session only supplies a greenlet. A call inside the caller's own `run_sync` has no twin.
@@ -178,8 +177,6 @@ class SqlAlchemyConnection(Driver):
 
 
 class SqlAlchemySession(SqlAlchemyConnection):
-    _worked = False
-
     def _bind(self) -> Any:
         try:
             return self.db.get_bind()
@@ -194,8 +191,11 @@ class SqlAlchemySession(SqlAlchemyConnection):
         self.mysql = is_mysql(bind.dialect.name)
         if session.twophase:
             raise InvalidOptionsError("fenced commits in one phase. Use a session without twophase, or call fence.")
-        if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
+        if has_pending_changes(session):
             raise OpenTransactionError
+        # The commit below may expire the entities, which would let a value that was computed from them pass unnoticed.
+        if self.uses_entities:
+            reject_loaded_values(session)
         if session.in_transaction():
             await self._end_reads(session.get_transaction())
         if bind is not bind.engine and not self.in_test:
@@ -207,61 +207,36 @@ class SqlAlchemySession(SqlAlchemyConnection):
     async def _end_reads(self, transaction: Any) -> None:
         connections = connections_of(self.db)
         explicit = transaction.origin.name != "AUTOBEGIN" or self.db.in_nested_transaction()
-        # On MariaDB, a flush may use INSERT … RETURNING, which looks like a read, and would only cause a warning.
-        has_inserted = bool(getattr(transaction, "_new", None))
-        if explicit or connections is None or has_inserted:
+        if explicit or connections is None:
             raise OpenTransactionError
         if not self.in_test:
             for connection in connections:
                 await _require_only_reads(connection)
-        with self._keeping_entities():
-            self.db.commit()
+        self.db.commit()
 
-    @contextlib.contextmanager
-    def _keeping_entities(self) -> Iterator[None]:
-        """The guard's own commits must expire nothing, because a collection would come back without its filter."""
-        expire, self.db.expire_on_commit = self.db.expire_on_commit, False
-        try:
-            yield
-        finally:
-            self.db.expire_on_commit = expire
+    async def before_work(self) -> None:
+        if self.uses_entities:
+            # A listener of the session may have loaded an entity since the first check.
+            reject_loaded_values(self.db)
+        watch_transaction(self.db, self._connection)
 
-    def _commit(self, last: tuple[Any, ...]) -> None:
-        with contextlib.nullcontext() if self._worked else self._keeping_entities():
-            super()._commit(last)
-
-    async def abandon_attempt(self) -> None:
-        # The session's rollback would expire its entities, so it commits after the driver has rolled back.
-        try:
-            if not self.in_test and self._connection is not None and not self._connection.closed:
-                self._on_rollback(self._connection)
-                if not self._connection.invalidated:
-                    self._left = False
-                    await self.commit()
-        finally:
-            await self.abandon()
-
-    async def before_work(self, grants: Sequence[Grant]) -> None:
-        session, engine, seen = self.db, self._connection.engine, tokens_of(self.db)
-        self._worked = True
-        self._listen(session, "after_begin", self._reject_other_bind)
-        tokens = [(engine, grant.domain, grant.token) for grant in grants]
-        written = seen.written and not self.only_statements
-        everything = written or seen.incomplete or not seen.knows(tokens)
-        older = loaded_entities(session, engine, seen.older(session, everything=everything))
-        if not (self.reload_once or self.only_statements):
-            reload_again(session, self._connection, others_than(older, session, engine))
-        reload(session, older)
-        seen.remember(tokens, committed=True)
-        seen.incomplete, seen.written = False, self.only_statements
-
-    def _reject_other_bind(self, session: Any, transaction: Any, connection: Any) -> None:
-        if connection is not self._connection:
-            self._left = True
-            raise InvalidOptionsError(
-                f"fenced covers only the session's default bind, but the work used {connection.engine!r}. "
-                "Use a separate session for each engine."
+    def prepare_join(self) -> None:
+        self._bind()
+        if has_pending_changes(self.db):
+            raise UnsafeUseError(
+                "The session has changes from before the fence, which may rest on old values. Call fence first, or use "
+                "a new session: `with fencepost.fenced(session_factory, lease) as session:`."
             )
+        connection = self.join()
+        reject_loaded_values(self.db)
+        if connections_of(self.db) != {connection}:
+            raise other_bind_error()
+
+    def follow_transaction(self, on_commit: Callable[[], None] | None) -> bool:
+        # A session that is bound to a connection may leave the commit to that connection's owner.
+        commits = self._bind() is not self._connection
+        watch_transaction(self.db, self._connection, on_commit if commits else None)
+        return commits
 
     async def after_work(self) -> None:
         await super().after_work()

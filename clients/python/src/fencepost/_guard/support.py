@@ -3,12 +3,9 @@
 import functools
 import importlib.resources
 import inspect
-import logging
 import sys
 from collections.abc import Coroutine
 from typing import Any, cast
-
-from .._threads import log
 
 
 def is_a(value: object, module: str, *classes: str) -> bool:
@@ -32,8 +29,3 @@ async def settled(result: Any) -> Any:
 @functools.cache
 def shipped(name: str) -> str:
     return (importlib.resources.files("fencepost") / "fencing" / name).read_text("utf-8")
-
-
-@functools.cache
-def warn_once(message: str) -> None:
-    log(logging.WARNING, "%s", message)

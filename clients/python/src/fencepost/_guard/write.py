@@ -9,11 +9,13 @@ from typing import Any
 from .. import _clock
 from .._errors import InvalidOptionsError, WorkTimeoutError
 from .._options import milliseconds
+from .committed import committed
 from .connections import Psycopg
 from .driver import Values
-from .fenced import START, Call, Isolation, checked_limit, committed
-from .grant import Leases, note_write
+from .fenced import START, Call, Isolation, checked_limit
+from .grant import Leases, leases_json, note_write
 from .libraries import driver_of
+from .nesting import is_in_work
 from .outbox import OutboxEntry, add_entry
 from .sql_errors import CONTENTION, SETUP_STATES, STANDBY_STATES, diagnosis
 from .support import run_now
@@ -96,8 +98,9 @@ def _checked(statements: Iterable[Statement]) -> list[_Checked]:
 class _Write(Call):
     async def run(self, statements: Sequence[_Checked]) -> list[int]:
         driver = self.driver
-        driver.only_statements = True
-        if isinstance(driver, Psycopg) and driver.can_batch() and (self._has_new_token() or self._expects_ready()):
+        # A batch commits before its report could show that the call is nested.
+        needs_no_report = not is_in_work() and (self._has_new_token() or self._expects_ready())
+        if isinstance(driver, Psycopg) and driver.can_batch() and needs_no_report:
             with self._claimed():
                 await driver.take()
                 if (counts := await self._batch(driver, statements)) is not None:
@@ -130,9 +133,9 @@ class _Write(Call):
             async with driver.batch():
                 if self._has_new_token():
                     self._raised_early = True
-                    await driver.queue(START, ms, self._leases_json(only_raises=True))
+                    await driver.queue(START, ms, leases_json(self._grants, only_raises=True))
                     await driver.queue("commit and chain")
-                start = await driver.queue(_START_BATCH, ms, self._leases_json())
+                start = await driver.queue(_START_BATCH, ms, leases_json(self._grants))
                 cursors = [
                     await (driver.queue(*each._query) if isinstance(each, OutboxEntry) else driver.send(*each))
                     for each in statements
