@@ -1,72 +1,71 @@
-"""Runs the programs of program.ts in SQLAlchemy or Django, and prints the result of each line.
-
-The arguments are the ORM, the port of PostgreSQL, the file of programs, and `guarded` or `unguarded`.
-"""
+"""The interpreter of README.md for SQLAlchemy and Django. The arguments are the ORM and the port of PostgreSQL."""
 
 import contextlib
+import functools
 import json
-import logging
 import sys
+import threading
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
-from pathlib import Path
+from dataclasses import dataclass, field
 from typing import Any
 
 import django
 import psycopg
 import sqlalchemy
 from django.conf import settings
-from django.db import connection, models, transaction
+from django.db import connections, models, transaction
 from sqlalchemy import orm
 
 import fencepost
 
-ORM, PORT, PROGRAMS, MODE = sys.argv[1:]
-IS_GUARDED = MODE == "guarded"
+ORM, PORT = sys.argv[1:]
+LIMIT_SECONDS = 60
+RACING_STATEMENTS = 20
+DJANGO_ALIASES = ("first", "second", "nested")
+
+
+class WorkError(Exception):
+    pass
 
 
 class Session(ABC):
-    """One ORM session, and the entities that its program holds."""
+    """One session of the program, and the entities that the program holds from it."""
 
-    def __init__(self, kind: str) -> None:
+    def __init__(self, kind: str, row: int) -> None:
         self.kind = kind
-        self.held: dict[tuple[str, int], Any] = {}
+        self.row = row
+        self.held: dict[str, Any] = {}
 
     @abstractmethod
-    def call(self, lease: fencepost.Grant) -> contextlib.AbstractContextManager[object]: ...
+    def read(self, table: str) -> None:
+        """Loads the row outside a guard, and holds it."""
 
     @abstractmethod
-    def load(self, table: str, key: int, access: str, *, locks: bool) -> Any: ...
+    def call(self, lease: fencepost.Grant) -> contextlib.AbstractContextManager[Any]:
+        """Gives the work its handle."""
 
     @abstractmethod
-    def refresh(self, entity: Any, *, locks: bool) -> None: ...
+    def load(self, handle: Any, table: str, access: str) -> Any: ...
 
     @abstractmethod
-    def save(self, entity: Any) -> None: ...
+    def add(self, handle: Any, entity: Any, variant: int) -> int:
+        """Adds 1 to the balance, and returns the balance that it has found."""
 
     @abstractmethod
-    def close(self) -> None: ...
+    def execute(self, handle: Any, text: str) -> None: ...
 
-    def use(self, text: str) -> int:
-        """Returns the value that the column had before the action."""
-        table, key, access, lock, action, column, value = text.split()
-        row, locks = (table, int(key)), lock == "locked"
-        if row not in self.held or access not in ("held", "refresh"):
-            self.held[row] = self.load(*row, access, locks=locks)
-        elif access == "refresh":
-            self.refresh(self.held[row], locks=locks)
-        entity = self.held[row]
-        seen: int = getattr(entity, column)
-        if action != "read":
-            setattr(entity, column, seen + int(value) if action == "add" else int(value))
-            self.save(entity)
-        return seen
+    @abstractmethod
+    def execute_nested(self, lease: fencepost.Grant, text: str) -> None: ...
+
+    @abstractmethod
+    def reset(self) -> None:
+        """Drops the entities, and ends the open transaction."""
 
 
 class Account(orm.DeclarativeBase):
     id: orm.Mapped[int] = orm.mapped_column(primary_key=True)
     balance: orm.Mapped[int]
-    state: orm.Mapped[int]
 
 
 class Plain(Account):
@@ -79,134 +78,236 @@ class Versioned(Account):
     __mapper_args__ = {"version_id_col": version}  # noqa: RUF012
 
 
-class SqlAlchemySession(Session):
-    engine = sqlalchemy.create_engine(f"postgresql+psycopg://postgres@127.0.0.1:{PORT}/postgres")
+@functools.cache
+def engine_at(isolation: str) -> sqlalchemy.Engine:
+    url = f"postgresql+psycopg://postgres@127.0.0.1:{PORT}/postgres"
+    return sqlalchemy.create_engine(url, isolation_level=isolation.upper())
 
-    def __init__(self, kind: str) -> None:
-        super().__init__(kind)
-        self.session = orm.Session(self.engine, expire_on_commit=kind == "expiring")
+
+class SqlAlchemySession(Session):
+    def __init__(self, kind: str, row: int, isolation: str) -> None:
+        super().__init__(kind, row)
+        self.factory = orm.sessionmaker(engine_at(isolation), expire_on_commit=kind in ("expiring", "joined"))
+        self.session = self.factory()
+
+    def read(self, table: str) -> None:
+        with self.factory() if self.kind == "fresh" else contextlib.nullcontext(self.session) as session:
+            self.held[table] = self.load(session, table, "query")
 
     @contextlib.contextmanager
-    def call(self, lease: fencepost.Grant) -> Iterator[None]:
-        if IS_GUARDED and self.kind != "joined":
-            with fencepost.fenced(self.session, lease):
-                yield
-            return
-        try:
-            if IS_GUARDED:
-                fencepost.fence(self.session, lease)
-            yield
+    def call(self, lease: fencepost.Grant) -> Iterator[orm.Session]:
+        if self.kind == "joined":
+            fencepost.fence(self.session, lease, limit=LIMIT_SECONDS)
+            yield self.session
             self.session.commit()
-        except Exception:
-            self.session.rollback()
-            raise
+            return
+        source: Any = self.factory if self.kind == "fresh" else self.session
+        with fencepost.fenced(source, lease, limit=LIMIT_SECONDS) as session:
+            yield session
 
-    def load(self, table: str, key: int, access: str, *, locks: bool) -> Any:
+    def load(self, handle: orm.Session, table: str, access: str) -> Any:
         mapped = Versioned if table == "versioned" else Plain
-        if access != "query":
-            return self.session.get(mapped, key, with_for_update=locks or None)
-        query = sqlalchemy.select(mapped).where(mapped.id == key)
-        return self.session.scalars(query.with_for_update() if locks else query).one()
+        if access == "get":
+            return handle.get(mapped, self.row)
+        query = sqlalchemy.select(mapped).where(mapped.id == self.row)
+        return handle.scalars(query.with_for_update() if access == "locked" else query).one()
 
-    def refresh(self, entity: Any, *, locks: bool) -> None:
-        self.session.refresh(entity, with_for_update=locks or None)
+    def add(self, handle: orm.Session, entity: Any, variant: int) -> int:
+        if variant == 0:
+            entity = handle.merge(entity)
+        elif variant == 1 and entity not in handle:
+            entity = handle.merge(entity, load=False)
+        seen: int = entity.balance
+        entity.balance = seen + 1
+        if variant == 2 and entity not in handle:
+            handle.bulk_save_objects([entity])
+        else:
+            handle.add(entity)
+        if variant == 3:
+            handle.flush()
+        return seen
 
-    def save(self, entity: Any) -> None:
-        """The session flushes by itself."""
+    def execute(self, handle: orm.Session, text: str) -> None:
+        handle.execute(sqlalchemy.text(text))
 
-    def close(self) -> None:
+    def execute_nested(self, lease: fencepost.Grant, text: str) -> None:
+        with fencepost.fenced(self.factory, lease, limit=LIMIT_SECONDS) as session:
+            self.execute(session, text)
+
+    def reset(self) -> None:
+        self.held.clear()
         self.session.close()
-
-
-class VersionConflictError(Exception):
-    pass
+        self.session = self.factory()
 
 
 def django_model(table: str) -> Any:
     meta = type("Meta", (), {"app_label": "programs", "db_table": table})
-    fields = {name: models.IntegerField() for name in ("balance", "state", "version")}
+    fields = {name: models.IntegerField() for name in ("balance", "version")}
     return type(table, (models.Model,), {"__module__": __name__, "Meta": meta, **fields})
 
 
-ADDRESS = {"HOST": "127.0.0.1", "PORT": PORT, "USER": "postgres", "NAME": "postgres"}
-settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", **ADDRESS}})
+DATABASE = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "PORT": PORT, "USER": "postgres"}
+settings.configure(DATABASES={alias: {**DATABASE, "NAME": "postgres"} for alias in ("default", *DJANGO_ALIASES)})
 django.setup()
 DJANGO_MODELS = {table: django_model(table) for table in ("plain", "versioned")}
 
 
 class DjangoSession(Session):
-    """Django has no sessions, so this is only a part of the program that holds its own instances."""
+    """Django has no sessions, so each one is a database alias with a connection of its own."""
 
-    def call(self, lease: fencepost.Grant) -> contextlib.AbstractContextManager[object]:
-        block: contextlib.AbstractContextManager[object]
-        block = fencepost.fenced(connection, lease) if IS_GUARDED else transaction.atomic()
-        return block
+    def __init__(self, kind: str, row: int, isolation: str, alias: str) -> None:
+        super().__init__(kind, row)
+        self.alias = alias
+        self.level = psycopg.IsolationLevel[isolation.upper().replace(" ", "_")]
+        self.transaction = contextlib.ExitStack()
 
-    def load(self, table: str, key: int, access: str, *, locks: bool) -> Any:
-        rows = DJANGO_MODELS[table].objects
-        return (rows.select_for_update() if locks else rows).get(pk=key)
+    def connect(self) -> Any:
+        """Django's own setting for the isolation level would need a new connection for each program."""
+        connection = connections[self.alias]
+        if not connection.in_atomic_block:
+            connection.ensure_connection()
+            connection.connection.isolation_level = self.level
+            if self.kind == "joined":
+                self.transaction.enter_context(transaction.atomic(self.alias))
+        return connection
 
-    def refresh(self, entity: Any, *, locks: bool) -> None:
-        entity.refresh_from_db(from_queryset=type(entity).objects.select_for_update() if locks else None)
+    def read(self, table: str) -> None:
+        self.held[table] = self.load(self.connect(), table, "query")
 
-    def save(self, entity: Any) -> None:
-        # Django has no version column of its own, so programs write the comparison.
-        if isinstance(entity, DJANGO_MODELS["versioned"]):
-            unchanged = type(entity).objects.filter(pk=entity.pk, version=entity.version)
-            entity.version += 1
-            if unchanged.update(version=entity.version) == 0:
-                raise VersionConflictError
-        entity.save()
-
-    def close(self) -> None:
-        """All instances share one connection."""
-
-
-class Interpreter:
-    def __init__(self) -> None:
-        self.other = psycopg.connect(host="127.0.0.1", port=PORT, user="postgres", autocommit=True)
-        self.sessions: list[Session] = []
-        self.domain = ""
-        self.token = 0
-
-    def lease(self) -> fencepost.Grant:
-        return fencepost.Grant(self.domain, self.token, "fencepost:test", "first")
-
-    def start(self, seed: str, *kinds: str) -> None:
-        for session in self.sessions:
-            session.close()
-        self.other.execute("call reset_rows()")
-        self.sessions = [SqlAlchemySession(kind) if ORM == "sqlalchemy" else DjangoSession(kind) for kind in kinds]
-        self.domain, self.token = f"account/{seed}", 1
-
-    def run_uses(self, text: str, *, in_call: bool) -> dict[str, object]:
-        number, _, uses = text.partition(" ")
-        session = self.sessions[int(number)]
-        try:
-            with session.call(self.lease()) if in_call else contextlib.nullcontext():
-                seen = [session.use(use) for use in uses.split(", ")]
-        except Exception as error:
-            session.held.clear()
-            return {"error": type(error).__name__}
-        return {"seen": seen}
-
-    def run(self, line: str) -> dict[str, object]:
-        kind, _, rest = line.partition(" ")
-        result: dict[str, object] = {"error": "", "seen": []}
-        if kind == "start":
-            self.start(*rest.split())
-        elif kind == "acquire":
-            self.token += 1
-        elif kind == "sql":
-            with fencepost.fenced(self.other, self.lease()):
-                self.other.execute(rest)
+    @contextlib.contextmanager
+    def call(self, lease: fencepost.Grant) -> Iterator[Any]:
+        connection = self.connect()
+        if self.kind == "joined":
+            with self.transaction:
+                fencepost.fence(connection, lease, limit=LIMIT_SECONDS)
+                yield connection
         else:
-            result |= self.run_uses(rest, in_call=kind == "call")
-        [(rows,)] = self.other.execute("table all_rows")
-        return result | {"rows": json.loads(rows)}
+            with fencepost.fenced(connection, lease, limit=LIMIT_SECONDS):
+                yield connection
+
+    def load(self, handle: Any, table: str, access: str) -> Any:
+        rows = DJANGO_MODELS[table].objects.using(self.alias).filter(pk=self.row)
+        if access == "query":
+            return next(rows.iterator()) if self.row % 2 else rows.first()
+        return (rows.select_for_update() if access == "locked" else rows).get()
+
+    def add(self, handle: Any, entity: Any, variant: int) -> int:
+        if variant == 0:
+            entity.refresh_from_db()
+        seen: int = entity.balance
+        entity.balance = seen + 1
+        rows = type(entity).objects.using(self.alias)
+        if variant == 1:
+            rows.bulk_update([entity], ["balance"])
+        elif variant == 2:
+            rows.bulk_create([entity], update_conflicts=True, update_fields=["balance"], unique_fields=["id"])
+        else:
+            entity.save(update_fields=["balance"] if variant == 3 else None)
+        return seen
+
+    def execute(self, handle: Any, text: str) -> None:
+        with handle.cursor() as cursor:
+            cursor.execute(text)
+
+    def execute_nested(self, lease: fencepost.Grant, text: str) -> None:
+        with fencepost.fenced(connections["nested"], lease, limit=LIMIT_SECONDS) as connection:
+            self.execute(connection, text)
+
+    def reset(self) -> None:
+        self.held.clear()
+        connection = connections[self.alias]
+        if connection.in_atomic_block:
+            connection.set_rollback(True)
+        self.transaction.close()
+        # Django does the same at the end of a request.
+        if connection.connection is not None and not connection.is_usable():
+            connection.close()
 
 
-logging.basicConfig(stream=sys.stdout, format="warning %(message)s")
-interpreter = Interpreter()
-for each in Path(PROGRAMS).read_text().splitlines():
-    print(json.dumps(interpreter.run(each)))
+@dataclass
+class Call:
+    session: Session
+    lease: fencepost.Grant
+    seen: list[int] = field(default_factory=list)
+    branches: list[threading.Thread] = field(default_factory=list)
+    has_returned: threading.Event = field(default_factory=threading.Event)
+
+    def run(self, actions: list[dict[str, Any]]) -> dict[str, object]:
+        result: dict[str, object] = {"seen": self.seen, "hasFinished": False}
+        try:
+            with self.session.call(self.lease) as handle:
+                for action in actions:
+                    self.perform(handle, action)
+                result["hasFinished"] = True
+        except Exception as error:
+            result["error"] = f"{type(error).__name__}: {error}"
+            result["isGuardError"] = isinstance(error, fencepost.GuardError)
+        self.has_returned.set()
+        for branch in self.branches:
+            branch.join()
+        if "error" in result:
+            self.session.reset()
+        return result
+
+    def perform(self, handle: Any, action: dict[str, Any]) -> None:
+        match action:
+            case {"do": "read", "table": table, "access": access}:
+                self.seen.append(self.entity(handle, table, access).balance)
+            case {"do": "add", "table": table, "access": access, "variant": variant}:
+                self.seen.append(self.session.add(handle, self.entity(handle, table, access), variant))
+            case {"do": "sql", "text": text}:
+                self.session.execute(handle, text)
+            case {"do": "nested", "text": text}:
+                with contextlib.suppress(Exception):
+                    self.session.execute_nested(self.lease, text)
+            case {"do": "branch", "when": when, "text": text}:
+                self.branches.append(threading.Thread(target=self.branch, args=(handle, when, text)))
+                self.branches[-1].start()
+            case {"do": "throw"}:
+                raise WorkError
+            case _:
+                raise SystemExit(f"There is no such action: {action}")
+
+    def entity(self, handle: Any, table: str, access: str) -> Any:
+        held = self.session.held
+        if access != "held" or table not in held:
+            held[table] = self.session.load(handle, table, "get" if access == "held" else access)
+        return held[table]
+
+    def branch(self, handle: orm.Session, when: str, text: str) -> None:
+        with contextlib.suppress(Exception):
+            if when == "late":
+                self.has_returned.wait()
+            for _ in range(1 if when == "late" else RACING_STATEMENTS):
+                self.session.execute(handle, text)
+            # A session commits nothing by itself, so the branch does what its author would.
+            if self.has_returned.is_set():
+                handle.commit()
+
+
+def open_session(number: int, kind: str, row: int, isolation: str) -> Session:
+    if ORM == "sqlalchemy":
+        return SqlAlchemySession(kind, row, isolation)
+    return DjangoSession(kind, row, isolation, DJANGO_ALIASES[number])
+
+
+def main() -> None:
+    sessions: list[Session] = []
+    for line in sys.stdin:
+        response: dict[str, object] = {}
+        match json.loads(line):
+            case {"op": "start", "id": row, "isolation": isolation, "sessions": wanted}:
+                for session in sessions:
+                    session.reset()
+                sessions = [open_session(at, each["kind"], row, isolation) for at, each in enumerate(wanted)]
+            case {"op": "read", "session": number, "table": table}:
+                sessions[number].read(table)
+            case {"op": "call", "session": number, "lease": lease, "actions": actions}:
+                grant = fencepost.Grant(
+                    lease["domain"], lease["token"], "fencepost:test", "first", shared=lease["shared"]
+                )
+                response = Call(sessions[number], grant).run(actions)
+        print(json.dumps(response), flush=True)
+
+
+main()
