@@ -26,7 +26,7 @@ def await_renewal(lease):
     readings = [lease.remaining()]
 
     def moved():
-        lease.check()
+        assert lease.state == "held"
         readings.append(lease.remaining())
         return readings[-1] > readings[-2]
 

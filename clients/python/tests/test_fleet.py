@@ -64,5 +64,5 @@ def test_a_grant_follows_a_long_poll_that_ended_without_a_holder(node, scripted,
         return granted(request)
 
     node.script["Acquire"] = withholding
-    assert scripted.acquire("a", ttl=20, wait=600).is_held()
+    assert scripted.acquire("a", ttl=20, wait=600).state == "held"
     assert len(node.ids("Acquire")) == 1

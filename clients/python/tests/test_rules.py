@@ -174,7 +174,7 @@ def test_renewals_are_batched_and_a_denied_lease_does_not_lose_the_others(node, 
     until(lambda: denied._holding.renewal_error)
     assert len(node.received["Renew"][0].leases) == 40
     suspend(4000)
-    assert all(lease.is_held() for lease in leases)
+    assert all(lease.state == "held" for lease in leases)
     with pytest.raises(fencepost.LeaseLostError, match="PERMISSION_DENIED"):
         denied.check()
 
