@@ -137,6 +137,20 @@ def test_an_entity_of_an_earlier_query_cannot_be_stored(block, session, lease, r
         unread.one().n += 1
 
 
+@pytest.mark.parametrize("library", ["sqlalchemy", "django"])
+def test_a_joined_transaction_takes_further_leases_but_no_nested_call(library, new_session, session, lease):
+    db = session if library == "sqlalchemy" else django.db.connection
+    with fence(db, lease):
+        fencepost.fence(db, replace(lease, domain=f"{lease.domain}/other"))
+        with (
+            pytest.raises(fencepost.OpenTransactionError),
+            fencepost.fenced(new_session, replace(lease, domain="py/n")),
+        ):
+            pass
+    with fencepost.fenced(new_session, lease):
+        pass
+
+
 def test_a_factory_gives_each_block_a_session_that_ends_with_it(new_session, lease, row):
     for expected in 1, 2:
         with fencepost.fenced(new_session, lease) as session:

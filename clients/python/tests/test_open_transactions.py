@@ -76,7 +76,7 @@ async def test_a_call_on_another_connection_cannot_be_nested(library, url, lease
     async with opened(library, url) as outer, opened(library, url) as inner:
         statements = [f"insert into notes values ({(row := next(ROWS))})"]
         async with outer.fenced(lease):
-            with pytest.raises(fencepost.OpenTransactionError, match="inside a block of fenced"):
+            with pytest.raises(fencepost.OpenTransactionError, match="inside another fenced"):
                 await inner.write(lease, statements)
         await inner.write(lease, statements)
     assert stored(url, "notes", row) == 1

@@ -7,7 +7,7 @@ from typing import Any
 
 from .._errors import LeftTransactionError, NoTransactionError, OpenTransactionError, UnsafeUseError
 from .django_caches import bypass_caches_in_block, bypass_caches_in_transaction
-from .django_instances import check_instances, stop_checking
+from .django_instances import check_instances, probe_of, stop_checking
 from .driver import MYSQL_ROLLBACK, Driver, first_column, is_mysql, killer, start_timer
 from .open_transaction import in_transaction, reject_locked_tables, reject_mysql_transaction
 from .support import is_a
@@ -88,6 +88,9 @@ class Django(Driver):
         # Django has no hook for a rollback, but drops the hooks of a transaction however it ends.
         check_instances(self.db, lambda db: any(hook is on_commit for _, hook, *_ in db.run_on_commit))
         return True
+
+    def transaction_probe(self) -> Callable[[], bool] | None:
+        return probe_of(self.db)
 
     async def after_work(self) -> None:
         if self.db.get_rollback():

@@ -32,6 +32,11 @@ def check_instances(connection: Any, is_open: Callable[[Any], bool]) -> None:
     _latest[connection] = _FencedTransaction(uuid.uuid4().hex, is_open)
 
 
+def probe_of(connection: Any) -> Callable[[], bool]:
+    """Returns a test of whether the connection's current fenced transaction is still open."""
+    return functools.partial(_latest[connection].is_open, connection)
+
+
 def stop_checking(connection: Any) -> None:
     _latest.pop(connection, None)
 

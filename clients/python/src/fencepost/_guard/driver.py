@@ -125,6 +125,10 @@ class Driver(ABC):
         """Like `before_work`, for the caller's transaction. Returns whether the library will call `on_commit`."""
         return False
 
+    def transaction_probe(self) -> Callable[[], bool] | None:
+        """Returns a test of whether the followed transaction is still open, if the library can tell."""
+        return None
+
     def kill_after(self, delay: float, kill: str) -> Callable[[], object]:
         """Sends `kill` on another MySQL connection after `delay` seconds. Returns a function that cancels this."""
         raise AssertionError("PostgreSQL enforces the limit itself.")

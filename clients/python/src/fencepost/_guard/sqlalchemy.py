@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import sys
+import weakref
 from collections.abc import Callable, Coroutine
 from typing import Any, cast
 
@@ -62,6 +63,11 @@ class SqlAlchemyConnection(Driver):
 
     def is_in_savepoint(self) -> bool | None:
         return not self.in_test and bool(self._connection.in_nested_transaction())
+
+    def transaction_probe(self) -> Callable[[], bool] | None:
+        # A strong reference would keep an abandoned connection out of its pool.
+        transaction = weakref.ref(self._connection.get_transaction())
+        return lambda: bool(getattr(transaction(), "is_active", False))
 
     async def take(self) -> None:
         db = self.join()
