@@ -146,7 +146,7 @@ export class Session {
     const database = new FencedDatabase(job.fence, this.#options.connection.timeoutMs, this.#io);
     try {
       // The domain of a slot is known only once it is granted.
-      await database.check(args.slots === 0 ? args.domain : undefined, this.interrupted);
+      await database.check(args.slots === 1 ? args.domain : undefined, this.interrupted);
     } catch (error) {
       return this.#reportDatabase(error);
     }
