@@ -365,7 +365,7 @@ describeEach(POSTGRES)('$name', (kind) => {
         await put(5, 'hopeless');
         const onParked = vi.fn();
         const deliver = () => Promise.reject(new DeliveryError("no user '\\", { park: true }));
-        await mailWith({ deliver, onParked, keepOrder: false }).deliverDue(mailer(1));
+        await mailWith({ deliver, onParked, maxAttempts: 10, keepOrder: false }).deliverDue(mailer(1));
         expect(onParked.mock.calls.flat()).toMatchObject([
           { domain: D, attempts: 10, error: 'claimed, and no dispatcher lived to mark it' },
           { domain: D, attempts: 1, error: "DeliveryError: no user '\\" },
