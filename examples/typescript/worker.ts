@@ -1,6 +1,6 @@
 /** Acquires the lease on DOMAIN and writes STEPS rows to the ledger, one a second. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, FencepostError, type Lease } from 'fencepost';
+import { connect, FencepostError, type Lease, LeaseLostError } from 'fencepost';
 import { isStale, postgresFence } from 'fencepost/guard/postgres';
 import pg from 'pg';
 
@@ -28,8 +28,9 @@ try {
   });
 } catch (error) {
   if (!(error instanceof FencepostError)) throw error;
-  console.error(`not granted: ${error.message}`);
-  process.exitCode = 1;
+  const isLost = error instanceof LeaseLostError;
+  if (!isLost) console.error(`not granted: ${error.message}`);
+  process.exitCode = isLost ? 3 : 1;
 } finally {
   await Promise.all([client.close(), pool.end()]);
 }

@@ -91,8 +91,8 @@ await pool.query('create table seats as select 7 as id, null as buyer; create ta
   {
     block: 'postgresRows(pool',
     given: "import pg from 'pg';\nconst pool = new pg.Pool();\n",
-    show: "console.log(paid.status, (await pool.query('select balance from account')).rows[0].balance);",
-    prints: /^applied 75$/,
+    show: "console.log((await pool.query('select balance from account')).rows[0].balance);",
+    prints: /^75$/,
     needs: 'postgres',
   },
   {
@@ -105,8 +105,8 @@ await pool.query('create table seats as select 7 as id, null as buyer; create ta
   {
     block: 'mysqlRows(pool',
     given: "import mysql from 'mysql2/promise';\nconst pool = mysql.createPool({ database: 'app' });\n",
-    show: "console.log(paid.status, JSON.stringify((await pool.query('select balance from account'))[0]));",
-    prints: /^applied \[\{"balance":75\}\]$/,
+    show: "console.log(JSON.stringify((await pool.query('select balance from account'))[0]));",
+    prints: /^\[\{"balance":75\}\]$/,
     needs: 'mariadb',
   },
   {

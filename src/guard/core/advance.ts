@@ -1,5 +1,5 @@
 /** The steps of `advance`, as "Joining a transaction" in `docs/internals/fenced.md` specifies them. */
-import type { FencedCalls } from './fenced.js';
+import type { FencedCall, FencedCalls } from './fenced.js';
 import { checkFences, leasesJson, rejectionIn, type Report } from './fenced-sql.js';
 import { GuardError } from './guard-error.js';
 import { checkNoHazard } from './hazards.js';
@@ -27,24 +27,28 @@ export function advanceSql<Tx>(
 ): (tx: Tx, given: LeaseInput | readonly LeaseInput[]) => Promise<void> {
   const observe = observerOf(options);
 
-  async function advance(tx: Tx, given: LeaseInput | readonly LeaseInput[]): Promise<void> {
-    const call = calls.begin(given);
-    checkNoHazard(tx);
-    const report = await joiner.join(tx, limitOf(options, call), leasesJson(call.leases));
+  function accept(tx: object, call: FencedCall, report: Report): void {
     if (report.status === 'unsafe') throw new GuardError('UNSAFE_USE', report.message);
     const rejection = rejectionIn(report);
     if (rejection !== undefined) throw new FenceError(observe(call.leases, rejection));
     checkFences(call, report);
     observe(call.leases, { status: 'applied', value: undefined, earlierIncarnation: report.earlier ?? undefined });
     // A raise is lost if the caller rolls back, and no hook tells the guard whether it does.
-    if (report.status === 'raised') raisers.add(Object(tx) as object);
-    else if (!raisers.has(Object(tx) as object)) call.remember();
+    if (report.status === 'raised') raisers.add(tx);
+    else if (!raisers.has(tx)) call.remember();
   }
 
-  return (tx, given) =>
-    advance(tx, given).catch(async (error: unknown) => {
-      // A caller that catches the error must not be able to write. A TypeError shows that there may be no transaction.
-      if (!(error instanceof TypeError)) await joiner.abandon(tx).catch(() => undefined);
+  return async (tx, given) => {
+    let call: FencedCall | undefined;
+    try {
+      call = calls.begin(given);
+      checkNoHazard(tx);
+      accept(Object(tx) as object, call, await joiner.join(tx, limitOf(options, call), leasesJson(call.leases)));
+    } catch (error) {
+      // A caller that catches the error must not be able to write. Outside a transaction, there is nothing to abandon.
+      const isOutside = call !== undefined && error instanceof TypeError;
+      if (!isOutside) await joiner.abandon(tx).catch(() => undefined);
       throw error;
-    });
+    }
+  };
 }

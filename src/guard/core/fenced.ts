@@ -141,6 +141,10 @@ function shortestTtl(leases: readonly object[]): number | undefined {
 
 /** The error for a write under shared leases. */
 export class SharedLeaseError extends GuardError {
+  static {
+    brandError(this, 'SharedLeaseError');
+  }
+
   /** `readWith` names the method for reads, if the guard has a separate one. */
   constructor(options: ErrorOptions & { readonly readWith?: string } = {}) {
     const how = options.readWith === undefined ? '' : `, with ${options.readWith}`;

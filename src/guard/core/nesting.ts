@@ -36,10 +36,18 @@ export function isInsideWork(): boolean {
 
 /** Throws if the caller is part of work that holds a connection of `source`. */
 export function checkNotNested(source: Source): void {
-  if (runningWork().some(({ sources }) => sources.includes(source)))
-    throw new GuardError(
-      'UNSAFE_USE',
-      'a guard was called inside the work of another fenced on the same database, and would commit separately. Pass tx ' +
-        'on instead. For several domains, give the outer call an array of leases',
-    );
+  if (runningWork().some(({ sources }) => sources.includes(source))) throw nestingError();
+}
+
+/** Throws if the caller is part of any guarded work. It serves a guard that cannot identify its database. */
+export function checkOutsideWork(): void {
+  if (isInsideWork()) throw nestingError();
+}
+
+function nestingError(): GuardError {
+  return new GuardError(
+    'UNSAFE_USE',
+    'a guard was called inside the work of another fenced, and would commit separately. Pass tx on instead. For several ' +
+      'domains, give the outer call an array of leases',
+  );
 }

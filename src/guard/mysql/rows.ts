@@ -4,7 +4,7 @@ import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
 import { requireApplied } from '../core/fenced.js';
 import { GuardError } from '../core/guard-error.js';
-import { checkNotNested } from '../core/nesting.js';
+import { checkOutsideWork } from '../core/nesting.js';
 import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
@@ -103,7 +103,7 @@ export function mysqlRows(pool: MysqlPool, options: RowTable): MysqlRows {
     { set, where, values = [] }: RowChange,
   ): Promise<Outcome<undefined>> => {
     checkLease(held);
-    checkNotNested(pool);
+    checkOutsideWork();
     const { token } = held;
     const issuer = literal(issuerOf(held));
     // `fence_writes` makes every update change the row. Otherwise a no-op update under an equal token would report

@@ -3,7 +3,7 @@ import { shortIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
 import { MAX_JUMP, checkLease, copyLease, issuerOf } from '../core/fence.js';
 import { requireApplied } from '../core/fenced.js';
-import { checkNotNested } from '../core/nesting.js';
+import { checkOutsideWork } from '../core/nesting.js';
 import { observerOf } from '../core/observer.js';
 import { retryOnError } from '../core/retry.js';
 import { admitToRow, type RowTable } from '../core/row-fence.js';
@@ -89,7 +89,7 @@ export function postgresRows(pool: PostgresPool, options: RowTable): PostgresRow
     { set, where, returning, values = [] }: RowChange,
   ): Promise<Applied<Row>> => {
     const lease = checkLease(given);
-    checkNotNested(pool);
+    checkOutsideWork();
     const [t, i, s, k] = [1, 2, 3, 4].map((each) => `$${values.length + each}`);
     const sql =
       `update ${name} set ${set === '' ? '' : `${set}, `}fence_token = ${t}::bigint, fence_issuer = ${i}::text where ${key} = ${k} ` +

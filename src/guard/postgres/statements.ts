@@ -14,6 +14,11 @@ import {
   withSetupAdvice,
 } from './transaction.js';
 
+const TRANSACTION_ID = 'to_json(pg_current_xact_id()::text)';
+/** The export fails in any savepoint. `advance_all` cannot use it, because it also forbids a prepared transaction. */
+const TOP_LEVEL_ID = `(select ${TRANSACTION_ID} from pg_export_snapshot())`;
+const ACTIVE_TRANSACTION = '25001';
+
 /** Runs the guard's statements through an adapter's `execute`. */
 export class Statements<Tx> implements Joiner<Tx> {
   readonly #adapter: Pick<TransactionAdapter<Tx>, 'execute'>;
@@ -46,7 +51,13 @@ export class Statements<Tx> implements Joiner<Tx> {
   async join(tx: Tx, limitMs: number, leases: string): Promise<Report> {
     const call = `fencing.advance_all(${limitMs}, ${literal(leases)})`;
     const report = (await withSetupAdvice(this.#select(tx, call))) as Report;
-    await this.#checkInside(tx, report, `advance needs the handle of an open transaction: see ${RECIPES}`);
+    const outside = `advance needs the handle of an open transaction: see ${RECIPES}`;
+    await this.#checkInside(tx, report, outside, TOP_LEVEL_ID).catch((cause: unknown) => {
+      if (!codesOf(cause).has(ACTIVE_TRANSACTION)) throw cause;
+      const message =
+        'advance was called in a savepoint, whose rollback would unlock the fence. Join the outermost transaction';
+      throw new GuardError('UNSAFE_USE', message, { cause });
+    });
     return report;
   }
 
@@ -60,8 +71,8 @@ export class Statements<Tx> implements Joiner<Tx> {
     return this.#select(tx, `to_json(pg_xact_status(${literal(transaction)}::xid8))`);
   }
 
-  async #checkInside(tx: Tx, { transaction }: Report, problem: string): Promise<void> {
-    const found = await this.#select(tx, 'to_json(pg_current_xact_id()::text)');
+  async #checkInside(tx: Tx, { transaction }: Report, problem: string, id = TRANSACTION_ID): Promise<void> {
+    const found = await this.#select(tx, id);
     if (found !== transaction) throw new TypeError(problem);
   }
 

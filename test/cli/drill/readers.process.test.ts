@@ -16,17 +16,18 @@ const WORKER = `import { setTimeout as sleep } from 'node:timers/promises';
   const guarded = (lease, work) => outcomeOf(fence.fenced(lease, work));
   const read = async (db) => (await db.query('select n from counter')).rows[0].n;
   const options = { ttlMs: 3000, waitMs: 60000 };
+  const survive = (error) => { if (error.code !== 'LEASE_LOST') throw error; };
   for (;;) {
     await client.withLease('counter', { ...options, shared: true }, async (lease) => {
       const first = await guarded(lease, read);
       await sleep(1000);
       const second = await guarded(lease, read);
       await pool.query('insert into reads values ($1, $2, $3, $4)', [lease.token, first.value, second.value, await read(pool)]);
-    });
+    }).catch(survive);
     await client.withLease('counter', options, async (lease) => {
       await sleep(150);
       await guarded(lease, (tx) => tx.query('update counter set n = n + 1'));
-    });
+    }).catch(survive);
   }`;
 const TABLES = `create table counter as select 0 as n;
   create table reads (token bigint, first int, second int, unguarded int)`;

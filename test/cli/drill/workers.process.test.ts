@@ -46,6 +46,7 @@ function script(body: string): string[] {
     import { setTimeout as sleep } from 'node:timers/promises';
     import { connect } from 'fencepost';
     const client = connect({ holder: 'the same in all copies' });
+    const survive = (error) => { if (error.code !== 'LEASE_LOST') throw error; };
     const options = { ttlMs: 3000, waitMs: 60000 };
     const log = (line) => appendFileSync(process.env.DATA + '/log', line + '\\n');`;
   return [process.execPath, '--input-type=module', '--eval', `${head}\n${body}`];
@@ -84,12 +85,14 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
       'leases of 20 ms beside a lease without a successor',
       '8s',
       script(`await client.acquire('members/' + process.pid, options);
-        for (;;) await client.withLease('a', options, ({ token }) => sleep(20).then(() => log(token)));`),
+        for (;;) await client.withLease('a', options, ({ token }) => sleep(20).then(() => log(token))).catch(survive);`),
     ],
     [
       'work that is much longer than its TTL',
       '30s',
-      script(`for (;;) await client.withLease('a', options, ({ token }) => sleep(7000).then(() => log(token)));`),
+      script(
+        `for (;;) await client.withLease('a', options, ({ token }) => sleep(7000).then(() => log(token))).catch(survive);`,
+      ),
     ],
     [
       'a leader that crashes after the loss',
@@ -175,7 +178,7 @@ describe('a drill', { tags: [FULL_TAG] }, () => {
       process.on('SIGTERM', () => sleep(500, state).then(log).then(() => process.exit()));
       for (;;) await client.withLease('a', options, async () => {
         await sleep(100); state = 'busy'; await sleep(900); state = 'idle';
-      });`);
+      }).catch(survive);`);
     const { exit, output } = await drill(['sh', '-c', '"$@"; :', 'sh', ...worker], {
       check: 'test "$(uniq "$DATA/log")" = idle',
     });

@@ -64,6 +64,14 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(await qty()).toBe(10);
     });
 
+    it('advance rejects a savepoint, also under a token that the fence already has', async () => {
+      await fence.fenced(lease(5), () => undefined);
+      const nested = pgAdapter(db.pool).transaction((tx) =>
+        tx.query('savepoint a').then(() => fence.advance(tx, lease(5))),
+      );
+      await expect(nested).rejects.toMatchObject({ code: 'UNSAFE_USE' });
+    });
+
     it('advance rejects a handle that is not in a transaction', async () => {
       const connection = await db.pool.connect();
       await expect(fence.advance(connection, lease(5))).rejects.toThrow(/needs the handle of an open transaction/);

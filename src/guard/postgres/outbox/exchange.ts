@@ -1,5 +1,6 @@
 /** The dispatcher's transaction, which records finished deliveries and claims new ones. */
 import { errorMessage } from '../../../base/error-message.js';
+import { GuardError } from '../../core/guard-error.js';
 import { SetupError } from '../../core/sql-errors.js';
 import { codeOf, type FencedTransaction, literal, type PostgresResult, withSetupAdvice } from '../transaction.js';
 import type { ParkedMessage } from './types.js';
@@ -109,6 +110,7 @@ export function setOptions(options: object): string {
 /** Whether a database error can end by itself. The driver's errors for a lost connection have no SQLSTATE. */
 export function mayPass(error: unknown): boolean {
   if (error instanceof SetupError || error instanceof TypeError) return false;
+  if (error instanceof GuardError && error.code === 'UNSAFE_USE') return false;
   const code = codeOf(error) ?? '';
   if (TLS_CODES.test(code) || SETUP_TEXTS.test(errorMessage(error))) return false;
   // A system error such as EPIPE can have five characters too.

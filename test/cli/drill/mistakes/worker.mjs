@@ -40,4 +40,7 @@ const JOBS = {
   },
 };
 
-for (;;) await client.withLease('ledger', { ttlMs: 3_000, waitMs: 60_000 }, JOBS[mistake]);
+const survive = (error) => {
+  if (error.code !== 'LEASE_LOST') throw error;
+};
+for (;;) await client.withLease('ledger', { ttlMs: 3_000, waitMs: 60_000 }, JOBS[mistake]).catch(survive);

@@ -22,7 +22,10 @@ async function work({ token }) {
 }
 
 async function compete() {
-  for (;;) await client.withLease('load/contended', options, work);
+  const survive = (error) => {
+    if (error.code !== 'LEASE_LOST') throw error;
+  };
+  for (;;) await client.withLease('load/contended', options, work).catch(survive);
 }
 
 await Promise.all([compete(), compete()]);
