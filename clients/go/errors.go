@@ -109,8 +109,8 @@ type LostError struct {
 	Domain string
 	// Token is the token of the lease.
 	Token int64
-	// Reason is "deadline" if the safe deadline passed, and "no_progress" if [Options.ProgressTimeout] did. Otherwise
-	// it is the cluster's reason, such as "expired" or "force_released".
+	// Reason is "deadline" if the safe deadline passed, and "no_progress" if [Options.ProgressTimeout] did. Only
+	// [Lease.Check] gives "jeopardy". Otherwise it is the cluster's reason, such as "expired" or "force_released".
 	Reason string
 	// By is the principal that force-released the lease. For "expired", it is "lifeline" if [Options.CrashGrace] passed.
 	By string
@@ -121,6 +121,10 @@ type LostError struct {
 }
 
 func (e *LostError) Error() string {
+	if e.Reason == reasonJeopardy {
+		return fmt.Sprintf("fencepost: the lease on %s with token %d may be lost after a pause or a clock jump (jeopardy): "+
+			"stop its work, or call AwaitHeld", e.Domain, e.Token)
+	}
 	text := fmt.Sprintf("fencepost: the lease on %s with token %d was lost (%s)", e.Domain, e.Token, e.Reason)
 	if e.Reason == reasonNoProgress {
 		text += ": its work did not call Progress() within ProgressTimeout"

@@ -8,6 +8,8 @@ import (
 	"fencepost.invalid/fencepost/internal/times"
 )
 
+const reasonJeopardy = "jeopardy"
+
 // State is the state of a [Lease]. [StateLost] and [StateReleased] are final.
 type State string
 
@@ -36,6 +38,23 @@ func (l *Lease) State() State {
 		return StateJeopardy
 	}
 	return StateHeld
+}
+
+// Check reads the clocks, and returns nil if the lease is surely held. After the lease's end, it returns the error of
+// [Lease.Err]. In a jeopardy from a pause or a clock jump, it returns a [LostError] with the Reason "jeopardy", although
+// a later renewal may save the lease. A broken lifeline alone does not fail it. A pause can follow any check, so writes
+// still need a guard.
+func (l *Lease) Check() error {
+	now := l.client.transport.moment()
+	var isDisturbed bool
+	_, cause := l.update(func() {
+		l.jeopardy.check(now, l.ttl)
+		isDisturbed = l.jeopardy.isDisturbed
+	})
+	if cause == nil && isDisturbed {
+		return &LostError{Domain: l.ref.Domain, Token: l.ref.Token, Reason: reasonJeopardy}
+	}
+	return cause
 }
 
 // AwaitHeld waits while the lease is in [StateJeopardy], and returns nil once it is held. Call it before a step that no
@@ -73,6 +92,9 @@ type jeopardy struct {
 	// over is nil while the lease is not in jeopardy. A renewal that was sent at since or later closes it.
 	over  chan struct{}
 	since time.Duration
+	// isDisturbed is the part of the jeopardy that comes from a pause or a clock jump, which was noticed at disturbedAt.
+	isDisturbed bool
+	disturbedAt time.Duration
 }
 
 func (j *jeopardy) check(now moment, ttl time.Duration) {
@@ -85,6 +107,7 @@ func (j *jeopardy) check(now moment, ttl time.Duration) {
 	jumped := (now.wallOffset - j.checked.wallOffset).Abs()
 	j.checked = now
 	if max(paused, jumped) > ttl/3 {
+		j.isDisturbed, j.disturbedAt = true, now.time
 		j.begin(now.time)
 	}
 }
@@ -97,6 +120,9 @@ func (j *jeopardy) begin(since time.Duration) {
 }
 
 func (j *jeopardy) renewed(sentAt time.Duration) {
+	if sentAt >= j.disturbedAt {
+		j.isDisturbed = false
+	}
 	if j.over != nil && sentAt >= j.since {
 		close(j.over)
 		j.over = nil

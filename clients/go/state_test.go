@@ -21,6 +21,7 @@ func TestOnlyALaterRenewalEndsJeopardy(t *testing.T) {
 				disturb(client, lease)
 				lease.renewed(1, client.transport.moment())
 				equal(t, lease.State(), StateJeopardy)
+				is(t, lease.Check(), ErrLost)
 				// A program takes an error of either for the end of the lease.
 				must(t, lease.Err())
 				must(t, lease.Context().Err())
@@ -31,9 +32,19 @@ func TestOnlyALaterRenewalEndsJeopardy(t *testing.T) {
 			client.advance(0)
 			must(t, lease.AwaitHeld(testContext(t)))
 			equal(t, lease.State(), StateHeld)
+			must(t, lease.Check())
 			client.jump(testTTL)
+			is(t, lease.Check(), ErrLost)
 			equal(t, lease.State(), StateLost)
 			is(t, lease.AwaitHeld(testContext(t)), ErrLost)
 		})
 	}
+}
+
+func TestABrokenLifelineAloneFailsNoCheck(t *testing.T) {
+	client := connect(t, Config{}, newFakeNode(t))
+	lease := client.mustAcquire(t, "a", Options{})
+	lease.update(func() { lease.jeopardy.begin(Forever) })
+	equal(t, lease.State(), StateJeopardy)
+	must(t, lease.Check())
 }

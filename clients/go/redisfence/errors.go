@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"fencepost.invalid/fencepost"
 	"fencepost.invalid/fencepost/internal/fences"
 )
 
@@ -36,6 +37,11 @@ func (e *RejectedError) Error() string {
 // Is reports whether target is [ErrStale] and the token is stale.
 func (e *RejectedError) Is(target error) bool { return target == ErrStale && e.Reason == "stale" }
 
+// As lets [errors.As] find a [fencepost.GuardError].
+func (e *RejectedError) As(target any) bool {
+	return fences.AsGuardError(target, fences.RejectionCodes[e.Reason], e)
+}
+
 // CommandError reports that a command of a list failed. Redis does not roll back, so the earlier ones stay applied.
 type CommandError struct {
 	// Replies holds the replies to the earlier commands. Its length is the index of the failed one.
@@ -49,10 +55,15 @@ func (e *CommandError) Error() string {
 		len(e.Replies)+1, len(e.Replies), e.Message)
 }
 
+// As lets [errors.As] find a [fencepost.GuardError].
+func (e *CommandError) As(target any) bool {
+	return fences.AsGuardError(target, fencepost.CodeRedisCommand, e)
+}
+
 // explained names the rule behind a write that the server has forbidden.
 func explained(err error) error {
 	if err != nil && strings.Contains(err.Error(), "not allowed from read-only scripts") {
-		return fmt.Errorf("redisfence: %s: %w", fences.SharedLease, err)
+		return fences.SharedLease("redisfence", err)
 	}
 	return err
 }

@@ -9,6 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 const (
@@ -41,8 +44,8 @@ func (g *Guard) evaluate(ctx context.Context, source string, keys, arguments []s
 			return reply, err
 		}
 		if attempt == maxAttempts {
-			return nil, fmt.Errorf("redisfence: the hash slot was moving during %d attempts, so the work did not run: "+
-				"try again after a pause: %w", attempt, err)
+			return nil, fences.Errorf(fencepost.CodeContention, "redisfence: the hash slot was moving during %d attempts, so the "+
+				"work did not run: try again after a pause: %w", attempt, err)
 		}
 		select {
 		case <-ctx.Done():

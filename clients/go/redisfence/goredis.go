@@ -4,6 +4,10 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 // These types describe go-redis by its methods, so that the module need not require it.
@@ -35,13 +39,35 @@ func GoRedis[Cmd goRedisCmd](client goRedisClient[Cmd]) (*Guard, error) {
 	}
 	for _, name := range []string{"MaxRetries", "MaxRedirects"} {
 		if field := options.FieldByName(name); field.IsValid() && field.Int() > 0 {
-			return nil, fmt.Errorf("redisfence: the client's %s is %d, so it would run the work again after a lost "+
-				"response: give the guard a client with %[1]s: -1", name, field.Int())
+			return nil, fences.Errorf(fencepost.CodeUnsafeSetup, "redisfence: the client's %s is %d, so it would run the work "+
+				"again after a lost response: give the guard a client with %[1]s: -1", name, field.Int())
 		}
 	}
-	send := func(ctx context.Context, command ...any) (any, error) { return client.Do(ctx, command...).Result() }
-	if isCluster {
-		return NewCluster(send), nil
+	if !isCluster {
+		return New(sendThrough(client)), nil
 	}
-	return New(send), nil
+	guard := NewCluster(sendThrough(client))
+	guard.Primaries = func(ctx context.Context) ([]Send, error) { return primariesOf(ctx, client) }
+	return guard, nil
+}
+
+func sendThrough[Cmd goRedisCmd](client goRedisClient[Cmd]) Send {
+	return func(ctx context.Context, command ...any) (any, error) { return client.Do(ctx, command...).Result() }
+}
+
+// primariesOf calls ForEachMaster, which visits the nodes concurrently. Its signature names a type of go-redis.
+func primariesOf[Cmd goRedisCmd](ctx context.Context, cluster goRedisClient[Cmd]) (primaries []Send, err error) {
+	var mu sync.Mutex
+	forEach := reflect.ValueOf(cluster).MethodByName("ForEachMaster")
+	if !forEach.IsValid() {
+		return nil, nil
+	}
+	visit := reflect.MakeFunc(forEach.Type().In(1), func(arguments []reflect.Value) []reflect.Value {
+		mu.Lock()
+		defer mu.Unlock()
+		primaries = append(primaries, sendThrough(arguments[1].Interface().(goRedisClient[Cmd])))
+		return []reflect.Value{reflect.Zero(reflect.TypeFor[error]())}
+	})
+	err, _ = forEach.Call([]reflect.Value{reflect.ValueOf(ctx), visit})[0].Interface().(error)
+	return primaries, err
 }

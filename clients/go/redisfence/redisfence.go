@@ -1,8 +1,9 @@
 // Package redisfence runs commands and Lua scripts under a fencing token, on Redis 7 or later and Valkey. It imports no
 // driver. One script checks the fence, raises it and runs the work, so a paused holder blocks nobody.
 //
-// The server needs "appendonly yes", "appendfsync always" and a maxmemory-policy other than "allkeys-…". A guard warns of
-// other settings through log/slog at its first use. The fences are the keys that start with "fencepost:fence:".
+// The server needs "appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite no" and a maxmemory-policy other than
+// "allkeys-…". A guard fails every call until it has verified these settings, unless [Guard.Cache] is set. The fences are
+// the keys that start with "fencepost:fence:".
 package redisfence
 
 import (
@@ -29,20 +30,28 @@ func All[L Lease](leases ...L) Lease { return fences.All(leases) }
 // array as []any, a string as string or []byte, and an error reply as an error with the server's text.
 type Send func(ctx context.Context, command ...any) (any, error)
 
-// Guard fences the operations on one server or cluster. It is safe for concurrent use. Create it once, because it notices
-// a failover by the tokens that it remembers.
+// Guard fences the operations on one server or cluster. Set its fields before the first use. It is then safe for
+// concurrent use. Create it once, because it notices a failover by the tokens that it remembers.
 type Guard struct {
+	// Cache declares that this Redis is a cache, so that lost fences are acceptable. The guard then does not verify the
+	// server's settings, and a stale holder can write after an eviction or a restart.
+	Cache bool
+	// Primaries returns a [Send] for each primary of a cluster, through which the guard verifies their settings. A guard
+	// from [NewCluster] needs it. [GoRedis] sets it.
+	Primaries func(context.Context) ([]Send, error)
+
 	send      Send
 	isCluster bool
 	committed fences.Memory
-	checked   atomic.Bool
+	verified  atomic.Bool
 }
 
 // New returns a guard for a single server and any driver. For go-redis, use [GoRedis].
 func New(send Send) *Guard { return &Guard{send: send} }
 
 // NewCluster works like [New] for a cluster, or a proxy in front of one. Every key needs the domain as its hash tag, as in
-// "{orders/eu}:stock". While that hash slot moves, an operation does not start, and fails after five attempts.
+// "{orders/eu}:stock". While that hash slot moves, an operation does not start, and fails after five attempts. Set
+// [Guard.Primaries] on the result.
 func NewCluster(send Send) *Guard { return &Guard{send: send, isCluster: true} }
 
 // Fenced atomically checks and raises the fence, runs the commands in order, and returns their replies. Under a shared
@@ -98,6 +107,9 @@ func (g *Guard) apply(ctx context.Context, leases fences.Leases, w work) (any, e
 		return nil, errors.New("redisfence: a cluster takes one lease, because each fence has its own hash slot: keep " +
 			"the keys of an operation under one domain")
 	}
+	if err := g.requireSafeSettings(ctx); err != nil {
+		return nil, err
+	}
 	if leases.AllShared() {
 		// A script that cannot write cannot raise a fence either.
 		needsRaise := func(lease fencepost.LeaseInfo) bool { return g.committed.Reached(nil, lease) == 0 }
@@ -147,21 +159,17 @@ func (g *Guard) run(ctx context.Context, leases fences.Leases, w work) (any, err
 		for _, each := range leases {
 			g.committed.Remember(nil, each)
 		}
-		// An earlier check could be lost to a server that is not up yet.
-		if !g.checked.Swap(true) {
-			warnOfSettings(ctx, g.send)
-		}
 		return item(reply, 2), nil
 	case "refused":
 		return nil, &RejectedError{Domain: lease.Domain, Token: lease.Token, Fence: found(), Reason: field(5)}
 	case "moved":
 		return nil, fences.MovedBack(ErrMovedBack, lease.Domain, reached[at], found())
 	case "damaged":
-		return nil, fmt.Errorf("redisfence: the fence in %s is damaged (%s), so nothing was changed: find out which "+
-			"client wrote to that key, then run `fencepost fence reset`", fence, field(2))
+		return nil, fences.Errorf(fencepost.CodeUnsafeSetup, "redisfence: the fence in %s is damaged (%s), so nothing was "+
+			"changed: find out which client wrote to that key, then run `fencepost fence reset`", fence, field(2))
 	case "prefixed":
-		return nil, fmt.Errorf("redisfence: the client writes %s for %s, but would prefix only some keys: use a client "+
-			"without a prefix", field(1), fence)
+		return nil, fences.Errorf(fencepost.CodeUnsafeSetup, "redisfence: the client writes %s for %s, but would prefix only "+
+			"some keys: use a client without a prefix", field(1), fence)
 	}
 	return nil, fmt.Errorf("redisfence: the result is unknown, because Send returned the unexpected %T %[1]v", reply)
 }

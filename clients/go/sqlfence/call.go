@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"fencepost.invalid/fencepost"
 	"fencepost.invalid/fencepost/internal/fences"
 )
 
@@ -28,6 +29,15 @@ var errRaisedAgain = errors.New("sqlfence: the fence changed again after its rai
 // workOn is the key under which the context of a work holds the context of its transaction.
 type workOn struct{ pool any }
 
+// workIn works like workOn for all pools of one database. The zero value stands for any database.
+type workIn struct{ database string }
+
+// isInside reports whether ctx is that of work which still runs, and which the key describes.
+func isInside(ctx context.Context, key any) bool {
+	outer, ok := ctx.Value(key).(context.Context)
+	return ok && outer.Err() == nil
+}
+
 // call is one call of Fenced or Write. docs/internals/fenced.md specifies its steps.
 type call[Tx any] struct {
 	request
@@ -41,7 +51,7 @@ func (g *GuardOf[Tx]) newCall(ctx context.Context, lease Lease, work func(contex
 		return call[Tx]{}, err
 	}
 	// The inner transaction could wait for the outer one, and would commit even if that one failed.
-	if outer, ok := ctx.Value(workOn{g.dialect.pool()}).(context.Context); ok && outer.Err() == nil {
+	if isInside(ctx, workOn{g.dialect.pool()}) {
 		return call[Tx]{}, errNested
 	}
 	return call[Tx]{request: request, dialect: g.dialect, work: work}, nil
@@ -67,8 +77,8 @@ func (g *GuardOf[Tx]) call(ctx context.Context, lease Lease, work func(context.C
 		}
 		if attempt == maxAttempts {
 			if worked == nil {
-				err = fmt.Errorf("sqlfence: other transactions blocked the fence of %s in %d attempts of up to %v: "+
-					"try again, or raise the guard's Limit: %w", c.domains(), attempt, c.limit, err)
+				err = fences.Errorf(fencepost.CodeContention, "sqlfence: other transactions blocked the fence of %s in %d "+
+					"attempts of up to %v: try again, or raise the guard's Limit: %w", c.domains(), attempt, c.limit, err)
 			}
 			return withCause(ctx, err)
 		}
@@ -107,11 +117,15 @@ func (c call[Tx]) transact(parent context.Context) (worked *transaction, err err
 		return nil, err
 	}
 	defer open.release()
+	if isInside(parent, workIn{open.database}) {
+		return nil, errNested
+	}
 	if err := c.checkFences(open); err != nil {
 		return nil, err
 	}
 	if !open.onlyRaises {
 		worked = open
+		ctx := context.WithValue(context.WithValue(ctx, workIn{open.database}, ctx), workIn{}, ctx)
 		// Asking the parent makes the context of a lease read the clock.
 		if err := cmp.Or(c.runWork(ctx, cancel, tx, open), parent.Err()); err != nil {
 			if !c.readOnly() && c.dialect.isReadOnly(err) {
@@ -169,7 +183,10 @@ func (c call[Tx]) runWork(ctx context.Context, cancel context.CancelCauseFunc, t
 		return c.timedOut(open.workLimit, err)
 	}
 	if c.readOnly() && c.dialect.isForbiddenWrite(err) {
-		return fmt.Errorf("sqlfence: %s: %w", fences.SharedLease, err)
+		return fences.SharedLease("sqlfence", err)
+	}
+	if sqlState(err) == leftTransaction {
+		return leftItsTransaction(err)
 	}
 	return err
 }
@@ -180,7 +197,7 @@ func (c call[Tx]) timedOut(workLimit time.Duration, err error) error {
 	if err != nil {
 		timedOut = fmt.Errorf("%w; the work returned: %w", timedOut, err)
 	}
-	return timedOut
+	return &fencepost.GuardError{Code: fencepost.CodeWorkTimeout, Err: timedOut}
 }
 
 // withCause adds the reason why ctx has ended, such as the loss of a lease. Drivers report only a cancelled statement.

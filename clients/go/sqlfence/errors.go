@@ -2,9 +2,8 @@ package sqlfence
 
 import (
 	"errors"
-	"log/slog"
-	"sync"
 
+	"fencepost.invalid/fencepost"
 	"fencepost.invalid/fencepost/internal/fences"
 )
 
@@ -21,14 +20,23 @@ var (
 	ErrNotSetUp = errors.New("sqlfence: the database is not set up for this account: " +
 		"run `fencepost fence migrate --grant ACCOUNT` as its owner, or call Migrate")
 
-	errNested = errors.New("sqlfence: the caller is already in a transaction: use its tx, or call Fenced after it has ended")
+	errNested = fences.Errorf(fencepost.CodeUnsafeUse,
+		"sqlfence: the caller is already in a transaction: use its tx, or call Fenced after it has ended")
+	// The guard would end the caller's transaction, whose later writes would then commit without a fence.
+	errInTransaction = fences.Errorf(fencepost.CodeUnsafeUse,
+		"sqlfence: the connection is already in a transaction: end that first, or give the guard a plain pool")
 )
 
-// warnOfOpenTransaction serves where a rejection could hit a transaction that has only read, or a wrapper's own.
-var warnOfOpenTransaction = sync.OnceFunc(func() {
-	slog.Warn("sqlfence: a wrapper gave the guard a transaction that was already in use. The guard ends it, with any " +
-		"locks and writes of the caller: call the guard outside other transactions")
-})
+// notSetUp adds [ErrNotSetUp] to the driver's error.
+func notSetUp(code string, cause error) error {
+	return fences.Errorf(code, "%w: %w", ErrNotSetUp, cause)
+}
+
+// leftItsTransaction explains an error that shows that the work has committed or rolled back, or has tried to.
+func leftItsTransaction(cause error) error {
+	return fences.Errorf(fencepost.CodeLeftTransaction, "sqlfence: the work must leave its transaction open: return nil "+
+		"to commit, or an error to roll back: %w", cause)
+}
 
 // RejectedError reports that the database did not accept a token. Nothing was written. Never repeat the transaction
 // under the same lease.
@@ -53,6 +61,11 @@ func (e *RejectedError) Error() string {
 
 // Is reports whether target is [ErrStale] and the token is stale.
 func (e *RejectedError) Is(target error) bool { return target == ErrStale && e.Reason == "stale" }
+
+// As lets [errors.As] find a [fencepost.GuardError].
+func (e *RejectedError) As(target any) bool {
+	return fences.AsGuardError(target, fences.RejectionCodes[e.Reason], e)
+}
 
 // rejection returns nil for the status of accepted tokens. The server reports the fences up to the one that rejects.
 func (r request) rejection(status string, found ...int64) error {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"errors"
 	"fmt"
 	"reflect"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 // gormDB describes *gorm.DB by its methods, so that the module need not require GORM.
@@ -35,7 +37,14 @@ func Gorm[DB gormDB[DB]](db DB) (*GuardOf[DB], error) {
 type gormTx struct{ *sql.Tx }
 
 func (*gormTx) GetDBConn() (*sql.DB, error) {
-	return nil, errors.New("sqlfence: DB and Connection would leave the guarded transaction, so use tx itself")
+	return nil, fences.Errorf(fencepost.CodeUnsafeUse, "sqlfence: DB and Connection would leave the guarded transaction, so use tx itself")
+}
+
+// Commit fails the call, because MySQL would otherwise commit work that can still fail.
+func (t *gormTx) Commit() error {
+	// The guard notices the ended handle, also if the work ignores this error.
+	_ = t.Rollback()
+	return leftItsTransaction(sql.ErrTxDone)
 }
 
 // gormConfigTx replaces the pool in a session's Config. GORM may keep it in the statement cache that all sessions share,

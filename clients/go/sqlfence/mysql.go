@@ -8,6 +8,9 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 // MySQL returns a guard for the InnoDB tables of MySQL 8.0.29 or later and MariaDB 10.6 or later, with the driver
@@ -54,11 +57,14 @@ func (m mysql) begin(ctx context.Context, r request) (*sql.Tx, *transaction, err
 	if err != nil {
 		return nil, nil, err
 	}
-	// A driver such as go-txdb shares one transaction among its connections. This statement fails in a transaction.
-	if fmt.Sprintf("%T", m.db.Driver()) != "*mysql.MySQLDriver" {
-		if _, err := conn.ExecContext(ctx, "set transaction read write"); errorNumber(err) == transactionInProgress {
-			warnOfOpenTransaction()
+	// A pool lends a connection on which somebody has sent BEGIN, and a driver such as go-txdb shares one transaction among
+	// its connections. The guard's own BEGIN would commit that transaction. This statement fails in one.
+	if _, err := conn.ExecContext(ctx, "set transaction read write"); err != nil {
+		conn.Close()
+		if errorNumber(err) == transactionInProgress {
+			err = errInTransaction
 		}
+		return nil, nil, err
 	}
 	// The procedures begin and end the real transaction. This one only provides the handle for the work.
 	tx, err := conn.BeginTx(ctx, nil)
@@ -71,8 +77,11 @@ func (m mysql) begin(ctx context.Context, r request) (*sql.Tx, *transaction, err
 	if err := session.start(r, open); err != nil {
 		session.retired = m.isReadOnly(err)
 		session.release()
-		if number := errorNumber(err); number == doesNotExist || number == executeDenied {
-			err = fmt.Errorf("%w: %w", ErrNotSetUp, err)
+		switch errorNumber(err) {
+		case doesNotExist:
+			err = notSetUp(fencepost.CodeNotMigrated, err)
+		case executeDenied:
+			err = notSetUp(fencepost.CodeNotGranted, err)
 		}
 		return nil, nil, err
 	}
@@ -118,9 +127,9 @@ func (s *mysqlSession) start(r request, open *transaction) error {
 
 func (s *mysqlSession) commit() error {
 	_, err := s.tx.ExecContext(s.ctx, "call fencing_leave(true)")
-	if errorNumber(err) == doesNotExist {
-		return fmt.Errorf("sqlfence: a statement or an ignored error of the work ended the transaction early; "+
-			"the writes before a commit were fenced, and the later ones were rolled back: %w", err)
+	if errorNumber(err) == doesNotExist || errors.Is(err, sql.ErrTxDone) {
+		return fences.Errorf(fencepost.CodeLeftTransaction, "sqlfence: the work or an error that it ignored ended the "+
+			"transaction early; the writes before a commit were fenced, and the later ones were rolled back: %w", err)
 	}
 	s.committed = err == nil
 	return err

@@ -2,11 +2,13 @@ package sqlfence
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"reflect"
 	"sync"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 // These types describe pgx by its methods, so that the module need not require it.
@@ -28,15 +30,12 @@ type (
 	}
 )
 
-// These are PostgreSQL's statuses of a connection outside a transaction, and in one that has not failed.
-const idle, inBlock = 'I', 'T'
+// idle is PostgreSQL's status of a connection outside a transaction.
+const idle = 'I'
 
-// PostgreSQL ignores a second BEGIN. The guard would end the outer transaction, whose later writes would then commit
-// without a fence.
-var errInTransaction = errors.New("sqlfence: the connection is already in a transaction: end that first, or give Pgx a pool")
-
-// Without the option CommitQuery, the guard cannot check in the commit that the work has stayed in its transaction.
-var errOldPgx = errors.New("sqlfence: the guard needs pgx 5.7.2 or later: run `go get github.com/jackc/pgx/v5@latest`")
+// The option CommitQuery marks the oldest release that the guard supports.
+var errOldPgx = fences.Errorf(fencepost.CodeUnsafeSetup,
+	"sqlfence: the guard needs pgx 5.7.2 or later: run `go get github.com/jackc/pgx/v5@latest`")
 
 // Pgx returns a guard for a *pgxpool.Pool or a *pgx.Conn of pgx 5.7.2 or later, whose work gets a pgx.Tx. The compiler
 // infers the type parameters: sqlfence.Pgx(pool) is a *GuardOf[pgx.Tx].
@@ -45,7 +44,7 @@ var errOldPgx = errors.New("sqlfence: the guard needs pgx 5.7.2 or later: run `g
 // *pgx.Conn then stays unusable, and is not safe for concurrent use. It fails while that connection is in a transaction.
 //
 // A wrapper should embed the pool or the connection. Otherwise the guard tests for an open transaction before each of its
-// own, with a further call of BeginTx and three round trips.
+// own, with a further call of BeginTx and three round trips. The guard fails if the wrapper defeats that test.
 func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](pool pgxPool[Tx, Options]) *GuardOf[Tx] {
 	if _, ok := reflect.TypeFor[Options]().FieldByName("CommitQuery"); !ok {
 		refuse := func(context.Context, request) (*postgresSession[Tx], error) { return nil, errOldPgx }
@@ -61,14 +60,11 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		fields := reflect.ValueOf(&options).Elem()
 		fields.FieldByName("IsoLevel").SetString(isolationNames[r.isolation])
 		from := borrowedConn{conn: pool, release: func() {}}
-		var commitChecks func() bool
-		if borrow != nil && !r.hasNoWork {
+		if borrow != nil {
 			// A pool's own transaction would give its connection away if the work committed.
 			if from, err = borrow(ctx, r); err != nil {
 				return nil, err
 			}
-			fields.FieldByName("CommitQuery").SetString("select fencing.finish(pg_catalog.pg_current_xact_id()::text); commit")
-			commitChecks = func() bool { return canCommit(from.conn.(Conn).PgConn()) }
 		}
 		tx, err := connect(ctx, r, func(ctx context.Context) (Tx, error) {
 			if hidesConnection[Conn](pool) {
@@ -78,7 +74,7 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		})
 		if err != nil {
 			// A standby does not support the level serializable.
-			if isPool && commitChecks != nil && sqlState(err) == featureNotSupported {
+			if isPool && borrow != nil && sqlState(err) == featureNotSupported {
 				from.close(ctx)
 			}
 			from.release()
@@ -87,6 +83,7 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 		// pgx does not roll back when ctx ends, and no other goroutine may use tx. Work that ignores ctx could therefore
 		// keep the fence locked. Closing the socket is safe from any goroutine.
 		detach := closeWith(ctx, tx.Conn().PgConn().Conn())
+		// The option CommitQuery could call fencing.finish without a round trip, but the work's own Commit would then pass.
 		commit := func() error {
 			detach()
 			return tx.Commit(ctx)
@@ -108,13 +105,12 @@ func Pgx[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgx
 			}
 		}
 		session := &postgresSession[Tx]{
-			tx:           tx,
-			query:        query,
-			exec:         exec,
-			commit:       commit,
-			release:      release,
-			retire:       retire,
-			commitChecks: commitChecks,
+			tx:      tx,
+			query:   query,
+			exec:    exec,
+			commit:  commit,
+			release: release,
+			retire:  retire,
 		}
 		if borrow != nil {
 			session.raiseAndStart = func(r request, open *transaction) (string, error) {
@@ -150,11 +146,6 @@ func inTransaction[Conn pgxConn[Wire], Wire pgxWire](source any) bool {
 	}
 	conn, ok := source.(pgxConn[Wire])
 	return ok && !conn.PgConn().IsClosed() && conn.PgConn().TxStatus() != idle
-}
-
-// canCommit reports whether the connection shows no mistake of the work. pgx would close it after a failed CommitQuery.
-func canCommit(wire pgxWire) bool {
-	return !wire.(interface{ IsBusy() bool }).IsBusy() && wire.TxStatus() == inBlock
 }
 
 // closeWith closes the socket when ctx ends. Once detach has returned, the socket is closed or is safe to reuse.

@@ -3,10 +3,11 @@ package sqlfence
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"reflect"
 	"strings"
-	"sync"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 const (
@@ -21,9 +22,11 @@ const (
   case when ` + holdsAnything + ` then 'unknown' else 'unused' end)`
 )
 
-// unprobed holds the types of the wrappers that send SET TRANSACTION, which cannot follow the probe's query. Each such
-// failure may leak a connection, and a program may create a guard for each call.
-var unprobed sync.Map
+// cannotProbe rejects a wrapper behind which the guard could end a transaction of the caller.
+func cannotProbe(wrapper any, reason string) error {
+	return fences.Errorf(fencepost.CodeUnsafeSetup, "sqlfence: the guard cannot tell whether a transaction is already open "+
+		"behind %T, whose BeginTx %s: make the pool or the connection an embedded field of that type", wrapper, reason)
+}
 
 // hidesConnection reports whether source is neither a pool nor a connection that inTransaction can ask.
 func hidesConnection[Conn pgxConn[Wire], Wire pgxWire](source any) bool {
@@ -36,25 +39,18 @@ func hidesConnection[Conn pgxConn[Wire], Wire pgxWire](source any) bool {
 
 // beginBehindWrapper begins a transaction, unless the caller has one with locks or writes on that connection. The probe
 // is a separate transaction, because its BeginQuery overrides the options that the wrapper may set.
-func beginBehindWrapper[Tx pgxTx[Row, Conn], Options any, Row row, Conn any](
+func beginBehindWrapper[Tx pgxTx[Row, Conn], Options any, Row row, Conn pgxConn[Wire], Wire pgxWire](
 	ctx context.Context, wrapper pgxPool[Tx, Options], options Options,
 ) (none Tx, _ error) {
-	kind := reflect.TypeOf(wrapper)
-	if _, skip := unprobed.Load(kind); skip {
-		return wrapper.BeginTx(ctx, options)
-	}
 	probing := options
 	reflect.ValueOf(&probing).Elem().FieldByName("BeginQuery").SetString(beginProbe)
 	probe, err := wrapper.BeginTx(ctx, probing)
 	if err != nil {
-		// The wrapper may keep only the text of the driver's error.
+		// The wrapper may keep only the text of the driver's error. SET TRANSACTION cannot follow the probe's query.
 		if strings.Contains(err.Error(), "SQLSTATE 25001") {
-			if _, warned := unprobed.LoadOrStore(kind, true); !warned {
-				slog.Warn("sqlfence: the guard cannot test for an open transaction behind a wrapper that sends SET "+
-					"TRANSACTION, and would end one: embed the pool in the wrapper, or use pgx.TxOptions", "wrapper", kind.String())
-			}
+			return none, cannotProbe(wrapper, "sends SET TRANSACTION instead of using pgx.TxOptions")
 		}
-		return wrapper.BeginTx(ctx, options)
+		return none, err
 	}
 	var state string
 	if err := probe.QueryRow(ctx, readProbe).Scan(&state); err != nil {
@@ -70,9 +66,12 @@ func beginBehindWrapper[Tx pgxTx[Row, Conn], Options any, Row row, Conn any](
 	case "read":
 		err = probe.Commit(ctx)
 	default:
-		// BeginQuery was ignored, so this is an ordinary transaction of the wrapper. A savepoint ends nothing.
-		if state == "unknown" && fmt.Sprintf("%T", probe) != "*pgx.dbSimulatedNestedTx" {
-			warnOfOpenTransaction()
+		// BeginQuery was ignored, so this is an ordinary transaction of the wrapper.
+		if state == "unknown" && !endsNoOtherTransaction(probe) {
+			// A rollback would let the caller's later writes commit one by one. Without one, a pool would lose the connection.
+			probe.Conn().PgConn().Conn().Close()
+			_ = probe.Rollback(ctx)
+			return none, cannotProbe(wrapper, "ignores its options, and returned a transaction with locks or writes")
 		}
 		return probe, nil
 	}
@@ -80,4 +79,10 @@ func beginBehindWrapper[Tx pgxTx[Row, Conn], Options any, Row row, Conn any](
 		return none, err
 	}
 	return wrapper.BeginTx(ctx, options)
+}
+
+// endsNoOtherTransaction recognises a savepoint, and the transaction of a pool, which lends only idle connections.
+func endsNoOtherTransaction(tx any) bool {
+	kind := fmt.Sprintf("%T", tx)
+	return kind == "*pgx.dbSimulatedNestedTx" || kind == "*pgxpool.Tx"
 }

@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"fencepost.invalid/fencepost"
+	"fencepost.invalid/fencepost/internal/fences"
 )
 
 // Postgres returns a guard for PostgreSQL 14 or later. The driver's errors need a method SQLState, which those of
@@ -97,8 +100,6 @@ type postgresSession[Tx any] struct {
 	commit  func() error
 	release func()
 	retire  func()
-	// commitChecks reports whether commit can be left to call fencing.finish. It may be nil.
-	commitChecks func() bool
 	// raiseAndStart commits a raise, and then works like start. It is nil behind a wrapper, which may prepare each
 	// transaction at its beginning.
 	raiseAndStart func(request, *transaction) (id string, err error)
@@ -168,7 +169,6 @@ func (p postgres[Tx]) begin(ctx context.Context, r request) (none Tx, _ *transac
 func (p postgres[Tx]) flush(ctx context.Context, r request) bool {
 	ctx, cancel := context.WithTimeout(ctx, defaultLimit)
 	defer cancel()
-	r.hasNoWork = true
 	session, err := p.beginSession(ctx, r)
 	if err != nil {
 		return false
@@ -201,24 +201,31 @@ func (s *postgresSession[Tx]) start(r request, open *transaction) (id string, er
 
 // finish commits the transaction of start, unless the work has left it.
 func (s *postgresSession[Tx]) finish(id string) error {
-	var err error
-	if s.commitChecks == nil || !s.commitChecks() {
-		err = s.exec("select fencing.finish($1)", id)
-	} else if err = s.commit(); sqlState(err) != leftTransaction {
-		return err
+	switch err := s.exec("select fencing.finish($1)", id); {
+	case err == nil:
+		return s.commit()
+	case sqlState(err) == inFailedTransaction:
+		return fences.Errorf(fencepost.CodeLeftTransaction,
+			"sqlfence: the work ignored an error that aborted its transaction: return every error: %w", err)
+	case sqlState(err) == leftTransaction || isEndedHandle(err):
+		return leftItsTransaction(err)
+	default:
+		return fmt.Errorf("sqlfence: the check before the commit failed, so nothing was committed (the work must close "+
+			"its rows): %w", err)
 	}
-	if sqlState(err) == inFailedTransaction {
-		return fmt.Errorf("sqlfence: the work ignored an error that aborted its transaction: return every error: %w", err)
-	}
-	if err != nil {
-		return fmt.Errorf("sqlfence: the work must close its rows and leave its transaction open, but the check failed: %w", err)
-	}
-	return s.commit()
+}
+
+// isEndedHandle recognises the errors of database/sql and pgx after a call of Commit or Rollback.
+func isEndedHandle(err error) bool {
+	return errors.Is(err, sql.ErrTxDone) || err.Error() == "tx is closed"
 }
 
 func withSetupAdvice(err error) error {
-	if state := sqlState(err); state == invalidSchema || state == undefinedFunction || state == insufficientPrivilege {
-		return fmt.Errorf("%w: %w", ErrNotSetUp, err)
+	switch sqlState(err) {
+	case invalidSchema, undefinedFunction:
+		return notSetUp(fencepost.CodeNotMigrated, err)
+	case insufficientPrivilege:
+		return notSetUp(fencepost.CodeNotGranted, err)
 	}
 	return err
 }

@@ -31,8 +31,6 @@ type request struct {
 	// isNew reports whether Fenced has one exclusive lease, whose token this process has not committed. That can
 	// change during the wait for a connection.
 	isNew func() bool
-	// hasNoWork says that the transaction does not call fencing.start, so its commit must not call fencing.finish.
-	hasNoWork bool
 }
 
 func (g *GuardOf[Tx]) request(lease Lease) (request, error) {
@@ -116,8 +114,8 @@ func connect[T any](ctx context.Context, r request, take func(context.Context) (
 	ctx, cancel := context.WithCancelCause(ctx)
 	wait := max(r.limit, defaultLimit)
 	timer := time.AfterFunc(wait, func() {
-		cancel(fmt.Errorf("sqlfence: the pool had no connection within %v: call Fenced outside other transactions, "+
-			"enlarge the pool, or raise the guard's Limit", wait))
+		cancel(fences.Errorf(fencepost.CodeContention, "sqlfence: the pool had no connection within %v: call Fenced "+
+			"outside other transactions, enlarge the pool, or raise the guard's Limit", wait))
 	})
 	defer timer.Stop()
 	taken, err := take(ctx)

@@ -49,9 +49,10 @@ type GuardOf[Tx any] struct {
 // Fenced raises the fence of the lease's domain, calls work in a new transaction, and commits if work returns nil. The
 // work sees every commit of the earlier holders, and may only read if the lease is shared. The rules of [Work] apply.
 //
-// The error is that of the work, a [RejectedError], or matches [ErrMovedBack], [ErrWorkTimeout] or [ErrNotSetUp]. Fenced
-// also fails if the work ends the transaction, if ctx is that of other work on the same pool, or if the pool has no
-// connection within the limit. An error of the commit itself leaves the result unknown.
+// The error is that of the work or the driver, or has a [fencepost.GuardError]. The latter may be a [RejectedError], or
+// match [ErrMovedBack], [ErrWorkTimeout] or [ErrNotSetUp]. Fenced also fails if the work ends the transaction, if ctx is
+// that of other work on the same database, or if the pool has no connection within the limit. The driver's error at the
+// commit leaves the result unknown.
 func (g *Guard) Fenced(ctx context.Context, lease Lease, work func(ctx context.Context, tx *sql.Tx) error) error {
 	return (*GuardOf[*sql.Tx])(g).Fenced(ctx, lease, work)
 }
@@ -66,11 +67,14 @@ type fencer[Tx any] interface {
 }
 
 // FencedValue calls Fenced on any guard. It returns the value of the work that has committed, or else the zero value.
+// It rolls back and fails if that value is an iterator, a channel or unread rows, which would outlast the transaction.
 func FencedValue[T, Tx any](ctx context.Context, guard fencer[Tx], lease Lease, work func(ctx context.Context, tx Tx) (T, error)) (T, error) {
 	var value, zero T
 	err := guard.Fenced(ctx, lease, func(ctx context.Context, tx Tx) (err error) {
-		value, err = work(ctx, tx)
-		return err
+		if value, err = work(ctx, tx); err != nil {
+			return err
+		}
+		return requireFinished(value)
 	})
 	if err != nil {
 		return zero, err

@@ -98,7 +98,8 @@ func (c call[Tx]) expectsReady() bool {
 
 func (c call[Tx]) writeBatch(ctx context.Context, statements []Statement) ([]int64, error) {
 	p, _ := c.dialect.(postgres[Tx])
-	canBatch := p.borrow != nil && (c.hasNewToken() || c.expectsReady())
+	// A batch learns its database only after its commit, so it could not reject a nested call.
+	canBatch := p.borrow != nil && !isInside(ctx, workIn{}) && (c.hasNewToken() || c.expectsReady())
 	if !canBatch {
 		return nil, errLeftToFenced
 	}

@@ -20,8 +20,8 @@ guardSuite({
     redis: ['go-redis'],
   },
   roundTrips: {
-    pgx: { fenced: 4, write: 1, raisesEarly: true },
-    'pgx/simple': { fenced: 4, write: 1, raisesEarly: true },
+    pgx: { fenced: 5, write: 1, raisesEarly: true },
+    'pgx/simple': { fenced: 5, write: 1, raisesEarly: true },
     'pgx/stdlib': { fenced: 5, write: 5, raisesEarly: true },
     gorm: { fenced: 5, write: 5, raisesEarly: true },
     'lib/pq': { fenced: 5, write: 6, raisesEarly: true },
@@ -33,7 +33,7 @@ guardSuite({
 it.skipIf(goMissing ?? REDIS.missing)('guards a Redis Cluster while a slot moves', { tags: [FULL_TAG] }, async () => {
   await using program = await buildGuardAdapter();
   await using nodes = await ProcessCluster.started({ nodes: 1 });
-  await using cluster = await RedisCluster.start(REDIS, ['--appendonly', 'no']);
+  await using cluster = await RedisCluster.start(REDIS);
   const { port } = (await cluster.ownerOf('stock')).server;
   const variables = { GUARD_LIBRARY: 'go-redis cluster', GUARD_URL: `redis://127.0.0.1:${port}` };
   await using adapter = await Adapter.start([program.path], [nodes.node().apiAddress], variables);

@@ -130,6 +130,13 @@ func (d *database) says(err error, message string) {
 	}
 }
 
+func (d *database) hasCode(err error, code string) {
+	d.Helper()
+	if found, ok := errors.AsType[*fencepost.GuardError](err); !ok || found.Code != code {
+		d.Fatalf("got %v, want %s", err, code)
+	}
+}
+
 // deadlock returns a statement that fails with the error of a deadlock.
 func (d *database) deadlock() string {
 	return d.pick("do $$ begin raise sqlstate '40P01'; end $$", "signal sqlstate '40001' set mysql_errno = 1213")

@@ -22,6 +22,8 @@ func TestFencedInsideATransactionFailsAndKeepsItsWrites(t *testing.T) {
 		d.is(d.guard.Fenced(background, d.lease(1), d.writeAnd("a", func(ctx context.Context, _ *sql.Tx) error {
 			ended = ctx
 			d.says(d.guard.Fenced(ctx, short, d.write("nested")), "already in a transaction")
+			_, otherPool := d.open(d.App)
+			d.hasCode(otherPool.Fenced(ctx, d.lease(1), d.write("other")), fencepost.CodeUnsafeUse)
 			d.says(d.guard.Fenced(background, short, d.write("hidden")), "no connection within 3s")
 			return nil
 		})), nil)
@@ -34,6 +36,22 @@ func TestFencedInsideATransactionFailsAndKeepsItsWrites(t *testing.T) {
 			return nil
 		}), nil)
 		d.expectLedger("a b")
+	})
+}
+
+func TestFencedNeverCommitsATransactionThatWasLeftInThePool(t *testing.T) {
+	onEachServer(t, func(d *database) {
+		db, guard := d.open(d.App)
+		db.SetMaxOpenConns(1)
+		for _, statement := range []string{"begin", "insert into ledger values ('" + d.domain + "', 'left')"} {
+			_, err := db.Exec(statement)
+			d.is(err, nil)
+		}
+		// PostgreSQL's drivers close such a connection themselves.
+		if err := guard.Fenced(context.Background(), d.lease(1), doNothing); d.Driver == "mysql" {
+			d.hasCode(err, fencepost.CodeUnsafeUse)
+		}
+		d.expectLedger("")
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ func TestAStaleTokenWritesNothing(t *testing.T) {
 			d.is(d.run(current, doNothing), nil)
 			err := d.run(old, func(context.Context, *sql.Tx) error { return errors.New("the work ran") })
 			d.is(err, sqlfence.ErrStale)
+			d.hasCode(err, fencepost.CodeStale)
 			rejected, ok := errors.AsType[*sqlfence.RejectedError](err)
 			want := sqlfence.RejectedError{Domain: d.domain, Token: old.Token, Fence: current.Token, Reason: "stale"}
 			if !ok || *rejected != want {
@@ -117,10 +119,24 @@ func TestContentionIsRetriedFiveTimes(t *testing.T) {
 	})
 }
 
+func TestWorkThatReturnsALazyValueIsRolledBack(t *testing.T) {
+	onEachServer(t, func(d *database) {
+		for _, lazy := range []any{slices.Values([]int{1}), make(chan int), new(sql.Rows)} {
+			_, err := sqlfence.FencedValue(context.Background(), d.guard, d.lease(1), func(ctx context.Context, tx *sql.Tx) (any, error) {
+				return lazy, d.write("a")(ctx, tx)
+			})
+			d.hasCode(err, fencepost.CodeUnsafeUse)
+		}
+		d.expectLedger("")
+	})
+}
+
 func TestMistakesAreExplained(t *testing.T) {
 	onEachServer(t, func(d *database) {
 		_, stranger := d.open(d.Stranger)
-		d.is(stranger.Fenced(context.Background(), d.lease(1), doNothing), sqlfence.ErrNotSetUp)
+		err := stranger.Fenced(context.Background(), d.lease(1), doNothing)
+		d.is(err, sqlfence.ErrNotSetUp)
+		d.hasCode(err, fencepost.CodeNotGranted)
 		expect := func(lease fencepost.LeaseInfo, message string) {
 			d.says(d.run(lease, d.write("a")), message)
 		}

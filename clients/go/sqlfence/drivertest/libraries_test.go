@@ -51,18 +51,7 @@ func testLibrary[Tx any](d *database, guard *sqlfence.GuardOf[Tx], exec func(tx 
 
 	for _, statement := range []string{"rollback", "commit", "commit and chain"} {
 		err := guard.Fenced(ctx, d.lease(2), func(_ context.Context, tx Tx) error { return exec(tx, statement) })
-		d.says(err, d.pick("leave its transaction open", "ended the transaction early"))
-	}
-	if d.Driver != "mysql" {
-		runs := 0
-		err := guard.Fenced(ctx, d.lease(2), func(_ context.Context, tx Tx) error {
-			runs++
-			d.is(exec(tx, "commit and chain"), nil)
-			return exec(tx, d.deadlock())
-		})
-		if err == nil || runs != 1 {
-			d.Fatalf("work that had committed ran %d times: %v", runs, err)
-		}
+		d.hasCode(err, fencepost.CodeLeftTransaction)
 	}
 
 	attempts := 0
@@ -119,6 +108,14 @@ func TestLibraryPgx(t *testing.T) {
 			_, err := tx.Exec(ctx, statement)
 			return err
 		})
+
+		d.is(sqlfence.Pgx(pool).Fenced(ctx, d.lease(3), func(ctx context.Context, tx pgx.Tx) error {
+			_, err := tx.Exec(ctx, "insert into ledger values ($1, 'early')", d.domain)
+			d.is(err, nil)
+			d.says(tx.Commit(ctx), "only the guard may commit")
+			return nil
+		}), pgx.ErrTxClosed)
+		d.expectLedger("a b c d")
 
 		connect := func(source string) *sqlfence.GuardOf[pgx.Tx] {
 			conn, err := pgx.Connect(ctx, source)
@@ -223,6 +220,11 @@ func TestLibraryGorm(t *testing.T) {
 					return result
 				}), result)
 			}
+			d.hasCode(guard.Fenced(ctx, d.lease(3), func(_ context.Context, tx *gorm.DB) error {
+				d.is(tx.Create(&ledger{d.domain, "early"}).Error, nil)
+				tx.Commit()
+				return nil
+			}), fencepost.CodeLeftTransaction)
 			d.expectLedger("a b c d e ehook f fhook g")
 			// The caller's own handle still uses the pool.
 			d.is(db.Exec("select 1").Error, nil)

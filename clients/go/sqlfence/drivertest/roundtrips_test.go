@@ -66,7 +66,7 @@ func TestRoundTrips(t *testing.T) {
 			}
 			connector, err := mysql.NewConnector(config)
 			d.is(err, nil)
-			expect(sqlfence.MySQL, connector, 5)
+			expect(sqlfence.MySQL, connector, 6)
 			return
 		}
 		connector, err := pq.NewConnector(d.App)

@@ -2,15 +2,12 @@ package drivertest
 
 import (
 	"context"
-	"database/sql"
-	"database/sql/driver"
-	"log"
-	"strings"
 	"testing"
 
+	"fencepost.invalid/fencepost"
 	"fencepost.invalid/fencepost/sqlfence"
-	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // tenant hides its connection, and prepares each transaction with a level and a lock of its own.
@@ -29,7 +26,6 @@ func (t tenant) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, err
 func TestAWrapperWorksAfterAPlainRead(t *testing.T) {
 	onEachServer(t, func(d *database) {
 		if d.Driver == "mysql" {
-			warnsBehindADriver(d)
 			return
 		}
 		ctx := context.Background()
@@ -48,11 +44,22 @@ func TestAWrapperWorksAfterAPlainRead(t *testing.T) {
 	})
 }
 
-// setsLevel sends a statement that cannot follow a query, and counts its failures.
-type setsLevel struct {
-	conn     *pgx.Conn
-	failures *int
+// prepared ignores the guard's options, and runs a statement at the beginning of each transaction.
+type prepared struct {
+	begin     func(context.Context) (pgx.Tx, error)
+	statement string
 }
+
+func (p prepared) BeginTx(ctx context.Context, _ pgx.TxOptions) (pgx.Tx, error) {
+	tx, err := p.begin(ctx)
+	if err == nil {
+		_, err = tx.Exec(ctx, p.statement)
+	}
+	return tx, err
+}
+
+// setsLevel sends a statement that cannot follow a query.
+type setsLevel struct{ conn *pgx.Conn }
 
 func (s setsLevel) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
 	tx, err := s.conn.BeginTx(ctx, options)
@@ -60,13 +67,12 @@ func (s setsLevel) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, 
 		return nil, err
 	}
 	if _, err = tx.Exec(ctx, "set transaction isolation level repeatable read"); err != nil {
-		*s.failures++
 		_ = tx.Rollback(ctx)
 	}
 	return tx, err
 }
 
-func TestAWrapperThatSetsTheLevelIsProbedOnce(t *testing.T) {
+func TestAWrapperThatDefeatsTheProbeIsRejected(t *testing.T) {
 	onEachServer(t, func(d *database) {
 		if d.Driver == "mysql" {
 			return
@@ -75,38 +81,23 @@ func TestAWrapperThatSetsTheLevelIsProbedOnce(t *testing.T) {
 		conn, err := pgx.Connect(ctx, d.App)
 		d.is(err, nil)
 		defer conn.Close(ctx)
-		failures := 0
-		for range 2 {
-			_, err = sqlfence.Pgx(setsLevel{conn, &failures}).Write(ctx, d.lease(1), sqlfence.Statement{SQL: "select 1"})
-			d.is(err, nil)
+		d.hasCode(sqlfence.Pgx(setsLevel{conn}).Fenced(ctx, d.lease(1), doNothing), fencepost.CodeUnsafeSetup)
+
+		const lock = "select pg_advisory_xact_lock(3)"
+		outer, err := conn.Begin(ctx)
+		d.is(err, nil)
+		_, err = outer.Exec(ctx, "insert into ledger values ($1, 'outer')", d.domain)
+		d.is(err, nil)
+		d.hasCode(sqlfence.Pgx(prepared{conn.Begin, lock}).Fenced(ctx, d.lease(1), doNothing), fencepost.CodeUnsafeSetup)
+		if outer.Commit(ctx) == nil {
+			d.Fatal("the caller has not learnt that its transaction has ended")
 		}
-		if failures > 1 {
-			d.Fatalf("BeginTx failed %d times", failures)
-		}
+		d.expectLedger("")
+
+		// A pool's transaction is always new.
+		pool, err := pgxpool.New(ctx, d.App)
+		d.is(err, nil)
+		defer pool.Close()
+		d.is(sqlfence.Pgx(prepared{pool.Begin, lock}).Fenced(ctx, d.lease(1), doNothing), nil)
 	})
-}
-
-// inUse returns connections that have an open transaction.
-type inUse struct{ otherDriver }
-
-func (i inUse) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := i.otherDriver.Connect(ctx)
-	if err == nil {
-		_, err = conn.(driver.ExecerContext).ExecContext(ctx, "begin", nil)
-	}
-	return conn, err
-}
-
-func warnsBehindADriver(d *database) {
-	connector, err := mysql.MySQLDriver{}.OpenConnector(d.App)
-	d.is(err, nil)
-	db := sql.OpenDB(inUse{otherDriver{connector}})
-	defer db.Close()
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-	d.is(sqlfence.MySQL(db).Fenced(context.Background(), d.lease(1), d.write("a")), nil)
-	if !strings.Contains(logged.String(), "already in use") {
-		d.Fatalf("got the log %q", logged.String())
-	}
 }

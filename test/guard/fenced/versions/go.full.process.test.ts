@@ -36,7 +36,7 @@ guardSuite(
     libraries: { postgres: ['pgx', 'gorm', 'lib/pq'], mysql: ['go-sql-driver', 'gorm'], redis: ['go-redis'] },
     // A wrapped driver may prepare each transaction, so its raise gets one of its own.
     roundTrips: {
-      pgx: { fenced: 4, write: 1, raisesEarly: true },
+      pgx: { fenced: 5, write: 1, raisesEarly: true },
       gorm: { fenced: 5, write: 5 },
       // The guard does not recognize lib/pq behind a wrapper, and sends parameters.
       'lib/pq': { fenced: 6, write: 7 },

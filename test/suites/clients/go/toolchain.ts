@@ -93,6 +93,11 @@ export async function buildGuardAdapter({ race } = { race: true }): Promise<Temp
   return built((folder) => run([...BUILD, join(folder, 'program'), `-race=${race}`, './adapter'], DRIVER_TESTS));
 }
 
+/** Builds the interpreter of test/guard/orms/README.md. `path` is the executable. */
+export async function buildInterpreter(): Promise<Temporary> {
+  return built((folder) => run([...BUILD, join(folder, 'program'), './interpreter'], DRIVER_TESTS));
+}
+
 /** Builds a program that runs its arguments as statements through pgx. `path` is the executable. */
 export async function buildPgxProgram(): Promise<Temporary> {
   return built((folder) => run([...BUILD, join(folder, 'program'), './statements'], DRIVER_TESTS));
