@@ -10,8 +10,8 @@ public final class FenceMovedBackException extends GuardException {
 
   /** Describes a fence that had {@code reached} one token, and was then {@code found} at a lower one or 0. */
   public FenceMovedBackException(@Nullable String domain, long reached, long found) {
-    super("The fence of " + domain + " has moved back from token " + reached + " to " + (found == 0 ? "none" : found)
-        + ", as after a crash, a failover or a restore. Check the data, and acquire a new lease. After a reset by an operator, "
-        + "restart this process.");
+    super("MOVED_BACK", "The fence of " + domain + " has moved back from token " + reached + " to "
+        + (found == 0 ? "none" : found) + ", as after a crash, a failover or a restore. Check the data, and acquire a new "
+        + "lease. After a reset by an operator, restart this process.", null);
   }
 }

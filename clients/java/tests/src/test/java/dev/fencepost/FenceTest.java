@@ -1,11 +1,13 @@
 package dev.fencepost;
 
+import static dev.fencepost.Support.assertCode;
 import static dev.fencepost.Support.assertFails;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.fencepost.jdbc.Fence;
+import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.FenceRejectedException;
 import dev.fencepost.jdbc.SpringFence;
 import java.lang.reflect.InvocationHandler;
@@ -15,6 +17,7 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -49,8 +52,9 @@ final class FenceTest {
   private final TransactionTemplate transaction;
 
   FenceTest(String url) {
-    this.url = url;
-    source = new DriverManagerDataSource(url);
+    // On MySQL and MariaDB, advance needs a connection that already has the limit.
+    this.url = url.contains("postgresql") ? url : url + "&sessionVariables=wait_timeout=" + LIMIT.toSeconds();
+    source = new DriverManagerDataSource(this.url);
     sql = new JdbcTemplate(source);
     transaction = new TransactionTemplate(new DataSourceTransactionManager(source));
   }
@@ -59,8 +63,12 @@ final class FenceTest {
     return System.getenv("TEST_DATABASES").lines();
   }
 
-  private Grant grant(long token) {
-    return new Grant(domain, 1_796_000_000_000_000L + token, "fencepost:test", "first");
+  private FencedLease lease(long token) {
+    return lease(domain, token);
+  }
+
+  private static FencedLease lease(String name, long token) {
+    return FencedLease.of(new Grant(name, 1_796_000_000_000_000L + token, "fencepost:test", "first"));
   }
 
   private static Connection begin(String target) throws SQLException {
@@ -73,16 +81,16 @@ final class FenceTest {
     return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
   }
 
-  private Void raise(Grant grant) throws SQLException {
+  private Void raise(FencedLease lease) throws SQLException {
     try (var connection = begin(url)) {
-      Fence.advance(connection, grant, LIMIT);
+      Fence.advance(connection, lease, LIMIT);
       connection.commit();
       return null;
     }
   }
 
   private void fenceIn(TransactionTemplate template) {
-    template.executeWithoutResult(status -> SpringFence.advance(source, grant(1), LIMIT));
+    template.executeWithoutResult(status -> SpringFence.advance(source, lease(1), LIMIT));
   }
 
   private int writes() {
@@ -91,17 +99,17 @@ final class FenceTest {
 
   @Test
   void aSwallowedRejectionAllowsNoWrite() throws SQLException {
-    raise(grant(2));
+    raise(lease(2));
     try (var connection = begin(url); var statement = connection.createStatement()) {
       statement.execute(insert);
-      var error = assertThrows(FenceRejectedException.class, () -> Fence.advance(connection, grant(1), LIMIT));
-      assertEquals("stale", error.reason());
+      var error = assertThrows(FenceRejectedException.class, () -> Fence.advance(connection, lease(1), LIMIT));
+      assertEquals(List.of("stale", "FT001"), List.of(error.reason(), error.code()));
       assertThrows(SQLException.class, () -> statement.execute(insert));
       assertThrows(SQLException.class, () -> statement.execute(insert));
       connection.commit();
       assertEquals(0, writes());
 
-      Fence.advance(connection, grant(2), LIMIT);
+      Fence.advance(connection, lease(2), LIMIT);
       statement.execute(insert);
       connection.commit();
       assertEquals(1, writes());
@@ -110,7 +118,7 @@ final class FenceTest {
 
   @Test
   void aDriverThatUndoesReadOnlyAllowsNoWrite() throws SQLException {
-    raise(grant(2));
+    raise(lease(2));
     try (var connection = begin(url); var statement = connection.createStatement()) {
       // Like pgjdbc 42.7.4 with autosave, this statement runs every SET in a savepoint, and then releases that.
       var wrapping = proxy(Statement.class, (self, method, args) -> {
@@ -119,41 +127,65 @@ final class FenceTest {
       });
       var old = proxy(Connection.class, (self, method, args) ->
           method.getName().equals("createStatement") ? wrapping : method.invoke(connection, args));
-      assertThrows(FenceRejectedException.class, () -> Fence.advance(old, grant(1), LIMIT));
+      assertThrows(FenceRejectedException.class, () -> Fence.advance(old, lease(1), LIMIT));
       assertThrows(SQLException.class, () -> connection.createStatement().execute(insert));
     }
   }
 
   @Test
-  void aSchemaThatDoesNotReportThePreviousFenceNeedsAMigration() throws SQLException {
-    // MySQL's procedure has never reported it.
-    if (!url.startsWith("jdbc:postgresql")) return;
+  void aSnapshotFromBeforeTheRaiseIsRejected() throws SQLException {
+    raise(lease(1));
     try (var connection = begin(url); var statement = connection.createStatement()) {
-      // The guard's rollback restores the function.
-      statement.execute("""
-          create or replace function fencing.advance(
-            domain text, token bigint, issuer text default null, incarnation text default null
-          ) returns bigint language sql as 'select token'""");
-      assertFails(IllegalStateException.class, "fence migrate", () -> Fence.advance(connection, grant(1), LIMIT));
+      connection.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
+      statement.execute("select count(*) from writes");
+      assertCode("UNSAFE_USE", "snapshot", () -> Fence.advance(connection, lease(2), LIMIT));
+      assertThrows(SQLException.class, () -> statement.execute(insert));
     }
   }
 
   @Test
+  void aSharedLeaseAllowsNoWrite() {
+    var headers = new HashMap<>(lease(1).toHeaders());
+    headers.put("Fencing-Shared", "\"true\"");
+    var shared = FencedLease.fromHeaders(headers);
+    // MySQL rejects the call itself.
+    if (url.contains("postgresql")) transaction.executeWithoutResult(status -> SpringFence.advance(source, shared, LIMIT));
+    assertThrows(RuntimeException.class, () -> transaction.executeWithoutResult(status -> {
+      SpringFence.advance(source, shared, LIMIT);
+      sql.update(insert);
+    }));
+    assertEquals(0, writes());
+  }
+
+  @Test
+  void onlyACommittedRaiseCanMoveBack() throws SQLException {
+    try (var connection = begin(url)) {
+      for (int call = 0; call < 2; call++) Fence.advance(connection, lease(2), LIMIT);
+      connection.rollback();
+    }
+    // The second call sees that the first one has committed.
+    for (int call = 0; call < 2; call++) raise(lease(2));
+    String fences = url.contains("postgresql") ? "fencing.fence" : "fencing_fence";
+    sql.update("update " + fences + " set token = token - 1 where domain = ?", domain);
+    assertCode("MOVED_BACK", "new lease", () -> raise(lease(2)));
+  }
+
+  @Test
   void theIssuerAndTheIncarnationAreCompared() throws SQLException {
-    var own = grant(1);
-    raise(own);
+    var own = lease(1).grant();
+    raise(lease(1));
     Map.of("issuer", new Grant(domain, own.token(), "fencepost:other", own.incarnation()),
             "incarnation", new Grant(domain, own.token(), own.issuer(), "second"))
         .forEach((why, each) ->
-            assertEquals(why, assertThrows(FenceRejectedException.class, () -> raise(each)).reason()));
+            assertEquals(why, assertThrows(FenceRejectedException.class, () -> raise(FencedLease.of(each))).reason()));
   }
 
   @Test
   void aWrongSetupNamesTheNextStep() throws SQLException {
     try (var automatic = source.getConnection(); var bare = begin(url.replaceFirst("/\\w+\\?", "/bare?"))) {
-      assertFails(IllegalStateException.class, "autocommit", () -> Fence.advance(automatic, grant(1), LIMIT));
-      assertFails(IllegalStateException.class, "fence migrate", () -> Fence.advance(bare, grant(1), LIMIT));
-      assertFails(IllegalStateException.class, "another bean", () -> SpringFence.advance(source, grant(1), LIMIT));
+      assertCode("UNSAFE_USE", "autocommit", () -> Fence.advance(automatic, lease(1), LIMIT));
+      assertCode("NOT_MIGRATED", "fence migrate", () -> Fence.advance(bare, lease(1), LIMIT));
+      assertCode("UNSAFE_USE", "another bean", () -> SpringFence.advance(source, lease(1), LIMIT));
     }
   }
 
@@ -162,8 +194,8 @@ final class FenceTest {
   void aPausedHolderCannotBlockItsSuccessor() throws SQLException {
     try (var paused = begin(url); var statement = paused.createStatement()) {
       if (!url.contains("postgresql")) statement.execute("call fencing_limit_transaction(3000, @work_ms)");
-      Fence.advance(paused, grant(1), Duration.ofSeconds(3));
-      raise(grant(2));
+      Fence.advance(paused, lease(1), Duration.ofSeconds(3));
+      raise(lease(2));
       assertThrows(SQLException.class, () -> statement.execute(insert));
       // MySQL's driver would try a rollback at the close.
       paused.abort(Runnable::run);
@@ -173,12 +205,12 @@ final class FenceTest {
   @Test
   void springCommitsOnlyUnderAnAcceptedToken() {
     transaction.executeWithoutResult(status -> {
-      SpringFence.advance(source, grant(2), LIMIT);
+      SpringFence.advance(source, lease(2), LIMIT);
       sql.update(insert);
     });
     assertThrows(FenceRejectedException.class, () -> transaction.executeWithoutResult(status -> {
       sql.update(insert);
-      assertThrows(FenceRejectedException.class, () -> SpringFence.advance(source, grant(1), LIMIT));
+      assertThrows(FenceRejectedException.class, () -> SpringFence.advance(source, lease(1), LIMIT));
     }));
     assertEquals(1, writes());
   }
@@ -188,27 +220,28 @@ final class FenceTest {
     // Like a pool with autocommit off, this source has a transaction that Spring would never commit.
     try (var connection = begin(url)) {
       var outside = new SingleConnectionDataSource(connection, true);
-      assertFails(IllegalStateException.class, "transaction manager", () -> transaction.executeWithoutResult(status -> {
-        SpringFence.advance(outside, grant(1), LIMIT);
+      assertCode("UNSAFE_USE", "transaction manager", () -> transaction.executeWithoutResult(status -> {
+        new JdbcTemplate(outside).execute("select 1");
+        SpringFence.advance(outside, lease(1), LIMIT);
         sql.update(insert);
       }));
     }
     var proxy = new TransactionAwareDataSourceProxy(source);
-    transaction.executeWithoutResult(status -> SpringFence.advance(proxy, grant(2), LIMIT));
-    assertThrows(FenceRejectedException.class, () -> raise(grant(1)));
+    transaction.executeWithoutResult(status -> SpringFence.advance(proxy, lease(2), LIMIT));
+    assertThrows(FenceRejectedException.class, () -> raise(lease(1)));
   }
 
   @Test
   void springCanRetryADeadlock() throws SQLException {
-    var first = grant(1);
-    var second = new Grant(domain + "/second", first.token(), first.issuer(), first.incarnation());
-    raise(first);
-    raise(second);
+    String first = domain;
+    String second = domain + "/second";
+    raise(lease(first, 1));
+    raise(lease(second, 1));
     var locked = new Phaser(2);
     var tasks = Stream.of(List.of(first, second), List.of(second, first))
         .map(order -> new Task<>(() -> transaction.execute(status -> {
           for (var each : order) {
-            SpringFence.advance(source, new Grant(each.domain(), grant(2).token(), each.issuer(), "first"), LIMIT);
+            SpringFence.advance(source, lease(each, 2), LIMIT);
             if (each.equals(order.get(0))) locked.arriveAndAwaitAdvance();
           }
           return null;
@@ -222,8 +255,8 @@ final class FenceTest {
     var inner = new TransactionTemplate(transaction.getTransactionManager());
     inner.setPropagationBehaviorName("PROPAGATION_REQUIRES_NEW");
     transaction.executeWithoutResult(status -> {
-      SpringFence.advance(source, grant(1), LIMIT);
-      assertFails(UncategorizedSQLException.class, "REQUIRES_NEW", () -> fenceIn(inner));
+      SpringFence.advance(source, lease(1), LIMIT);
+      assertCode("UNSAFE_USE", "REQUIRES_NEW", () -> fenceIn(inner));
       sql.update(insert);
     });
     assertEquals(1, writes());
@@ -232,11 +265,24 @@ final class FenceTest {
   @Test
   void springsTimeoutEndsTheWaitForAFence() throws SQLException {
     try (var holder = begin(url)) {
-      Fence.advance(holder, grant(1), LIMIT);
+      Fence.advance(holder, lease(1), LIMIT);
       transaction.setTimeout(2);
       // MySQL's own lock wait timeout would be a ConcurrencyFailureException.
       assertThrows(UncategorizedSQLException.class, () -> fenceIn(transaction));
     }
+  }
+
+  @Test
+  void springAcceptsTheSameLeaseAgain() {
+    SpringFence.fenced(transaction.getTransactionManager(), lease(1), new FenceOptions().withLimit(LIMIT), () -> {
+      fenceIn(transaction);
+      return sql.update(insert);
+    });
+    transaction.executeWithoutResult(status -> {
+      for (int call = 0; call < 2; call++) fenceIn(transaction);
+      sql.update(insert);
+    });
+    assertEquals(2, writes());
   }
 
   @Test
@@ -247,11 +293,12 @@ final class FenceTest {
 
   @Test
   void springChecksAnUnlockedFenceAgain() {
-    assertThrows(FenceRejectedException.class, () -> transaction.executeWithoutResult(status -> {
+    raise(lease(1));
+    assertThrows(GuardException.class, () -> transaction.executeWithoutResult(status -> {
       var savepoint = status.createSavepoint();
-      SpringFence.advance(source, grant(1), LIMIT);
+      SpringFence.advance(source, lease(1), LIMIT);
       status.rollbackToSavepoint(savepoint);
-      new Task<>(() -> raise(grant(2))).result.join();
+      new Task<>(() -> raise(lease(2))).result.join();
       sql.update(insert);
     }));
     assertEquals(0, writes());

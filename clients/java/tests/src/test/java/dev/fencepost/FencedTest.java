@@ -1,9 +1,11 @@
 package dev.fencepost;
 
+import static dev.fencepost.Support.assertCode;
 import static dev.fencepost.Support.assertFails;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import com.zaxxer.hikari.HikariDataSource;
 import dev.fencepost.jdbc.Fence;
 import dev.fencepost.jdbc.FenceLimitException;
 import dev.fencepost.jdbc.FenceOptions;
@@ -17,6 +19,8 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -98,8 +102,8 @@ final class FencedTest {
   void anOpenTransactionIsNeitherCommittedNorDiscarded() {
     new TransactionTemplate(manager).executeWithoutResult(status -> {
       sql.update(insert);
-      assertFails(IllegalStateException.class, "open transaction", () -> Fence.fenced(connection, lease, this::write));
-      assertFails(IllegalStateException.class, "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
+      assertCode("UNSAFE_USE", "open transaction", () -> Fence.fenced(connection, lease, this::write));
+      assertCode("UNSAFE_USE", "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
       assertEquals(1, writes());
       status.setRollbackOnly();
     });
@@ -112,15 +116,12 @@ final class FencedTest {
     silent.setTransactionSynchronization(JdbcTransactionManager.SYNCHRONIZATION_NEVER);
     var status = silent.getTransaction(null);
     write(connection);
-    assertFails(IllegalStateException.class, "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
+    assertCode("UNSAFE_USE", "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
     silent.rollback(status);
     connection.setAutoCommit(false);
-    if (url.contains("postgresql")) {
-      write(connection);
-      assertFails(IllegalStateException.class, "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
-      connection.rollback();
-    }
-    assertEquals(0, writes());
+    write(connection);
+    assertCode("UNSAFE_USE", "open transaction", () -> SpringFence.fenced(manager, lease, () -> 0));
+    connection.rollback();
     assertEquals(0, SpringFence.fenced(manager, lease, LONG, this::writes));
   }
 
@@ -140,7 +141,7 @@ final class FencedTest {
     assertEquals(before, settings());
     connection.setAutoCommit(false);
     write(connection);
-    assertFails(IllegalStateException.class, "open transaction", () -> Fence.write(connection, lease, good));
+    assertCode("UNSAFE_USE", "open transaction", () -> Fence.write(connection, lease, good));
     assertEquals(4, writes());
     connection.rollback();
     assertEquals(3, writes());
@@ -149,7 +150,7 @@ final class FencedTest {
   @Test
   void severalLeasesTakeOneCall() throws SQLException {
     var second = lease(domain + "/second", 2);
-    assertFails(IllegalStateException.class, "nested",
+    assertCode("UNSAFE_USE", "nested",
         () -> Fence.fenced(connection, lease, LONG, db -> Fence.fenced(db, second, this::write)));
     Fence.fenced(connection, List.of(second, lease), LONG, this::write);
     assertThrows(FenceRejectedException.class,
@@ -161,8 +162,30 @@ final class FencedTest {
   void theConnectionAndItsStatementsEndWithTheWork() throws SQLException {
     var kept = Fence.fenced(connection, lease, LONG, db -> db);
     var statement = Fence.fenced(connection, lease, LONG, Connection::createStatement);
-    assertThrows(IllegalStateException.class, () -> write(kept));
-    assertThrows(SQLException.class, () -> statement.execute(insert));
+    assertCode("UNSAFE_USE", "has ended", () -> write(kept));
+    assertCode("UNSAFE_USE", "has ended", () -> statement.execute(insert));
+    assertCode("UNSAFE_USE", "has ended", () -> write(statement.getConnection()));
+  }
+
+  @Test
+  void unfinishedWorkIsRolledBack() throws SQLException {
+    for (Object value : List.of(Stream.of(1), new CompletableFuture<>(), CompletableFuture.failedStage(new SQLException()))) {
+      Fence.Work<Object, RuntimeException> work = db -> write(db) == 1 ? value : null;
+      assertCode("UNSAFE_USE", "lazy", () -> Fence.fenced(connection, lease, LONG, work));
+      assertCode("UNSAFE_USE", "lazy", () -> SpringFence.fenced(manager, lease, LONG, () -> work.run(connection)));
+    }
+    assertEquals(0, Fence.fenced(connection, lease, LONG, _ -> CompletableFuture.completedFuture(writes())).join());
+  }
+
+  @Test
+  void springCommitsNoTransactionThatWasLeftInThePool() {
+    try (var pool = new HikariDataSource()) {
+      pool.setJdbcUrl(url.replace("autosave=always", "autosave=never"));
+      pool.setMaximumPoolSize(1);
+      List.of("begin", insert).forEach(new JdbcTemplate(pool)::execute);
+      assertCode("UNSAFE_USE", "open transaction", () -> SpringFence.fenced(new JdbcTransactionManager(pool), lease, () -> 0));
+    }
+    assertEquals(0, writes());
   }
 
   @Test
@@ -170,7 +193,7 @@ final class FencedTest {
     var headers = new HashMap<>(lease.toHeaders());
     headers.put("Fencing-Shared", "\"true\"");
     var shared = FencedLease.fromHeaders(headers::get);
-    assertFails(IllegalStateException.class, "shared", () -> Fence.fenced(connection, shared, LONG, this::write));
+    assertCode("SHARED_LEASE", "shared", () -> Fence.fenced(connection, shared, LONG, this::write));
   }
 
   @Test

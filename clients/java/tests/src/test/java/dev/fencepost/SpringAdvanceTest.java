@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.fencepost.jdbc.SpringFence;
 import dev.fencepost.junit.FencepostCluster;
-import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -19,7 +18,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
-import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -72,7 +70,7 @@ final class SpringAdvanceTest {
   @Test
   void aFailureAfterTheLimitNamesIt() {
     assertThrows(RuntimeException.class, () -> transaction.executeWithoutResult(status -> {
-      SpringFence.advance(source, lease.grant(), Duration.ofMillis(900));
+      SpringFence.advance(source, lease, Duration.ofMillis(900));
       sql.execute("select pg_sleep(60)");
     }));
     assertEquals(1, warningsWith("limit of 900 ms"));
@@ -87,20 +85,5 @@ final class SpringAdvanceTest {
     advance();
     sql.update("update fencing.fence set token = token - 1 where domain = 'advance'");
     for (int call = 0; call < 2; call++) assertFails(FenceMovedBackException.class, "new lease", this::advance);
-  }
-
-  @Test
-  void aUsedDataSourceOutsideTheTransactionCausesAWarning() throws SQLException {
-    advance();
-    assertEquals(0, warningsWith("not the transaction manager's"));
-    try (var connection = source.getConnection()) {
-      connection.setAutoCommit(false);
-      var outside = new SingleConnectionDataSource(connection, true);
-      transaction.executeWithoutResult(status -> {
-        new JdbcTemplate(outside).execute("select 1");
-        SpringFence.advance(outside, lease);
-      });
-    }
-    assertEquals(1, warningsWith("not the transaction manager's"));
   }
 }

@@ -1,5 +1,6 @@
 package dev.fencepost;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -28,6 +29,12 @@ final class Support {
   static void assertFails(Class<? extends Throwable> type, String text, Executable call) {
     String message = assertThrows(type, call).getMessage();
     assertTrue(message.contains(text), message);
+  }
+
+  static void assertCode(String code, String text, Executable call) {
+    var error = assertThrows(GuardException.class, call);
+    assertEquals(code, error.code(), error.getMessage());
+    assertTrue(error.getMessage().contains(text), error.getMessage());
   }
 
   /** A clock that only the test moves. The cluster still sees real time, so a long lease survives there. */

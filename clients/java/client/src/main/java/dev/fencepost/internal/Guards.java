@@ -4,19 +4,17 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import dev.fencepost.FencedLease;
+import dev.fencepost.GuardException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 
 /** The rules and files that the SQL and Redis guards share. */
 public final class Guards {
   private static final int ATTEMPTS = 5;
-  private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
 
   private Guards() {}
 
@@ -47,13 +45,22 @@ public final class Guards {
     return !Thread.currentThread().isInterrupted();
   }
 
-  public static IllegalStateException sharedLease(Throwable cause) {
-    return new IllegalStateException(
-        "The lease is shared, so its work may only read. Acquire an exclusive lease to write.", cause);
+  public static GuardException sharedLease(Throwable cause) {
+    return new GuardException(
+        "SHARED_LEASE", "The lease is shared, so its work may only read. Acquire an exclusive lease to write.", cause);
   }
 
-  public static void warnOnce(String message) {
-    if (WARNED.add(message)) warn(message, null);
+  /** The cause may be null. */
+  public static GuardException leftTransaction(String message, Throwable cause) {
+    return new GuardException("LEFT_TRANSACTION", message, cause);
+  }
+
+  public static GuardException unsafeUse(String message) {
+    return new GuardException("UNSAFE_USE", message, null);
+  }
+
+  public static GuardException unsafeSetup(String message) {
+    return new GuardException("UNSAFE_SETUP", message, null);
   }
 
   /** The error may be null. */

@@ -2,14 +2,11 @@ package dev.fencepost.jdbc;
 
 import dev.fencepost.FenceMovedBackException;
 import dev.fencepost.FencedLease;
-import dev.fencepost.Grant;
-import dev.fencepost.Lease;
-import dev.fencepost.internal.Rejections;
+import dev.fencepost.GuardException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import javax.sql.DataSource;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -17,21 +14,16 @@ import org.jspecify.annotations.Nullable;
 /** Fences a JDBC transaction on PostgreSQL, MySQL or MariaDB. The database needs {@link #migrate}. */
 @NullMarked
 public final class Fence {
-  /** One statement locks the fence and sets the limit, so that a paused holder never has the lock without a limit. */
-  private static final String POSTGRES =
-      "select fencing.advance(?, ?, ?, ?), fencing.limit_transaction(?), current_setting('fencing.found')";
-  private static final String MYSQL = "call fencing_advance(?, ?, ?, ?)";
-  private static final Map<String, String> REJECTIONS =
-      Map.of("FT001", "stale", "FT003", "issuer", "FT004", "incarnation", "FT005", "jump");
-
   /** The reads and writes of one transaction. The connection and its statements are valid until the work ends. */
   @FunctionalInterface
   public interface Work<T extends @Nullable Object, E extends Exception> {
     T run(Connection connection) throws SQLException, E;
   }
 
-  /** The time for one statement, and the previous fence. That is the grant's token on MySQL, which does not report it. */
-  record Advanced(long workMs, long found) {}
+  /** Runs the work in one transaction, and commits through the connection. */
+  interface Attempt<T extends @Nullable Object, E extends Exception> {
+    T run(WorkConnection lent) throws SQLException, E;
+  }
 
   private Fence() {}
 
@@ -55,8 +47,8 @@ public final class Fence {
    * @throws FenceRejectedException if the database rejects a token
    * @throws FenceMovedBackException if the database has lost a raise that this process has committed
    * @throws FenceLimitException if the work outlasts its {@linkplain FenceOptions#withLimit limit}
-   * @throws IllegalStateException if a transaction is already open, the database is not set up, or the work leaves its
-   *     transaction or writes under a shared lease
+   * @throws GuardException with another code if a transaction is already open, the database is not set up, or the work
+   *     leaves its transaction, writes under a shared lease, or returns a lazy stream or a pending future
    * @throws SQLException for any other error. If the connection is lost during the commit, the result is unknown.
    */
   public static <T extends @Nullable Object, E extends Exception> T fenced(
@@ -96,18 +88,21 @@ public final class Fence {
 
   private static <T extends @Nullable Object, E extends Exception> T run(
       FencedCall call, Connection connection, FenceOptions options, Work<T, E> work) throws SQLException, E {
+    return Fence.<T, E>runAttempts(call, connection, options, lent -> {
+      T value = FinishedValue.require(work.run(lent.handle()));
+      lent.commit();
+      return value;
+    });
+  }
+
+  static <T extends @Nullable Object, E extends Exception> T runAttempts(
+      FencedCall call, Connection connection, FenceOptions options, Attempt<T, E> attempt) throws SQLException, E {
     try (var borrowed = new BorrowedConnection(connection)) {
       if (options.isolation != null) borrowed.setIsolation(options.isolation);
       while (true) {
         var transaction = new FencedTransaction(call, connection, /* managed= */ false);
-        try {
-          T value;
-          try (var handle = new WorkConnection(connection)) {
-            if (!transaction.start(kill -> handle.cancel())) continue;
-            value = handle.run(work);
-          }
-          transaction.finish(true);
-          return value;
+        try (var lent = new WorkConnection(connection, transaction)) {
+          if (transaction.start(kill -> lent.cancel())) return attempt.run(lent);
         } catch (Throwable error) {
           transaction.leave();
           transaction.retireIfReadOnly(error);
@@ -162,7 +157,7 @@ public final class Fence {
    *
    * @throws SQLException for an invalid queue, invalid JSON, or a domain that the transaction has not fenced
    * @throws IllegalArgumentException if the database is not PostgreSQL
-   * @throws IllegalStateException if the database is not set up for this role and version
+   * @throws GuardException if the database is not set up for this role and version
    */
   public static String enqueue(Connection connection, OutboxEntry entry) throws SQLException {
     return OutboxEntry.enqueue(connection, entry.values());
@@ -184,7 +179,7 @@ public final class Fence {
    * of the tables. On PostgreSQL these steps are one transaction, and tables with the triggers of an earlier release are
    * then upgraded one at a time. On MySQL and MariaDB, a failure keeps the earlier steps.
    *
-   * @throws IllegalStateException if the connection has an open transaction
+   * @throws GuardException if the connection has an open transaction
    */
   public static void migrate(Connection connection, Migration migration) throws SQLException {
     try (var borrowed = new BorrowedConnection(connection)) {
@@ -192,72 +187,34 @@ public final class Fence {
     }
   }
 
-  /** Works like {@link #advance(Connection, Grant, Duration)}, with the lease's TTL as the limit. */
-  public static void advance(Connection connection, Lease lease) throws SQLException {
-    advance(connection, lease.grant(), lease.info().ttl());
+  /** Works like {@link #advance(Connection, List, Duration)}, for one lease and with its TTL as the limit. */
+  public static void advance(Connection connection, FencedLease lease) throws SQLException {
+    new JoinedCall(new FencedCall(List.of(lease), null), connection).lockAndRemember();
+  }
+
+  /** Works like {@link #advance(Connection, List, Duration)}, for one lease. */
+  public static void advance(Connection connection, FencedLease lease, Duration limit) throws SQLException {
+    advance(connection, List.of(lease), limit);
   }
 
   /**
-   * Checks and raises the fence of the domain, and locks it until the caller's transaction ends. Call it first in the
-   * transaction, before any savepoint. The database decides, so a lost lease passes until a higher token has arrived.
+   * Checks and raises the fences, and locks them until the caller's transaction ends. Call it first in the transaction,
+   * before any savepoint. If all leases are shared, PostgreSQL makes the transaction read-only.
    *
-   * <p>If the database fails the call, the transaction is rolled back and replaced by a read-only one. A caller that
-   * swallows the exception therefore cannot write until it has ended that transaction. If the replacement fails, the
-   * connection is closed.
+   * <p>If the call fails, the transaction is rolled back and replaced by a read-only one. A caller that swallows the
+   * exception therefore cannot write until it has ended that transaction. If the replacement fails, the connection is
+   * closed.
    *
-   * @param limit how long the transaction may block the next holder, from 100 ms to a day. Before PostgreSQL 17, each
-   *     statement and each idle period gets a third of it. MySQL and MariaDB ignore it.
-   * @throws FenceRejectedException if the database rejects the token
-   * @throws IllegalStateException if the connection is in autocommit mode, or the database is not set up
+   * @param limit how long the transaction may block the next holder, from 100 ms to a day. On MySQL and MariaDB, the
+   *     connection's idle timeout must not exceed it.
+   * @throws FenceRejectedException if the database rejects a token
+   * @throws FenceMovedBackException if the database has lost a raise that this process has seen committed
+   * @throws GuardException with another code if the database is not set up, or if the transaction would be less safe than
+   *     that of {@code fenced}, for example because its snapshot is older than the raise
    * @throws IllegalArgumentException for another database, or a limit outside its range
    */
-  public static void advance(Connection connection, Grant grant, Duration limit) throws SQLException {
-    advance(connection, grant, limit, 0);
-  }
-
-  /** Waits for a locked fence for at most {@code waitSeconds}. With 0, the connection's own limits apply. */
-  static Advanced advance(Connection connection, Grant grant, Duration limit, int waitSeconds) throws SQLException {
+  public static void advance(Connection connection, List<? extends FencedLease> leases, Duration limit) throws SQLException {
     FenceOptions.checkLimit(limit);
-    if (connection.getAutoCommit()) {
-      throw new IllegalStateException("The connection is in autocommit mode, so the fence would end before the next "
-          + "statement. Begin a transaction on it first, with setAutoCommit(false) or @Transactional.");
-    }
-    boolean postgres = Sql.isPostgres(connection);
-    try (var statement = connection.prepareStatement(postgres ? POSTGRES : MYSQL)) {
-      statement.setString(1, grant.domain());
-      statement.setLong(2, grant.token());
-      statement.setString(3, grant.issuer());
-      statement.setString(4, grant.incarnation());
-      if (postgres) statement.setInt(5, (int) limit.toMillis());
-      if (waitSeconds > 0) statement.setQueryTimeout(waitSeconds);
-      statement.execute();
-      if (!postgres) return new Advanced(Long.MAX_VALUE, grant.token());
-      try (var row = statement.getResultSet()) {
-        row.next();
-        return new Advanced(row.getLong(2), row.getLong(3));
-      }
-    } catch (SQLException error) {
-      forbidWrites(connection, postgres, error);
-      String state = String.valueOf(error.getSQLState());
-      if (REJECTIONS.containsKey(state)) {
-        Rejections.report(List.of(grant), REJECTIONS.get(state));
-        throw new FenceRejectedException(REJECTIONS.get(state), error);
-      }
-      Sql.requireSetUp(error);
-      throw error;
-    }
-  }
-
-  /** A transaction survives an error on MySQL, and on PostgreSQL with a savepoint or the driver's autosave. */
-  private static void forbidWrites(Connection connection, boolean postgres, SQLException cause) {
-    try {
-      connection.rollback();
-      if (postgres) Sql.setPostgresReadOnly(connection);
-      else Sql.execute(connection, "start transaction read only");
-    } catch (SQLException failed) {
-      cause.addSuppressed(failed);
-      // For example, a connection of a distributed transaction rejects the rollback.
-      Sql.abort(connection, cause);
-    }
+    new JoinedCall(new FencedCall(leases, limit), connection).lockAndRemember();
   }
 }

@@ -10,8 +10,8 @@ public final class FenceLimitException extends GuardException {
   private static final long serialVersionUID = 1;
 
   FenceLimitException(int limitMs, @Nullable Throwable cause) {
-    super("The fenced work did not finish within its limit of " + limitMs + " ms, and was rolled back. Shorten the "
-        + "work, or raise the limit with FenceOptions.withLimit. The default is Spring's transaction timeout, or else "
-        + "the lease's TTL.", cause);
+    super("WORK_TIMEOUT", "The fenced work did not finish within its limit of " + limitMs + " ms, and was rolled back. "
+        + "Shorten the work, or raise the limit with FenceOptions.withLimit or the last argument of advance. The default is "
+        + "Spring's transaction timeout, or else the lease's TTL.", cause);
   }
 }

@@ -13,17 +13,15 @@ public final class FenceOptions {
   /** These two are null at their default. */
   final @Nullable Duration limit;
   final @Nullable Integer isolation;
-  final boolean reloadOnce;
 
   /** Uses the defaults. */
   public FenceOptions() {
-    this(null, null, false);
+    this(null, null);
   }
 
-  private FenceOptions(@Nullable Duration limit, @Nullable Integer isolation, boolean reloadOnce) {
+  private FenceOptions(@Nullable Duration limit, @Nullable Integer isolation) {
     this.limit = limit;
     this.isolation = isolation;
-    this.reloadOnce = reloadOnce;
   }
 
   /**
@@ -32,7 +30,7 @@ public final class FenceOptions {
    */
   public FenceOptions withLimit(Duration value) {
     checkLimit(value);
-    return new FenceOptions(value, isolation, reloadOnce);
+    return new FenceOptions(value, isolation);
   }
 
   /** Sets a level such as {@link Connection#TRANSACTION_SERIALIZABLE}. The default is that of the connection. */
@@ -42,15 +40,7 @@ public final class FenceOptions {
       throw new IllegalArgumentException("The isolation level must be Connection.TRANSACTION_READ_COMMITTED, "
           + "TRANSACTION_REPEATABLE_READ or TRANSACTION_SERIALIZABLE, not " + level + ".");
     }
-    return new FenceOptions(limit, level, reloadOnce);
-  }
-
-  /**
-   * Makes {@link SpringFence} refresh the entities of an open view once for each token, instead of on every call. They
-   * then miss what plain SQL or another session writes under the same lease.
-   */
-  public FenceOptions withReloadOnce() {
-    return new FenceOptions(limit, isolation, true);
+    return new FenceOptions(limit, level);
   }
 
   static void checkLimit(Duration limit) {

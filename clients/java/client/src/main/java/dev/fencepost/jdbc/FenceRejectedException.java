@@ -1,7 +1,7 @@
 package dev.fencepost.jdbc;
 
 import dev.fencepost.GuardException;
-import java.sql.SQLException;
+import java.util.Map;
 import org.jspecify.annotations.NullMarked;
 
 /**
@@ -11,17 +11,14 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 public final class FenceRejectedException extends GuardException {
   private static final long serialVersionUID = 1;
+  private static final Map<String, String> CODES =
+      Map.of("stale", "FT001", "issuer", "FT003", "incarnation", "FT004", "jump", "FT005");
 
   private final String reason;
 
   /** Describes a rejection with its {@link #reason}. */
   public FenceRejectedException(String reason, String message) {
-    super(message);
-    this.reason = reason;
-  }
-
-  FenceRejectedException(String reason, SQLException cause) {
-    super(cause.getMessage(), cause);
+    super(CODES.getOrDefault(reason, reason), message, null);
     this.reason = reason;
   }
 

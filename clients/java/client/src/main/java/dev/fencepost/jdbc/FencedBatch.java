@@ -79,7 +79,7 @@ final class FencedBatch {
       int resultsOfRaise = raises ? 2 : 0;
       for (int skipped = 0; skipped < resultsOfRaise; skipped++) batch.getMoreResults();
       String database = EarlyRaise.nextReport(batch).get("database");
-      for (var grant : call.grants) FencedTransaction.COMMITTED.remember(database, grant);
+      call.remember(database);
       var counts = new long[statements.size()];
       for (int at = 0; at < counts.length; at++) counts[at] = Sql.rowCount(batch, batch.getMoreResults());
       return counts;

@@ -2,10 +2,9 @@ package dev.fencepost.jdbc;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import dev.fencepost.FenceMovedBackException;
+import dev.fencepost.GuardException;
 import dev.fencepost.internal.CommittedTokens;
 import dev.fencepost.internal.Guards;
-import dev.fencepost.internal.Rejections;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Map;
@@ -69,22 +68,12 @@ final class FencedTransaction {
   }
 
   private boolean lock() throws SQLException {
-    var known = call.grants.stream().map(COMMITTED::reached).toList();
+    var check = call.newCheck();
     String sql = postgres ? "select fencing.start(?, ?)" : "call fencing_start(?, ?, null, false)";
     report = raisesEarly ? EarlyRaise.start(call, connection)
         : Json.fields(Sql.column(connection, sql, call.limitMs, call.json).getFirst());
-    String status = report.get("status");
-    if (!status.equals("ready") && !status.equals("raised")) {
-      Rejections.report(call.grants, status);
-      throw new FenceRejectedException(status, report.get("message"));
-    }
-    String[] fences = report.get("fences").replaceAll("[^\\d,]", "").split(",", -1);
-    for (int at = 0; at < known.size(); at++) {
-      long reached = known.get(at).applyAsLong(report.get("database"));
-      long found = Long.parseLong(fences[at]);
-      if (found < reached) throw new FenceMovedBackException(call.grants.get(at).domain(), reached, found);
-    }
-    return status.equals("ready");
+    check.accept(report);
+    return report.get("status").equals("ready");
   }
 
   /** Checks that the work has kept its limit and its transaction. Without {@code commits}, a library commits next. */
@@ -105,13 +94,24 @@ final class FencedTransaction {
       // PostgreSQL has nothing to restore, and the library may return the connection to its pool at the commit.
       if (postgres) open = false;
     } catch (SQLException error) {
-      if (!Sql.hasState(error, "FT008", "25P02") && !Sql.hasCode(error, NO_SAVEPOINT)) throw error;
-      var left = new IllegalStateException("The work left its fenced transaction by a commit, a rollback or a swallowed "
-          + "error. Some of its writes may be committed: check the data, and let fenced end the transaction.");
-      // As a cause, a swallowed deadlock would make the call repeat the work.
-      left.addSuppressed(error);
-      throw left;
+      throw explainLeaving(error);
     }
+  }
+
+  /** Throws if the error of a check before the commit shows that the transaction has ended. Returns any other error. */
+  static SQLException explainLeaving(SQLException error) {
+    GuardException left;
+    if (Sql.hasState(error, "25P02")) {
+      left = Guards.leftTransaction("The work swallowed an error that aborted its fenced transaction.", null);
+    } else if (Sql.hasState(error, "FT008") || Sql.hasCode(error, NO_SAVEPOINT)) {
+      left = Guards.leftTransaction("The work left its fenced transaction by a commit, a rollback or a swallowed error. "
+          + "If it has committed by itself, check the data. Let the guard or its framework end the transaction.", null);
+    } else {
+      return error;
+    }
+    // As a cause, a swallowed deadlock would make the call repeat the work.
+    left.addSuppressed(error);
+    throw left;
   }
 
   private void commit() throws SQLException {
@@ -121,9 +121,8 @@ final class FencedTransaction {
     remember();
   }
 
-  /** Call it only after a commit. Until then, a crash can undo the early raise of this call or of a peer. */
   void remember() {
-    for (var grant : call.grants) COMMITTED.remember(report.get("database"), grant);
+    call.remember(report.get("database"));
   }
 
   /** Rolls back what is not committed, and restores the session. If that fails, it closes the connection. */
@@ -163,6 +162,9 @@ final class FencedTransaction {
     if (error instanceof Error || error instanceof InterruptedException) return;
     if (deadline.stop()) throw new FenceLimitException(call.limitMs, error);
     if (call.readOnly && Sql.hasState(error, "25006")) throw Guards.sharedLease(error);
+    if (Sql.hasState(error, "FT008")) {
+      throw Guards.leftTransaction("Fenced work cannot commit. Return to commit, or throw to roll back.", error);
+    }
   }
 
   /** Returns whether contention has undone all of the work, and an attempt is left. Call it after {@link #leave}. */

@@ -1,25 +1,17 @@
 package dev.fencepost.jdbc;
 
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import dev.fencepost.FenceMovedBackException;
-import dev.fencepost.Grant;
-import dev.fencepost.Lease;
+import dev.fencepost.FencedLease;
 import dev.fencepost.internal.Guards;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.WeakHashMap;
-import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
-import org.hibernate.Version;
 import org.springframework.jdbc.datasource.ConnectionHolder;
-import org.springframework.jdbc.datasource.DataSourceUtils;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -27,116 +19,86 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 final class JoinedFence implements TransactionSynchronization {
   /** The fences of this thread's suspended transactions, as under {@code REQUIRES_NEW}. */
   private static final ThreadLocal<List<JoinedFence>> SUSPENDED = ThreadLocal.withInitial(ArrayList::new);
-  /** Only the database knows whether the lock of a suspended transaction is shared, so a short wait tests it. */
-  private static final int NESTED_WAIT_SECONDS = 1;
-  /** The URLs of the databases where each lease has committed. A test may reuse a bare grant on a new database. */
-  private static final Map<Lease, Set<String>> COMMITTED = Collections.synchronizedMap(new WeakHashMap<>());
 
   private final DataSource source;
-  private final Grant grant;
-  /** It is null for a bare grant, whose limit is explicit. */
-  private final Lease lease;
-  private Duration limit;
-  private String url;
-  private Fence.Advanced advanced;
-  private long startedNanos;
+  private final List<? extends FencedLease> leases;
+  /** It is null for the default. */
+  private final Duration limit;
+  private FencedCall call;
+  private JoinedCall joined;
+  private Deadline deadline;
   private RuntimeException failure;
-  private boolean managed;
 
-  JoinedFence(DataSource source, Grant grant, Lease lease, Duration limit) {
+  JoinedFence(DataSource source, List<? extends FencedLease> leases, Duration limit) {
     this.source = SpringFence.targetOf(source);
-    this.grant = grant;
-    this.lease = lease;
+    this.leases = leases;
     this.limit = limit;
   }
 
   void advance() {
     if (!TransactionSynchronizationManager.isActualTransactionActive()) {
-      throw new IllegalStateException("A fence needs a transaction. Mark the method with @Transactional, and call it "
-          + "from another bean: Spring ignores the annotation on a call within one bean.");
+      throw Guards.unsafeUse("A fence needs a transaction. Mark the method with @Transactional, and call it from "
+          + "another bean: Spring ignores the annotation on a call within one bean.");
     }
     try {
-      if (SpringFence.HAS_HIBERNATE) Library.HIBERNATE.require(Version.getVersionString());
       var holder = requireHolder();
       int timeout = holder.hasTimeout() ? holder.getTimeToLiveInSeconds() : 0;
-      // A shorter timeout needs no help, and a third of it would end statements that Spring allows.
-      if (lease != null && timeout > limit.toSeconds()) {
-        limit = Duration.ofSeconds(Math.min(timeout, FenceOptions.MAX_LIMIT.toSeconds()));
-      }
-      onConnection(connection -> lock(connection, isNested() ? NESTED_WAIT_SECONDS : timeout));
+      call = new FencedCall(leases, limit == null ? defaultLimit(timeout) : limit);
+      if (SpringCall.hasFenced(source, call)) return;
+      lock(holder.getConnection(), timeout);
+    } catch (SQLException error) {
+      failure = translate(error);
     } catch (RuntimeException error) {
       failure = error;
-      throw error;
-    } finally {
-      TransactionSynchronizationManager.registerSynchronization(this);
     }
+    TransactionSynchronizationManager.registerSynchronization(this);
+    if (failure != null) throw failure;
   }
 
-  /** Any other source gives a second connection. With autocommit off, its fence would pass but never be committed. */
+  private Duration defaultLimit(int timeoutSeconds) {
+    var ttl = FencedCall.shortestTtl(leases);
+    return timeoutSeconds > ttl.toSeconds() ? Duration.ofSeconds(timeoutSeconds) : ttl;
+  }
+
+  /** Any other source gives a second connection, whose fence would not cover the transaction. */
   private ConnectionHolder requireHolder() {
-    if (TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder) return holder;
-    throw new IllegalStateException("The current transaction has no connection of this data source. Pass the data "
-        + "source of its transaction manager. With JTA, call Fence.advance on the enlisted connection.");
-  }
-
-  private Void lock(Connection connection, int waitSeconds) throws SQLException {
-    url = String.valueOf(connection.getMetaData().getURL());
-    boolean committed = COMMITTED.getOrDefault(lease, Set.of()).contains(url);
-    startedNanos = System.nanoTime();
-    advanced = Fence.advance(connection, grant, limit, waitSeconds);
-    if (committed && advanced.found() < grant.token()) {
-      throw new FenceMovedBackException(grant.domain(), grant.token(), advanced.found());
+    // A template's use of another source binds a holder too. That one is synchronized, but has no transaction.
+    if (TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder
+        && (!holder.isSynchronizedWithTransaction() || new ManagerProbe(source).hasTransaction())) {
+      return holder;
     }
-    if (SpringFence.HAS_HIBERNATE
-        && TransactionSynchronizationManager.getSynchronizations().stream().noneMatch(this::hasSameFence)) {
-      try {
-        LoadedEntities.repair(source, connection, grant);
-      } catch (LinkageError unsupported) {
-        Guards.warnOnce("SpringFence cannot refresh the entities of this Hibernate version, so load them after "
-            + "the fence: " + unsupported);
-      }
-    }
-    return null;
+    throw Guards.unsafeUse("The current transaction has no connection of this data source. Pass the data source of its "
+        + "transaction manager. With JTA, call JpaFence.advance, or Fence.advance on the enlisted connection.");
   }
 
-  private void onConnection(Fence.Work<?, RuntimeException> step) {
-    var connection = DataSourceUtils.getConnection(source);
-    try {
-      step.run(connection);
-    } catch (SQLException error) {
-      throw SpringFence.translate("The fence of " + grant.domain() + hint(), error);
-    } finally {
-      DataSourceUtils.releaseConnection(connection, source);
-    }
+  private void lock(Connection connection, int waitSeconds) throws SQLException {
+    // The inner call could wait for the locks of the outer one, and would commit even if that one failed.
+    if (SUSPENDED.get().stream().anyMatch(outer -> outer.source.equals(source))) throw nesting();
+    var earlier = TransactionSynchronizationManager.getSynchronizations().stream()
+        .filter(JoinedFence.class::isInstance).map(JoinedFence.class::cast).filter(each -> each.source.equals(source)).toList();
+    boolean isRepeated = earlier.stream().anyMatch(each -> each.joined != null && each.call.covers(call));
+    if (SpringFence.HAS_JPA && !isRepeated) JoinedSessions.guard(source);
+    var locked = new JoinedCall(call, connection);
+    locked.lock(waitSeconds);
+    if (SUSPENDED.get().stream().anyMatch(outer -> outer.joined.database().equals(locked.database()))) throw nesting();
+    if (earlier.isEmpty()) locked.markTransaction();
+    joined = locked;
+    deadline = new Deadline(System.nanoTime() + MILLISECONDS.toNanos(call.limitMs), () -> Sql.abort(connection));
   }
 
-  private String hint() {
-    if (isOverdue()) {
-      return " has a limit of " + limit.toMillis() + " ms, which may have ended its transaction. One statement or idle "
-          + "period gets " + advanced.workMs() + " ms. To raise the limit, "
-          + (lease == null ? "pass a longer one" : "declare a longer timeout in @Transactional");
-    }
-    if (TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
-      return " may have to be raised, so omit readOnly from its transaction";
-    }
-    return isNested() ? " is locked by the outer transaction, so join that one instead of using REQUIRES_NEW" : "";
+  private static RuntimeException nesting() {
+    return Guards.unsafeUse("An outer transaction on this database is already fenced. Join that one instead of using "
+        + "REQUIRES_NEW, or begin this one after its end.");
   }
 
-  private boolean isOverdue() {
-    return advanced != null && NANOSECONDS.toMillis(System.nanoTime() - startedNanos) >= advanced.workMs();
-  }
-
-  private boolean isNested() {
-    return SUSPENDED.get().stream().anyMatch(this::hasSameFence);
-  }
-
-  private boolean hasSameFence(TransactionSynchronization each) {
-    return each instanceof JoinedFence other && other.source.equals(source) && other.grant.domain().equals(grant.domain());
+  private RuntimeException translate(SQLException error) {
+    boolean isReadOnly = TransactionSynchronizationManager.isCurrentTransactionReadOnly();
+    return SpringFence.translate(isReadOnly ? "The fence may have to be raised, so omit readOnly" : "The fence", error);
   }
 
   @Override
   public void suspend() {
-    SUSPENDED.get().add(this);
+    if (joined != null) SUSPENDED.get().add(this);
   }
 
   @Override
@@ -147,27 +109,38 @@ final class JoinedFence implements TransactionSynchronization {
   @Override
   public void beforeCommit(boolean readOnly) {
     if (failure != null) throw failure;
-    // The rollback of a savepoint unlocks the fence, and so does a swallowed deadlock on MySQL.
-    onConnection(connection -> Fence.advance(connection, grant, limit, 0));
+    if (deadline.stop()) throw new FenceLimitException(call.limitMs, null);
+    try {
+      joined.requireSameTransaction();
+    } catch (SQLException error) {
+      throw translate(error);
+    }
   }
 
   @Override
   public void beforeCompletion() {
-    // By now Spring has released every connection but that of the transaction manager.
-    managed = TransactionSynchronizationManager.hasResource(source);
+    // The errors of the application's own statements do not pass through this class, so only a log can explain them.
+    if (deadline != null && deadline.stop()) {
+      Guards.warn("A transaction outlasted the limit of " + call.limitMs + " ms of SpringFence.advance, and was rolled "
+          + "back. Pass a longer limit, or declare a longer timeout in @Transactional.", null);
+    }
   }
 
   @Override
   public void afterCompletion(int status) {
-    if (status != STATUS_COMMITTED) {
-      // The errors of the application's own statements do not pass through this class.
-      if (isOverdue()) Guards.warn("The fence of " + grant.domain() + hint() + ".", null);
-    } else if (!managed) {
-      // JTA or the application may commit that connection, so a rejection could break a correct program.
-      Guards.warnOnce("SpringFence.advance got a data source that is not the transaction manager's. Unless JTA "
-          + "enlists it, the transaction was not fenced. Pass the manager's data source, or use SpringFence.fenced.");
-    } else if (lease != null) {
-      COMMITTED.computeIfAbsent(lease, key -> ConcurrentHashMap.newKeySet()).add(url);
+    if (status == STATUS_COMMITTED) joined.remember();
+  }
+
+  /** Only a transaction manager may ask a holder whether it has a transaction. */
+  private static final class ManagerProbe extends DataSourceTransactionManager {
+    private static final long serialVersionUID = 1;
+
+    ManagerProbe(DataSource source) {
+      super(source);
+    }
+
+    boolean hasTransaction() {
+      return isExistingTransaction(doGetTransaction());
     }
   }
 }

@@ -1,12 +1,7 @@
 package dev.fencepost.jdbc;
 
-import dev.fencepost.Grant;
-import jakarta.persistence.CacheRetrieveMode;
-import jakarta.persistence.EntityManager;
-import java.sql.Connection;
+import jakarta.persistence.EntityManagerFactory;
 import java.sql.SQLException;
-import java.util.List;
-import org.hibernate.CacheMode;
 import org.hibernate.ConnectionReleaseMode;
 import org.hibernate.Version;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -18,17 +13,14 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /** The steps that {@code fenced} adds for Hibernate. This class is loaded only if the application has it. */
 final class JpaCall extends SpringCall {
-  static final String RETRIEVE_MODE = "jakarta.persistence.cache.retrieveMode";
-
   private final JpaTransactionManager jpa;
-  /** It is null unless a session outlasts the transaction. */
-  private final SessionImplementor view;
-  private Runnable restoreCacheMode = () -> {};
+  /** It is null unless the thread has a session that outlasts the call. */
+  private OpenView view;
+  private SessionRules rules;
 
   private JpaCall(JpaTransactionManager jpa) {
     super(jpa, jpa.getDataSource());
     this.jpa = jpa;
-    view = session();
   }
 
   static boolean supports(PlatformTransactionManager manager) {
@@ -37,31 +29,16 @@ final class JpaCall extends SpringCall {
 
   static SpringCall create(PlatformTransactionManager manager) {
     Library.HIBERNATE.require(Version.getVersionString());
-    var call = new JpaCall((JpaTransactionManager) manager);
-    call.withEntities(() -> {
-      // A refresh would discard such changes, and a flush would store values that were computed outside the fence.
-      if (new LoadedEntities(call.view).hasChanges()) {
-        throw new IllegalStateException("The open EntityManager has unsaved changes. Change entities inside fenced.");
-      }
-    });
-    return call;
+    return new JpaCall((JpaTransactionManager) manager);
   }
 
-  /** Runs a step that needs Hibernate's SPI, unless there are no entities. */
-  private void withEntities(Runnable step) {
-    if (view == null || view.getStatistics().getEntityCount() == 0) return;
-    try {
-      step.run();
-    } catch (LinkageError unsupported) {
-      throw new IllegalStateException("SpringFence cannot refresh the entities of this Hibernate version. Clear the "
-          + "EntityManager before fenced, and load them inside the work.", unsupported);
-    }
+  /** Outside a transaction, only an open view has a holder. */
+  private EntityManagerHolder holder() {
+    return (EntityManagerHolder) TransactionSynchronizationManager.getResource(jpa.getResourceFactory());
   }
 
-  /** Outside a transaction, only an open view has a session. */
   private SessionImplementor session() {
-    return TransactionSynchronizationManager.getResource(jpa.getResourceFactory()) instanceof EntityManagerHolder holder
-        ? holder.getEntityManager().unwrap(SessionImplementor.class) : null;
+    return holder().getEntityManager().unwrap(SessionImplementor.class);
   }
 
   @Override
@@ -76,53 +53,33 @@ final class JpaCall extends SpringCall {
   }
 
   @Override
-  Connection sharedConnection() throws SQLException {
-    if (view != null && keepsConnection()) {
-      // Taking a connection before the transaction would bypass a data source's routing.
-      var logical = view.getJdbcCoordinator().getLogicalConnection();
-      if (logical.isPhysicallyConnected()) return logical.getPhysicalConnection();
-    }
-    return super.sharedConnection();
+  void beforeCall() throws SQLException {
+    var holder = holder();
+    if (holder == null) return;
+    // A manager without synchronization does not announce its transaction to the thread.
+    if (holder.getEntityManager().isJoinedToTransaction()) throw OpenTransaction.rejection();
+    view = new OpenView((EntityManagerFactory) jpa.getResourceFactory(), holder);
   }
 
   @Override
-  void beforeWork(List<Grant> grants, FenceOptions options) {
-    var session = session();
-    EntityManager entities = session;
-    var retrieveMode = entities.getProperties().getOrDefault(RETRIEVE_MODE, CacheRetrieveMode.USE);
-    var cacheMode = session.getCacheMode();
-    restoreCacheMode = () -> {
-      entities.setProperty(RETRIEVE_MODE, retrieveMode);
-      session.setCacheMode(cacheMode);
-    };
-    // The second-level cache misses the writes of other processes. `find` obeys the property, and queries the mode.
-    entities.setProperty(RETRIEVE_MODE, CacheRetrieveMode.BYPASS);
-    session.setCacheMode(CacheMode.IGNORE);
-    if (view == null) return;
-    var refreshed = SessionTokens.of(view).refreshed;
-    if (!refreshed.containsAll(grants)) {
-      withEntities(() -> translated(new LoadedEntities(view)::refreshAll));
-      refreshed.addAll(grants);
-    } else if (!options.reloadOnce) {
-      withEntities(() -> translated(() -> view.doWork(new LoadedEntities(view)::refreshAgain)));
-    }
+  void beforeWork() {
+    rules = new SessionRules(session());
   }
 
   @Override
   void flush() {
-    translated(session()::flush);
-  }
-
-  @Override
-  void afterWork() {
-    restoreCacheMode.run();
-  }
-
-  private void translated(Runnable step) {
+    rules.requireUnbroken();
+    if (view != null) view.requireUnchanged();
     try {
-      step.run();
+      session().flush();
     } catch (RuntimeException error) {
       throw DataAccessUtils.translateIfNecessary(error, jpa.getJpaDialect());
     }
+  }
+
+  @Override
+  void afterCall() {
+    if (rules != null) rules.close();
+    if (view != null) view.close();
   }
 }

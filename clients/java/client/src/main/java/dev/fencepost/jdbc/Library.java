@@ -1,5 +1,6 @@
 package dev.fencepost.jdbc;
 
+import dev.fencepost.internal.Guards;
 import java.util.Arrays;
 import java.util.regex.Pattern;
 
@@ -7,7 +8,7 @@ import java.util.regex.Pattern;
 enum Library {
   /** Before it, {@code abort} always fails on this JDK, so the guard could not close a connection that is unsafe. */
   PGJDBC("pgjdbc", "42.7.6"),
-  /** Before it, the guard could not refresh the entities that were loaded before the fence. */
+  /** Before it, a session could attach a detached entity without a merge, which the guard would not notice. */
   HIBERNATE("Hibernate", "7.0");
 
   private static final Pattern NUMBERS = Pattern.compile("\\d+(\\.\\d+)*");
@@ -24,7 +25,7 @@ enum Library {
   void require(String version) {
     int[] found = numbersOf(version);
     if (found.length > 0 && Arrays.compare(found, numbersOf(firstUsable)) < 0) {
-      throw new IllegalStateException(
+      throw Guards.unsafeSetup(
           "The guard needs %s %s or later, not %s. Upgrade that library.".formatted(title, firstUsable, version));
     }
   }

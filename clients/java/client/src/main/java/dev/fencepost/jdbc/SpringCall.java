@@ -1,7 +1,7 @@
 package dev.fencepost.jdbc;
 
 import dev.fencepost.FencedLease;
-import dev.fencepost.Grant;
+import dev.fencepost.internal.Guards;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -32,7 +32,7 @@ class SpringCall {
 
   static SpringCall of(PlatformTransactionManager manager) {
     if (TransactionSynchronizationManager.isActualTransactionActive()) {
-      throw new IllegalStateException("This thread has an open transaction, but fenced needs its own. Call fenced "
+      throw Guards.unsafeUse("This thread has an open transaction, but fenced needs its own. Call fenced "
           + "outside @Transactional and outside another fenced. Its work may call @Transactional methods.");
     }
     if (manager instanceof DataSourceTransactionManager jdbc) return new SpringCall(jdbc, jdbc.getDataSource());
@@ -41,78 +41,96 @@ class SpringCall {
         + "data source, not " + manager + ". With JTA, call Fence.advance on the enlisted connection.");
   }
 
+  /** Returns whether the thread's current transaction is that of {@code fenced} on this source, and covers the call. */
+  static boolean hasFenced(DataSource source, FencedCall call) {
+    return TransactionSynchronizationManager.getSynchronizations().stream()
+        .anyMatch(each -> each instanceof Restore fenced && fenced.covers(source, call));
+  }
+
   /** Returns whether the manager still has the connection just after its commit. */
   boolean keepsConnection() {
     return true;
   }
 
   /** Returns the connection that the manager will share with the caller, or null if it takes one from a pool. */
-  Connection sharedConnection() throws SQLException {
+  private Connection sharedConnection() throws SQLException {
     var target = source;
     while (target instanceof DelegatingDataSource wrapper) target = wrapper.getTargetDataSource();
     return target instanceof SingleConnectionDataSource ? target.getConnection() : null;
   }
 
-  void beforeWork(List<Grant> grants, FenceOptions options) {}
+  void beforeCall() throws SQLException {}
+
+  void beforeWork() {}
 
   void flush() {}
 
-  void afterWork() {}
+  void afterCall() {}
 
   final <T, E extends Exception> T run(
       List<? extends FencedLease> leases, FenceOptions options, SpringFence.Work<T, E> work) throws E {
     int declared = manager.getDefaultTimeout();
     var limit = options.limit == null && declared > 0 ? Duration.ofSeconds(declared) : options.limit;
     var call = new FencedCall(leases, limit);
+    var definition = new DefaultTransactionDefinition();
+    if (options.isolation != null) definition.setIsolationLevel(options.isolation);
+    // Spring's own timeout includes the wait for the fences. It must not end the work before the limit does.
+    if (declared > 0) definition.setTimeout((call.limitMs / 1_000 + 2) * (leases.size() + 1));
     return call.run(() -> {
-      checkSharedConnection(call);
-      var definition = new DefaultTransactionDefinition();
-      if (options.isolation != null) definition.setIsolationLevel(options.isolation);
-      // Spring's own timeout includes the wait for the fences. It must not end the work before the limit does.
-      if (declared > 0) definition.setTimeout((call.limitMs / 1_000 + 2) * (leases.size() + 1));
-      while (true) {
-        var status = manager.getTransaction(definition);
-        // A manager without synchronization does not announce its transaction to the thread.
-        if (!status.isNewTransaction()) {
-          manager.commit(status);
-          throw OpenTransaction.rejection();
-        }
-        FencedTransaction transaction = null;
-        try {
-          transaction = start(call);
-          T value = transaction == null ? null : runWork(call, options, transaction, work);
-          // An attempt without work commits too, because a rollback would detach the entities of an open view.
-          manager.commit(status);
-          if (transaction != null) return value;
-        } catch (Throwable error) {
-          if (transaction != null) transaction.leave();
-          // A completed transaction has returned its connection.
-          if (transaction != null && !status.isCompleted()) transaction.retireIfReadOnly(error);
-          rollBack(status, error);
-          if (transaction != null) transaction.explain(error);
-          throw error;
-        }
+      prepare(call);
+      try {
+        return runAttempts(call, definition, work);
+      } finally {
+        afterCall();
       }
     });
   }
 
-  private void checkSharedConnection(FencedCall call) {
+  private void prepare(FencedCall call) {
     try {
       var connection = sharedConnection();
       call.ownsConnection = connection == null;
       if (connection != null) OpenTransaction.requireOnlyReads(connection);
+      beforeCall();
     } catch (SQLException error) {
       throw SpringFence.translate("The start of fenced", error);
+    }
+  }
+
+  private <T, E extends Exception> T runAttempts(
+      FencedCall call, DefaultTransactionDefinition definition, SpringFence.Work<T, E> work) throws E {
+    while (true) {
+      var status = manager.getTransaction(definition);
+      // A manager without synchronization does not announce its transaction to the thread.
+      if (!status.isNewTransaction()) {
+        manager.commit(status);
+        throw OpenTransaction.rejection();
+      }
+      FencedTransaction transaction = null;
+      try {
+        transaction = start(call);
+        T value = transaction == null ? null : runWork(call, status, transaction, work);
+        manager.commit(status);
+        if (transaction != null) return value;
+      } catch (Throwable error) {
+        if (transaction != null) transaction.leave();
+        // A completed transaction has returned its connection.
+        if (transaction != null && !status.isCompleted()) transaction.retireIfReadOnly(error);
+        rollBack(status, error);
+        if (transaction != null) transaction.explain(error);
+        throw error;
+      }
     }
   }
 
   /** Returns null if the work needs another transaction. */
   private FencedTransaction start(FencedCall call) {
     if (!(TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder)) {
-      throw new IllegalStateException("The transaction manager hides its connection. Use HibernateJpaVendorAdapter.");
+      throw Guards.unsafeSetup("The transaction manager hides its connection. Use HibernateJpaVendorAdapter.");
     }
     var connection = holder.getConnection();
     try {
+      if (call.ownsConnection) OpenTransaction.requireUnwritten(connection);
       var transaction = new FencedTransaction(call, connection, /* managed= */ true);
       try {
         return transaction.start(kill -> cancel(connection, kill)) ? transaction : null;
@@ -129,11 +147,11 @@ class SpringCall {
   }
 
   private <T, E extends Exception> T runWork(
-      FencedCall call, FenceOptions options, FencedTransaction transaction, SpringFence.Work<T, E> work) throws E {
-    var restore = new Restore(transaction);
+      FencedCall call, TransactionStatus status, FencedTransaction transaction, SpringFence.Work<T, E> work) throws E {
+    var restore = new Restore(call, transaction);
     TransactionSynchronizationManager.registerSynchronization(restore);
-    beforeWork(call.grants, options);
-    T value = work.run();
+    beforeWork();
+    T value = FinishedValue.require(work.run());
     // This callback is the last one, so the checks cover the application's own.
     TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
       @Override
@@ -144,6 +162,8 @@ class SpringCall {
           restore.flushFailure = error;
           throw error;
         }
+        // JPA's manager notices this mark only in its commit, which would come after the guard's own on MySQL.
+        if (status.isRollbackOnly()) return;
         try {
           // MySQL's session must be restored before the pool gets it back.
           transaction.finish(!transaction.postgres && !keepsConnection());
@@ -180,12 +200,18 @@ class SpringCall {
 
   /** Restores the session before the application's callbacks run, which are outside the fence. */
   private final class Restore implements TransactionSynchronization {
+    private final FencedCall call;
     private final FencedTransaction transaction;
     private boolean committing;
     private RuntimeException flushFailure;
 
-    Restore(FencedTransaction transaction) {
+    Restore(FencedCall call, FencedTransaction transaction) {
+      this.call = call;
       this.transaction = transaction;
+    }
+
+    boolean covers(DataSource otherSource, FencedCall other) {
+      return source.equals(otherSource) && call.covers(other);
     }
 
     @Override
@@ -209,7 +235,6 @@ class SpringCall {
       transaction.leave();
       // An earlier close would fail Spring's rollback, whose error would then replace that of the flush.
       if (flushFailure != null && keepsConnection()) transaction.retireIfReadOnly(flushFailure);
-      afterWork();
     }
   }
 }

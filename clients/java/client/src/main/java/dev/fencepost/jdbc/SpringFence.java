@@ -1,14 +1,12 @@
 package dev.fencepost.jdbc;
 
 import dev.fencepost.FencedLease;
-import dev.fencepost.Grant;
-import dev.fencepost.Lease;
+import dev.fencepost.GuardException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.jspecify.annotations.NullMarked;
 import org.jspecify.annotations.Nullable;
@@ -25,8 +23,9 @@ import org.springframework.util.ClassUtils;
 /** Fences Spring transactions, with {@code JdbcTemplate} or with JPA on Hibernate. It needs spring-jdbc. */
 @NullMarked
 public final class SpringFence {
-  static final boolean HAS_HIBERNATE = Stream.of("org.hibernate.Session", "org.springframework.orm.jpa.JpaDialect")
-      .allMatch(name -> ClassUtils.isPresent(name, SpringFence.class.getClassLoader()));
+  static final boolean HAS_JPA =
+      isPresent("jakarta.persistence.EntityManager") && isPresent("org.springframework.orm.jpa.JpaDialect");
+  static final boolean HAS_HIBERNATE = HAS_JPA && isPresent("org.hibernate.Session");
 
   /** The reads and writes of one transaction. Templates, repositories and {@code @Transactional} methods join it. */
   @FunctionalInterface
@@ -66,11 +65,10 @@ public final class SpringFence {
    * Runs the work in a new transaction of the manager, with the promises and errors of {@link Fence#fenced(DataSource,
    * List, FenceOptions, Fence.Work)}. Any exception rolls it back, also a checked one. The work runs at most once.
    *
-   * <p>Each call refreshes the entities of an open view, unless the options have {@link FenceOptions#withReloadOnce}. A
-   * loaded collection is not reloaded, and causes a warning if it is older than the token.
-   * The work bypasses the second-level cache.
+   * <p>With JPA, the work has a new entity manager, also beside an open view. The work bypasses Hibernate's caches, and
+   * cannot save an entity that it has not loaded or created. Its entities are detached afterwards.
    *
-   * @throws IllegalStateException inside another transaction, or if an open view has unsaved changes
+   * @throws GuardException with the code {@code UNSAFE_USE} inside another transaction, or for an entity from outside
    * @throws IllegalArgumentException unless the manager is for JDBC, or for JPA on Hibernate
    * @throws ConcurrencyFailureException after a deadlock or a serialization failure
    */
@@ -81,27 +79,32 @@ public final class SpringFence {
   }
 
   /**
-   * Works like {@link #advance(DataSource, Grant, Duration)}. The limit is the transaction's timeout or the lease's TTL,
-   * whichever is longer.
-   *
-   * @throws dev.fencepost.FenceMovedBackException if PostgreSQL has lost a raise that this lease has committed
+   * Works like {@link #advance(DataSource, List, Duration)}, for one lease. The limit is the transaction's timeout or the
+   * lease's TTL, whichever is longer.
    */
-  public static void advance(DataSource dataSource, Lease lease) {
-    new JoinedFence(dataSource, lease.grant(), lease, lease.info().ttl()).advance();
+  public static void advance(DataSource dataSource, FencedLease lease) {
+    new JoinedFence(dataSource, List.of(lease), null).advance();
+  }
+
+  /** Works like {@link #advance(DataSource, List, Duration)}, for one lease. */
+  public static void advance(DataSource dataSource, FencedLease lease, Duration limit) {
+    advance(dataSource, List.of(lease), limit);
   }
 
   /**
-   * Calls {@code Fence.advance} on the connection of the current transaction. After a failure, the commit throws the
-   * same exception, even if the caller has swallowed it. The transaction's timeout limits the wait for the fence.
-   * Hibernate's entities without a version are refreshed if their rows have changed, and keep their unsaved changes.
+   * Works like {@link Fence#advance(Connection, List, Duration)}, in the current transaction. After a failure, the commit
+   * throws the same exception, even if the caller has swallowed it. The transaction's timeout limits the wait for the
+   * fences. With JPA, the rest of the transaction follows the rules of {@code fenced} for caches and entities.
    *
-   * @throws FenceRejectedException if the database rejects the token, now or at the commit
-   * @throws IllegalStateException if no transaction is active on this data source, or the database is not set up
+   * @throws FenceRejectedException if the database rejects a token, now or at the commit
+   * @throws GuardException with the code {@code UNSAFE_USE} if the data source is not that of the current transaction, an
+   *     outer transaction is fenced, or the entity manager already holds an entity
    * @throws ConcurrencyFailureException after a deadlock or a serialization failure; repeat the transaction
    * @throws UncategorizedSQLException for any other error of the database
    */
-  public static void advance(DataSource dataSource, Grant grant, Duration limit) {
-    new JoinedFence(dataSource, grant, null, limit).advance();
+  public static void advance(DataSource dataSource, List<? extends FencedLease> leases, Duration limit) {
+    FenceOptions.checkLimit(limit);
+    new JoinedFence(dataSource, leases, limit).advance();
   }
 
   /**
@@ -111,6 +114,10 @@ public final class SpringFence {
   public static String enqueue(DataSource dataSource, OutboxEntry entry) {
     String id = new JdbcTemplate(dataSource).execute((Connection connection) -> Fence.enqueue(connection, entry));
     return Objects.requireNonNull(id);
+  }
+
+  private static boolean isPresent(String type) {
+    return ClassUtils.isPresent(type, SpringFence.class.getClassLoader());
   }
 
   static DataSource targetOf(DataSource source) {

@@ -1,7 +1,9 @@
 package dev.fencepost.jdbc;
 
+import dev.fencepost.GuardException;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
+import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.ArrayList;
@@ -12,6 +14,8 @@ import java.util.stream.Stream;
 
 /** Runs the guard's statements, and classifies their errors. */
 final class Sql {
+  private static final int EXECUTE_DENIED = 1370;
+
   private Sql() {}
 
   /** Also rejects a database or a driver that the guard cannot use. */
@@ -36,10 +40,14 @@ final class Sql {
   static List<String> column(Connection connection, String sql, Object... values) throws SQLException {
     try (var statement = connection.prepareStatement(sql)) {
       bind(statement, Arrays.asList(values));
+      return column(statement.executeQuery());
+    }
+  }
+
+  static List<String> column(ResultSet rows) throws SQLException {
+    try (rows) {
       var column = new ArrayList<String>();
-      try (var rows = statement.executeQuery()) {
-        while (rows.next()) column.add(rows.getString(1));
-      }
+      while (rows.next()) column.add(rows.getString(1));
       return column;
     }
   }
@@ -76,7 +84,8 @@ final class Sql {
   /** Throws for an unknown schema, function or setting, a missing privilege, and MySQL's state for all of them. */
   static void requireSetUp(SQLException error) {
     if (!hasState(error, "3F000", "42883", "42704", "42501", "42000")) return;
-    throw new IllegalStateException("The database is not set up for this role and version. Call Fence.migrate, or run "
+    String code = hasState(error, "42501") || hasCode(error, EXECUTE_DENIED) ? "NOT_GRANTED" : "NOT_MIGRATED";
+    throw new GuardException(code, "The database is not set up for this role and version. Call Fence.migrate, or run "
         + "`fencepost fence migrate --grant ROLE --at URL`.", error);
   }
 

@@ -9,4 +9,9 @@ interface Driver {
    * of the exception. Any other reply consists of strings, numbers, lists and null.
    */
   Object send(String key, String command, List<String> args);
+
+  /** Sends a command without a key to each primary of a cluster, or else to the one server, and returns the replies. */
+  default List<Object> sendToPrimaries(String command, List<String> args) {
+    return List.of(send("", command, args));
+  }
 }

@@ -3,6 +3,7 @@ package dev.fencepost.redis;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -45,17 +46,36 @@ public final class JedisFence {
    * @param bySlot {@code client::getConnectionFromSlot}, for which the cluster clients of Jedis have no common type
    */
   public static RedisFence ofCluster(UnifiedJedis client, IntFunction<Connection> bySlot) {
-    var outdated = new AtomicBoolean();
-    return new RedisFence((key, command, args) -> {
+    return new RedisFence(new Cluster(client, bySlot, new AtomicBoolean()), true);
+  }
+
+  private record Cluster(UnifiedJedis client, IntFunction<Connection> bySlot, AtomicBoolean outdated) implements Driver {
+    @Override
+    public Object send(String key, String command, List<String> args) {
       // A read may be retried, and makes the client find the slot's new node.
       if (outdated.getAndSet(false)) client.pttl(key);
-      try (var connection = bySlot.apply(JedisClusterCRC16.getSlot(key))) {
-        return send(connection, command, args);
+      return sendToSlot(JedisClusterCRC16.getSlot(key), command, args);
+    }
+
+    @Override
+    public List<Object> sendToPrimaries(String command, List<String> args) {
+      // Each range has its first slot, its last slot and its primary.
+      var slotByPrimary = new HashMap<Object, Integer>();
+      for (Object each : (List<?>) send("", "CLUSTER", List.of("SLOTS"))) {
+        var range = (List<?>) each;
+        slotByPrimary.put(range.get(2), ((Long) range.get(0)).intValue());
+      }
+      return slotByPrimary.values().stream().map(slot -> sendToSlot(slot, command, args)).toList();
+    }
+
+    private Object sendToSlot(int slot, String command, List<String> args) {
+      try (var connection = bySlot.apply(slot)) {
+        return JedisFence.send(connection, command, args);
       } catch (JedisException error) {
         if (error instanceof JedisMovedDataException || !(error instanceof JedisDataException)) outdated.set(true);
         throw error;
       }
-    }, true);
+    }
   }
 
   private static Object send(Connection connection, String command, List<String> args) {

@@ -2,6 +2,7 @@ package dev.fencepost.redis;
 
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import dev.fencepost.internal.Guards;
 import io.lettuce.core.LettuceFutures;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.api.StatefulConnection;
@@ -25,13 +26,28 @@ public final class LettuceFence {
 
   /** Returns a guard for one server or a cluster. The connection's timeout applies, and the caller closes it. */
   public static RedisFence of(StatefulConnection<String, String> connection) {
-    return new RedisFence(
-        (key, command, args) -> send(connection, key, command, args), connection instanceof StatefulRedisClusterConnection);
+    if (connection instanceof StatefulRedisClusterConnection<String, String> cluster) {
+      return new RedisFence(new Cluster(cluster), true);
+    }
+    return new RedisFence((key, command, args) -> send(connection, key, command, args), false);
+  }
+
+  private record Cluster(StatefulRedisClusterConnection<String, String> connection) implements Driver {
+    @Override
+    public Object send(String key, String command, List<String> args) {
+      return LettuceFence.send(connection, key, command, args);
+    }
+
+    @Override
+    public List<Object> sendToPrimaries(String command, List<String> args) {
+      return connection.getPartitions().stream().filter(node -> !node.hasNoSlots())
+          .map(node -> LettuceFence.send(connection.getConnection(node.getNodeId()), "", command, args)).toList();
+    }
   }
 
   private static Object send(StatefulConnection<String, String> connection, String key, String name, List<String> words) {
     if (connection instanceof StatefulRedisConnection<?, ?> single && single.isMulti()) {
-      throw new IllegalStateException("The connection is inside MULTI. Give the guard a connection of its own.");
+      throw Guards.unsafeUse("The connection is inside MULTI. Give the guard a connection of its own.");
     }
     var args = new CommandArgs<>(StringCodec.UTF8);
     for (String word : words) {

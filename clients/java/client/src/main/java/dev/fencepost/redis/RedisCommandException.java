@@ -11,8 +11,8 @@ public final class RedisCommandException extends GuardException {
   private final int index;
 
   RedisCommandException(int index, String name, Object reply) {
-    super("Command " + (index + 1) + " (" + name + ") failed: " + reply + ". The " + index + " before it ran and were "
-        + "not rolled back. The rest did not run.");
+    super("REDIS_COMMAND", "Command " + (index + 1) + " (" + name + ") failed: " + reply + ". The " + index
+        + " before it ran and were not rolled back. The rest did not run.", null);
     this.index = index;
   }
 

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.fencepost.FenceMovedBackException;
 import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
+import dev.fencepost.GuardException;
 import dev.fencepost.internal.CommittedTokens;
 import dev.fencepost.internal.Guards;
 import dev.fencepost.internal.Rejections;
@@ -18,7 +19,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A guard for Redis 7 or later and Valkey, from {@link JedisFence} or {@link LettuceFence}. Share one between all
  * threads, because it remembers the committed tokens. On a cluster, every key needs the domain as its hash tag.
+ *
+ * <p>Every call fails until the guard has verified that each primary has {@code appendonly yes}, {@code appendfsync always},
+ * {@code no-appendfsync-on-rewrite no} and a {@code maxmemory-policy} other than {@code allkeys-*}.
  */
 @NullMarked
 public final class RedisFence {
@@ -43,11 +46,21 @@ public final class RedisFence {
   private final Driver driver;
   private final boolean cluster;
   private final CommittedTokens committed = new CommittedTokens();
-  private final AtomicBoolean used = new AtomicBoolean();
+  private volatile boolean trustsServer;
 
   RedisFence(Driver driver, boolean cluster) {
     this.driver = driver;
     this.cluster = cluster;
+  }
+
+  /**
+   * Returns a new guard for the same server. With true, this Redis is a cache, so lost fences are acceptable. That guard
+   * does not verify the server's settings, and a stale holder can write after an eviction or a restart.
+   */
+  public RedisFence withCache(boolean value) {
+    var copy = new RedisFence(driver, cluster);
+    copy.trustsServer = value;
+    return copy;
   }
 
   /**
@@ -57,7 +70,7 @@ public final class RedisFence {
    * @throws FenceRejectedException if the server rejects the token
    * @throws FenceMovedBackException if the server has lost a raise of this guard
    * @throws RedisCommandException if a command fails
-   * @throws IllegalStateException for a write under a shared lease, or a damaged fence
+   * @throws GuardException with another code for unsafe settings, a write under a shared lease, or a damaged fence
    * @throws IllegalArgumentException if a command is empty, has over 7 000 parts, or would delete the fences
    */
   public List<@Nullable Object> fenced(FencedLease lease, List<List<String>> commands) {
@@ -108,7 +121,10 @@ public final class RedisFence {
           + "keys of an operation under one domain.");
     }
     String first = keyOf(grants.getFirst());
-    if (!used.getAndSet(true)) warnOfSettings(first);
+    if (!trustsServer) {
+      ServerSettings.requireSafe(driver);
+      trustsServer = true;
+    }
     var declared = new ArrayList<>(keys);
     // A node rejects a request with a missing key while its slot moves, so the script cannot fail halfway.
     if (cluster) declared.add(first + ":{absent}");
@@ -144,9 +160,9 @@ public final class RedisFence {
       case "refused" -> throw rejection(grant, reply);
       case "moved" ->
           throw new FenceMovedBackException(grant.domain(), reached.get(failed), Long.parseLong((String) reply.get(2)));
-      case "damaged" -> throw new IllegalStateException("The fence in " + keyOf(grant) + " is damaged: " + reply.get(2)
+      case "damaged" -> throw Guards.unsafeSetup("The fence in " + keyOf(grant) + " is damaged: " + reply.get(2)
           + ". Nothing was changed. Find out which client wrote to that key, then run `fencepost fence reset`.");
-      default -> throw new IllegalStateException("The server got " + reply.get(1) + " for " + key + ". Remove the prefix.");
+      default -> throw Guards.unsafeSetup("The server got " + reply.get(1) + " for " + key + ". Remove the prefix.");
     }
     return reply.size() > 2 ? reply.get(2) : null;
   }
@@ -182,26 +198,6 @@ public final class RedisFence {
       default -> "is too far above its fence " + reply.get(2) + ". If it is the latest token, run `fencepost fence reset`.";
     };
     return new FenceRejectedException(reason, "Token " + grant.token() + " of " + grant.domain() + " " + detail);
-  }
-
-  private void warnOfSettings(String key) {
-    var changes = new ArrayList<String>();
-    try {
-      if (setting(key, "maxmemory-policy").startsWith("allkeys-")) changes.add("maxmemory-policy to noeviction");
-      if (!setting(key, "appendonly").equals("yes")) changes.add("appendonly to yes");
-      if (!setting(key, "appendfsync").equals("always")) changes.add("appendfsync to always");
-      if (!setting(key, "no-appendfsync-on-rewrite").equals("no")) changes.add("no-appendfsync-on-rewrite to no");
-    } catch (RuntimeException _) {
-      // Managed services hide their settings.
-    }
-    if (changes.isEmpty()) return;
-    Guards.warn("Redis can lose fences, and then accepts stale holders. Set " + String.join(", ", changes) + ".", null);
-  }
-
-  private String setting(String key, String name) {
-    var reply = (List<?>) driver.send(key, "CONFIG", List.of("GET", name));
-    // With RESP3, Jedis returns a list of pairs.
-    return (String) (reply.get(0) instanceof List<?> pair ? pair : reply).get(1);
   }
 
   private static String keyOf(Grant grant) {

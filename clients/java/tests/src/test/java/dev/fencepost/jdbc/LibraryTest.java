@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
+import dev.fencepost.GuardException;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.DatabaseMetaData;
@@ -34,12 +35,12 @@ class LibraryTest {
     var connection = stub(Connection.class, Map.of("getMetaData", driver, "getAutoCommit", false, "isReadOnly", false));
     var lease = FencedLease.of(GRANT);
     Executable[] calls = {
-      () -> Fence.advance(connection, GRANT, Duration.ofSeconds(3)),
+      () -> Fence.advance(connection, lease, Duration.ofSeconds(3)),
       () -> Fence.fenced(connection, lease, _ -> "done"),
       () -> Fence.write(connection, lease, SqlStatement.of("select 1")),
     };
     for (var call : calls) {
-      String message = assertThrows(IllegalStateException.class, call).getMessage();
+      String message = assertThrows(GuardException.class, call).getMessage();
       assertEquals("The guard needs pgjdbc 42.7.6 or later, not 42.7.3. Upgrade that library.", message);
     }
   }
@@ -52,6 +53,6 @@ class LibraryTest {
 
   @Test
   void hibernate6IsRejected() {
-    assertThrows(IllegalStateException.class, () -> Library.HIBERNATE.require("6.6.59.Final"));
+    assertThrows(GuardException.class, () -> Library.HIBERNATE.require("6.6.59.Final"));
   }
 }
