@@ -237,6 +237,7 @@ final class FenceTest {
     String second = domain + "/second";
     raise(lease(first, 1));
     raise(lease(second, 1));
+    transaction.setIsolationLevel(Connection.TRANSACTION_READ_COMMITTED);
     var locked = new Phaser(2);
     var tasks = Stream.of(List.of(first, second), List.of(second, first))
         .map(order -> new Task<>(() -> transaction.execute(status -> {
@@ -292,7 +293,7 @@ final class FenceTest {
   }
 
   @Test
-  void springChecksAnUnlockedFenceAgain() {
+  void springChecksAnUnlockedFenceAgain() throws SQLException {
     raise(lease(1));
     assertThrows(GuardException.class, () -> transaction.executeWithoutResult(status -> {
       var savepoint = status.createSavepoint();

@@ -95,7 +95,8 @@ final class JoinedCall {
 
   private void abandonAfterFailure(Deadline.Action step) throws SQLException {
     try {
-      step.run();
+      // PostgreSQL rejects a raise in a savepoint.
+      Pgjdbc.withoutAutosave(connection, step);
     } catch (SQLException error) {
       abandon(error);
       Sql.requireSetUp(error);

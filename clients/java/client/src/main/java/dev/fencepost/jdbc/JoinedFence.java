@@ -128,7 +128,7 @@ final class JoinedFence implements TransactionSynchronization {
 
   @Override
   public void afterCompletion(int status) {
-    if (status == STATUS_COMMITTED) joined.remember();
+    if (status == STATUS_COMMITTED && joined != null) joined.remember();
   }
 
   /** Only a transaction manager may ask a holder whether it has a transaction. */

@@ -21,10 +21,10 @@ final class JoinedSessions {
   }
 
   private static void guard(EntityManager entities) {
-    if (!entities.isJoinedToTransaction()) return;
     if (!SpringFence.HAS_HIBERNATE) {
       throw Guards.unsafeSetup("The guard can find old entities and bypass caches only in Hibernate. Use Fence.fenced.");
     }
+    if (!SessionRules.isInTransaction(entities)) return;
     var rules = new SessionRules(entities);
     TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
       @Override

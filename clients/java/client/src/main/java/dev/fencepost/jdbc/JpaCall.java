@@ -57,7 +57,7 @@ final class JpaCall extends SpringCall {
     var holder = holder();
     if (holder == null) return;
     // A manager without synchronization does not announce its transaction to the thread.
-    if (holder.getEntityManager().isJoinedToTransaction()) throw OpenTransaction.rejection();
+    if (SessionRules.isInTransaction(holder.getEntityManager())) throw OpenTransaction.rejection();
     view = new OpenView((EntityManagerFactory) jpa.getResourceFactory(), holder);
   }
 

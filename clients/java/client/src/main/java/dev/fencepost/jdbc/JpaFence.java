@@ -111,7 +111,7 @@ public final class JpaFence {
   }
 
   private static void join(EntityManager entities, org.hibernate.jdbc.Work advance) {
-    if (!entities.isJoinedToTransaction()) throw Guards.unsafeUse("A fence needs a transaction. Begin one first.");
+    if (!SessionRules.isInTransaction(entities)) throw Guards.unsafeUse("A fence needs a transaction. Begin one first.");
     var session = entities.unwrap(SessionImplementor.class);
     try {
       var rules = new SessionRules(session);

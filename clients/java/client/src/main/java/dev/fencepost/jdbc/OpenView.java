@@ -11,6 +11,7 @@ import java.util.Set;
 import org.hibernate.Session;
 import org.hibernate.SessionBuilder;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.springframework.orm.jpa.EntityManagerFactoryUtils;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -76,8 +77,10 @@ final class OpenView implements AutoCloseable {
   public void close() {
     TransactionSynchronizationManager.unbindResourceIfPossible(factory);
     TransactionSynchronizationManager.bindResource(factory, holder);
-    try (replacement) {
-      if (replacement.isOpen()) detached.addAll(replacement.getManagedEntities());
-    }
+    // Hibernate fails to list the entities of a session that has none.
+    boolean hasEntities = replacement.isOpen() && replacement.getStatistics().getEntityCount() > 0;
+    if (hasEntities) detached.addAll(replacement.getManagedEntities());
+    // This method ignores errors, which would make a committed call look failed.
+    EntityManagerFactoryUtils.closeEntityManager(replacement);
   }
 }

@@ -25,6 +25,28 @@ final class Pgjdbc {
     return connection.unwrap(type) instanceof Connection found ? found : connection;
   }
 
+  /** Runs a step outside the savepoints that the driver's option {@code autosave} sets around each statement. */
+  static void withoutAutosave(Connection connection, Deadline.Action step) throws SQLException {
+    if (!isVisibleIn(connection)) {
+      step.run();
+      return;
+    }
+    try {
+      Object driver = connection.unwrap(CONNECTION);
+      var getter = CONNECTION.getMethod("getAutosave");
+      var setter = CONNECTION.getMethod("setAutosave", getter.getReturnType());
+      Object mode = getter.invoke(driver);
+      setter.invoke(driver, getter.getReturnType().getField("NEVER").get(null));
+      try {
+        step.run();
+      } finally {
+        setter.invoke(driver, mode);
+      }
+    } catch (ReflectiveOperationException unsupported) {
+      throw new SQLException("The guard cannot pause the autosave of this pgjdbc.", unsupported);
+    }
+  }
+
   private static Class<?> findConnectionType() {
     try {
       return Class.forName("org.postgresql.PGConnection");

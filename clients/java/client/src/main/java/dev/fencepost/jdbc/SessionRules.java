@@ -56,6 +56,11 @@ final class SessionRules implements AutoCloseable {
     ACTIVE.put(session, this);
   }
 
+  /** JPA's own {@code isJoinedToTransaction} is false in Hibernate's local transactions. */
+  static boolean isInTransaction(EntityManager entities) {
+    return entities.unwrap(SessionImplementor.class).isTransactionInProgress();
+  }
+
   /** Returns a set that compares by identity. */
   static <T> Set<T> weakSet() {
     return Collections.newSetFromMap(new MapMaker().weakKeys().makeMap());

@@ -75,7 +75,7 @@ record FencepostProperties(
         && named.getName().equals(StandardEnvironment.SYSTEM_PROPERTIES_PROPERTY_SOURCE_NAME);
     var problem = describeUnknown(environment, isSystemProperties.or(SystemEnvironmentPropertySource.class::isInstance).negate());
     if (problem.isPresent()) throw new IllegalArgumentException(problem.get());
-    describeUnknown(environment, isSystemProperties).ifPresent(Guards::warnOnce);
+    describeUnknown(environment, isSystemProperties).ifPresent(text -> Guards.warn(text, null));
   }
 
   private static Optional<String> describeUnknown(Environment environment, Predicate<Object> sources) {
