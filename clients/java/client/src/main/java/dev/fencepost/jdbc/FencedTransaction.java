@@ -132,12 +132,19 @@ final class FencedTransaction {
     open = false;
     try {
       if (postgres) connection.rollback();
-      else Sql.execute(connection, "call fencing_leave(false)");
+      else restoreMysql();
       boolean mustFlush = raisesEarly && report != null && report.get("status").equals("ready");
       if (mustFlush && EarlyRaise.flush(call, connection)) remember();
     } catch (SQLException error) {
       Sql.abort(connection, error);
     }
+  }
+
+  private void restoreMysql() throws SQLException {
+    // Hibernate turns autocommit on again in its commit. The procedure restores the mode of the transaction, which is off.
+    boolean autoCommit = connection.getAutoCommit();
+    Sql.execute(connection, "call fencing_leave(false)");
+    if (autoCommit) Sql.execute(connection, "set autocommit = 1");
   }
 
   /** After a switchover, a connection to the standby stays healthy, so its pool would lend it out for ever. */

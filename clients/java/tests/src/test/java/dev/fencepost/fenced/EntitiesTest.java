@@ -128,6 +128,13 @@ final class EntitiesTest {
   }
 
   @Test
+  void thePoolGetsItsConnectionBackWithAutocommit() {
+    fenced(this::findItem);
+    new JdbcTemplate(source).update("update item set n = 10");
+    assertEquals(10, total());
+  }
+
+  @Test
   void theWorkHasTheFiltersOfTheView() throws Exception {
     assertNull(jpa.inView(() -> {
       jpa.entities().unwrap(Session.class).enableFilter("above").setParameter("least", 5);
