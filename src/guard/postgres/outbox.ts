@@ -33,5 +33,6 @@ export type {
   PostgresStatement,
 } from './transaction.js';
 export type { Applied, FencedLease, LeaseInput, Missing, Outcome, Rejected, Retry, Stale } from '../core/types.js';
+export type { SqlStatement } from '../core/statements.js';
 export type { GuardEvent, ObserverOptions } from '../core/observer.js';
 export type { WorkTimeOptions } from '../core/timeout.js';
