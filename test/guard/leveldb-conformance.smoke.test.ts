@@ -84,6 +84,8 @@ class LevelStore implements GuardedStore {
   /** Writes the batch and then fails the call. This is the in-process equivalent of a lost response. */
   async writeLosingResponse(...[lease, item, value]: Parameters<NonNullable<GuardedStore['writeLosingResponse']>>) {
     const losing = levelFence<string, string>({
+      keyEncoding: () => this.#db.keyEncoding(),
+      valueEncoding: () => this.#db.valueEncoding(),
       get: (key: string, ...rest: []) => this.#db.get(key, ...rest),
       batch: async (...args: Parameters<typeof this.batch>) => {
         await this.batch(...args);

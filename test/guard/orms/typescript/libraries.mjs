@@ -5,6 +5,8 @@
 import { postgresOrm, postgresTransactions } from 'fencepost/guard/postgres';
 import pg from 'pg';
 
+/** Only the project into which the test copies this file has the packages. */
+const loadPackage = (name) => import(name);
 const TABLES = ['plain', 'versioned'];
 const byTable = (make) => Object.fromEntries(TABLES.map((table) => [table, make(table)]));
 const template = (text) => Object.assign([text], { raw: [text] });
@@ -16,10 +18,10 @@ function poolOf(connection) {
 }
 
 async function drizzleLibrary({ connection, hasCache }) {
-  const { eq } = await import('drizzle-orm');
-  const { Cache } = await import('drizzle-orm/cache/core');
-  const { drizzle } = await import('drizzle-orm/node-postgres');
-  const { integer, pgTable } = await import('drizzle-orm/pg-core');
+  const { eq } = await loadPackage('drizzle-orm');
+  const { Cache } = await loadPackage('drizzle-orm/cache/core');
+  const { drizzle } = await loadPackage('drizzle-orm/node-postgres');
+  const { integer, pgTable } = await loadPackage('drizzle-orm/pg-core');
   class MemoryCache extends Cache {
     #results = new Map();
     strategy = () => 'all';
@@ -56,7 +58,7 @@ export const LIBRARIES = {
   },
 
   async Kysely({ connection }) {
-    const { Kysely, PostgresDialect, sql } = await import('kysely');
+    const { Kysely, PostgresDialect, sql } = await loadPackage('kysely');
     const pool = poolOf(connection);
     const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
     return {
@@ -73,7 +75,7 @@ export const LIBRARIES = {
   },
 
   async Knex({ connection }) {
-    const { default: knex } = await import('knex');
+    const { default: knex } = await loadPackage('knex');
     const silent = { warn: () => undefined, error: () => undefined };
     const db = knex({ client: 'pg', connection, pool: { min: 0 }, log: silent });
     return {
@@ -86,7 +88,7 @@ export const LIBRARIES = {
   },
 
   async TypeORM({ connection, hasCache }) {
-    const { DataSource, EntitySchema } = await import('typeorm');
+    const { DataSource, EntitySchema } = await loadPackage('typeorm');
     const columns = { id: { type: 'int', primary: true }, balance: { type: 'int' } };
     const entities = [
       new EntitySchema({ name: 'plain', columns }),
@@ -106,7 +108,7 @@ export const LIBRARIES = {
   },
 
   async Sequelize({ connection }) {
-    const { DataTypes, Sequelize } = await import('sequelize');
+    const { DataTypes, Sequelize } = await loadPackage('sequelize');
     const dialectOptions = { query_timeout: connection.query_timeout };
     const db = new Sequelize(connection.connectionString, { logging: false, dialectOptions });
     const columns = () => ({ id: { type: DataTypes.INTEGER, primaryKey: true }, balance: DataTypes.INTEGER });
@@ -123,8 +125,8 @@ export const LIBRARIES = {
   },
 
   async 'Prisma 7'({ connection }) {
-    const { PrismaPg } = await import('@prisma/adapter-pg');
-    const { PrismaClient } = await import('./generated/client.js');
+    const { PrismaPg } = await loadPackage('@prisma/adapter-pg');
+    const { PrismaClient } = await loadPackage('./generated/client.js');
     const db = new PrismaClient({ adapter: new PrismaPg(connection) });
     const levels = { 'read committed': 'ReadCommitted', 'repeatable read': 'RepeatableRead' };
     return {
@@ -138,8 +140,8 @@ export const LIBRARIES = {
   },
 
   async 'Prisma 8'({ connection }) {
-    const { defineContract, postgres18, postgresDriver } = await import('@prisma/orm-postgres/contract-builder');
-    const { default: postgres } = await import('@prisma/orm-postgres/runtime');
+    const { defineContract, postgres18, postgresDriver } = await loadPackage('@prisma/orm-postgres/contract-builder');
+    const { default: postgres } = await loadPackage('@prisma/orm-postgres/runtime');
     const requiredCapabilities = [...postgres18, ...postgresDriver];
     const contract = defineContract({ requiredCapabilities }, ({ field, model, type }) => ({
       models: byTable((table) =>
@@ -163,7 +165,7 @@ export const LIBRARIES = {
   },
 
   async 'postgres.js'({ connection }) {
-    const { default: postgres } = await import('postgres');
+    const { default: postgres } = await loadPackage('postgres');
     const db = postgres(connection.connectionString, { onnotice: () => undefined });
     return {
       db,
