@@ -39,6 +39,7 @@ const PLACES: Readonly<Record<string, readonly string[]>> = {
 /** The changes that the changelog asks for in the released examples, each with the heading of its step. */
 const UPGRADE_STEPS = [
   { heading: '`withLease` throws after a lost lease', before: ', throwIfLost: true', after: '' },
+  { heading: 'Java: give `advance` the lease', before: '.grant(), ', after: ', ' },
   {
     heading: 'The row guards and the dispatcher throw',
     before: "if (paid.status !== 'applied') throw new Error(`not paid: ${paid.status}`);\n",
