@@ -79,6 +79,8 @@ describeEach(MARIADB_AND_MYSQL)('on $name', (kind) => {
       expect((await fence(`migrate --at ${trusting(UNTRUSTED_CA.cert)}`)).err).toMatch(
         /cannot be reached: .*certificate/,
       );
+      const byOtherName = trusting(TEST_CA.cert).replace('127.0.0.1', 'localhost');
+      expect((await fence(`migrate --at ${byOtherName}`)).err).toContain('does not match');
       expect(await fence(`migrate --at ${trusting(TEST_CA.cert)}`)).toMatchObject({ code: 0 });
       await guardOf('tls').fenced(lease(5), () => undefined);
       const shown = await fence(

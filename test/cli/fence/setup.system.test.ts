@@ -38,6 +38,8 @@ describe('without a server', () => {
     ['show', 'mongodb://ops:secret@db/shop', 'DATABASE_URL must be one of'],
     ['migrate --print --at oracle', undefined, '--at must be one of'],
     ['show', 'mysql://ops:secret@db/shop?ssl-mode=REQUIRED', 'DATABASE_URL has a TLS parameter that mysql2 ignores'],
+    ['show', 'mysql://ops:secret@db/shop?tls=true', 'DATABASE_URL has a TLS parameter that mysql2 ignores'],
+    ['show', 'redis://:secret@cache?ssl=true', 'DATABASE_URL has a TLS parameter, but no TLS'],
     ['show --grant app', 'postgres://db/shop', '--grant applies only to migrate'],
     ['migrate --protect stock', 'postgres://db/shop', '--protect "stock" must be TABLE=DOMAIN'],
     ['migrate --protect stock=orders/*', 'postgres://db/shop', 'has an invalid domain'],

@@ -1,7 +1,12 @@
 /** Tests that every command reads the address of a PostgreSQL database in the same way. */
 import { once } from 'node:events';
+import { chmod, mkdtemp, rm } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { issue } from '../../../src/cli/cert/authority.js';
+import { filesIn, SERVER, TEST_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { FOLDER } from '../fence/support.js';
 import { run } from '../kit.js';
 
@@ -38,12 +43,25 @@ describe.for([
     ['require_auth=scram-sha-256', 'require_auth excludes'],
     ['ssl_mode=verify-full', 'unknown parameter, "ssl_mode"'],
     ['sslmode=verify-ful', 'must be one of'],
+    ['service=shop', 'its service, or PGSERVICE, is not supported'],
+    ['hostaddr=127.0.0.1', 'its hostaddr, or PGHOSTADDR, is not supported'],
     ['password=a&hunter2=b', 'unknown parameter'],
   ] as const)('sends no password with ?%s', async ([query, reason]) => {
     expect(await attempt(command, query)).toEqual({
       err: expect.stringContaining(reason) as string,
       hasSentPassword: false,
     });
+  });
+});
+
+it('sends no password beside a key that other users can read', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'fencepost-key-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const { certFile, keyFile } = writeCertificateFiles(await issue(TEST_CA, SERVER), TEST_CA.cert, filesIn(folder));
+  await chmod(keyFile, 0o644);
+  expect(await attempt('fence doctor --at ADDRESS', `sslcert=${certFile}&sslkey=${keyFile}`)).toEqual({
+    err: expect.stringContaining('chmod 600') as string,
+    hasSentPassword: false,
   });
 });
 

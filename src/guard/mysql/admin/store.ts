@@ -39,9 +39,9 @@ export const mysql: SchemaKind = {
     const { hostname, pathname, searchParams } = new URL(address);
     // The driver would ignore the TLS parameters of other clients, and connect without TLS.
     const asksForTls = ([name, value]: [string, string]): boolean =>
-      /^(?:ssl|usessl|requiressl)/i.test(name) && !/^(?:disabled?|false|0)$/i.test(value);
+      /ssl|tls/i.test(name) && !/^(?:disabled?|false|0)$/i.test(value);
     if (!searchParams.has('ssl') && [...searchParams].some(asksForTls))
-      return 'has a TLS parameter that mysql2 ignores: use ?ssl={"rejectUnauthorized":true} for TLS, or remove it';
+      return 'has a TLS parameter that mysql2 ignores: use ?ssl=%7B%7D for TLS, or remove it';
     if (hostname === '') return 'names no host: mysql://USER@HOST:PORT/DATABASE';
     return /^\/[^/]+$/.test(pathname) ? undefined : 'names no database: mysql://USER@HOST:PORT/DATABASE';
   },

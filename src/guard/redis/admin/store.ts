@@ -42,8 +42,11 @@ export const redis: ResourceKind = {
   migration: () => undefined,
   addressError: (address) => {
     if (!URL.canParse(address)) return 'is not a URL; write special characters as %XX';
-    const { hostname, pathname } = new URL(address);
+    const { protocol, hostname, pathname, searchParams } = new URL(address);
     if (hostname === '') return 'names no host: redis://HOST:PORT/DATABASE';
+    // A driver that ignores such a parameter would send the password in clear.
+    if (protocol === 'redis:' && searchParams.keys().some((name) => /ssl|tls/i.test(name)))
+      return 'has a TLS parameter, but no TLS: begin it with rediss://, or remove the parameter';
     return databaseOf(pathname) === undefined ? 'has a non-numeric database: use redis://HOST:PORT/0' : undefined;
   },
   async open(address, runtime) {

@@ -25,9 +25,17 @@ const VARIABLES = {
   require_auth: 'PGREQUIREAUTH',
   gssencmode: 'PGGSSENCMODE',
   requirepeer: 'PGREQUIREPEER',
+  service: 'PGSERVICE',
+  hostaddr: 'PGHOSTADDR',
 } as const;
 
 export type Setting = keyof typeof VARIABLES;
+
+/** Each of these can lead psql to another server, or to stricter rules, and the driver reads neither. */
+const UNSUPPORTED = [
+  ['service', "write the service's settings into the address"],
+  ['hostaddr', 'write the IP address as the host'],
+] as const;
 
 export interface Host {
   /** A host name, an IP address without brackets, or the folder of a socket. */
@@ -93,6 +101,9 @@ export class LibpqAddress {
 
   /** Throws a `TypeError` for a parameter that nothing reads, because it may be a mistyped demand. */
   checkParameters(): void {
+    for (const [name, remedy] of UNSUPPORTED)
+      if (this.setting(name) !== undefined)
+        throw new TypeError(`its ${name}, or ${VARIABLES[name]}, is not supported: remove it, and ${remedy}`);
     const names = new Set(new URLSearchParams(this.#query.join('&')).keys());
     const unknown = [...names].filter((name) => !KNOWN_PARAMETERS.has(name));
     if (unknown.length === 0) return;

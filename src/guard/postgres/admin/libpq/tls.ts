@@ -2,9 +2,10 @@
  * Turns `sslmode` and its files into the connections to try with one host.
  *
  * node-postgres verifies the certificate and the host name in every mode but `disable`, and libpq does not. That
- * verification is tried before any weaker connection that libpq allows, and the weaker one has a warning. An address that names its CA never does without it.
+ * verification is tried before any weaker connection that libpq allows, and the weaker one has a warning. An address
+ * that names its CA never does without it.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { codeOf } from '../../../admin/resource-error.js';
@@ -109,6 +110,7 @@ function identityOf(address: LibpqAddress): ConnectionOptions {
   const cert = fileOf(address, 'sslcert', 'postgresql.crt');
   if (cert === undefined) return {};
   const identity = { cert, key: fileOf(address, 'sslkey', 'postgresql.key'), passphrase: address.given('sslpassword') };
+  if (identity.key !== undefined) requirePrivateKeyFile(address);
   if (address.given('sslcert') !== undefined) return identity;
   try {
     createSecureContext(identity);
@@ -117,6 +119,14 @@ function identityOf(address: LibpqAddress): ConnectionOptions {
     // psql would ask for the key's passphrase. The address has not asked for this certificate, and may work without it.
     return {};
   }
+}
+
+/** As in libpq, a key that belongs to root may also be readable by its group. */
+function requirePrivateKeyFile(address: LibpqAddress): void {
+  const { mode, uid } = statSync(pathOf(address, 'sslkey', 'postgresql.key') ?? '');
+  const forbidden = uid === 0 ? 0o037 : 0o077;
+  if (process.platform !== 'win32' && (mode & forbidden) !== 0)
+    throw new TypeError('other users can read or change the file of its sslkey: run chmod 600 on that file');
 }
 
 /** Returns each list of revocations on its own, because Node reads only the first of a file. */
@@ -151,8 +161,7 @@ function systemRoots({ environment }: LibpqAddress): string | undefined {
 
 /** As in libpq, the file of a variable or of `~/.postgresql` may be missing, and so may a list of revocations. */
 function fileOf(address: LibpqAddress, name: Setting, defaultName: string): string | undefined {
-  const home = address.environment['HOME'];
-  const path = address.setting(name) ?? (home === undefined ? undefined : join(home, '.postgresql', defaultName));
+  const path = pathOf(address, name, defaultName);
   if (path === undefined) return undefined;
   if (address.given(name) === undefined || name === 'sslcrl') return textIfReadable(path);
   try {
@@ -160,6 +169,11 @@ function fileOf(address: LibpqAddress, name: Setting, defaultName: string): stri
   } catch (error) {
     throw new TypeError(`its ${name} cannot be read (${codeOf(error)}): give the path of a PEM file`, { cause: error });
   }
+}
+
+function pathOf(address: LibpqAddress, name: Setting, defaultName: string): string | undefined {
+  const home = address.environment['HOME'];
+  return address.setting(name) ?? (home === undefined ? undefined : join(home, '.postgresql', defaultName));
 }
 
 function textIfReadable(path: string): string | undefined {
