@@ -55,11 +55,9 @@ export const EXAMPLE_SETUPS: readonly ExampleSetup[] = [
     prints: /^applied,1 stale,2$/,
   },
   {
-    block: 'memoryFence(plotter',
-    given:
-      'const plotter = { at: 1, position: () => plotter.at, moveTo: (to: number, _: object) => { plotter.at = to; } } as ' +
-      '{ at: number; position(): number; moveTo(to: number, options: object): void };\n',
-    show: 'console.log(plotter.at);',
+    block: 'memoryFence(seats',
+    given: "const seats = new Map([['row/7', 3]]);\n",
+    show: "console.log(seats.get('row/7'));",
     prints: /^2$/,
   },
   { block: 'await createFenceFile(', given: '', show: '', prints: /^$/ },

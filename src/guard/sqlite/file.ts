@@ -1,7 +1,9 @@
 /** The SQLite guard's driver interface, fence table and durability check. */
+import { statfsSync } from 'node:fs';
 import { isError } from '../../base/is-error.js';
 import { serializable } from '../../base/json.js';
 import { type Fence, isToken } from '../core/fence.js';
+import { GuardError } from '../core/guard-error.js';
 import { hasMethod } from '../core/has-method.js';
 
 /** The part of a driver's prepared statement that the guard uses. */
@@ -30,6 +32,11 @@ export const FENCE_TABLE = `create table if not exists fencepost_fence (
 
 /** The lowest value of `PRAGMA synchronous` at which SQLite syncs every commit. */
 const FULL = 2;
+const EXTRA = 3;
+const UNSAFE_JOURNAL_MODES = ['off', 'memory'];
+
+/** Linux's types of NFS and of the three versions of SMB, whose locks are not reliable. */
+const NETWORK_FILE_SYSTEMS = [0x6969, 0x517b, 0xff534d42, 0xfe534d42];
 
 /**
  * Makes commits survive a power failure in every journal mode. In the default mode, DELETE, removing the journal is the
@@ -51,11 +58,28 @@ export function checkDatabase(db: SqliteDatabase): void {
 }
 
 /**
- * Throws if the connection's settings could lose or tear a commit, and with it a raise of the fence. Otherwise sets
- * `synchronous` to EXTRA. In-memory databases are exempt.
+ * Throws if the file or the connection's settings could lose or tear a commit, and with it a raise of the fence. Returns a
+ * function that checks the settings again, because the application can change them. In-memory databases are exempt.
  */
-export function requireDurability(db: SqliteDatabase): void {
-  if (columnOf(db.prepare('pragma database_list').get(), 'file', 2) === '') return;
+export function durabilityCheck(db: SqliteDatabase): () => void {
+  const file = String(columnOf(db.prepare('pragma database_list').get(), 'file', 2));
+  if (file === '') return () => undefined;
+  if (NETWORK_FILE_SYSTEMS.includes(statfsSync(file).type))
+    throw new GuardError(
+      'UNSAFE_SETUP',
+      'this SQLite file is on a network file system, where two holders could write at once: move it to a local disk',
+    );
+  requireDurability(db);
+  const settings = db.prepare('select synchronous, journal_mode from pragma_synchronous, pragma_journal_mode');
+  return () => {
+    const row = settings.get();
+    const hasUnsafeJournal = UNSAFE_JOURNAL_MODES.includes(String(columnOf(row, 'journal_mode', 1)));
+    if (hasUnsafeJournal || Number(columnOf(row, 'synchronous', 0)) !== EXTRA) requireDurability(db);
+  };
+}
+
+/** Throws unless the settings are safe, and sets `synchronous` to EXTRA. */
+function requireDurability(db: SqliteDatabase): void {
   const problems: string[] = [];
   const synchronous = Number(pragma(db, 'synchronous'));
   if (!(synchronous >= FULL))
@@ -63,12 +87,12 @@ export function requireDurability(db: SqliteDatabase): void {
       'a power failure could undo the latest commits and let a stale holder write: set PRAGMA synchronous = FULL',
     );
   const journal = String(pragma(db, 'journal_mode'));
-  if (journal === 'off' || journal === 'memory')
+  if (UNSAFE_JOURNAL_MODES.includes(journal))
     problems.push(
       `a crash could leave a transaction half written (journal_mode is ${journal}): set PRAGMA journal_mode = WAL`,
     );
   if (problems.length > 0)
-    throw new Error(`this SQLite connection cannot store fences durably: ${problems.join('; ')}`);
+    throw new GuardError('UNSAFE_SETUP', `this SQLite connection cannot store fences durably: ${problems.join('; ')}`);
   // Some builds lower the default when any connection switches the file to WAL mode. An explicit value is kept.
   db.exec(SYNC_COMMITS);
 }

@@ -7,7 +7,7 @@
  * processes on one host write to the file.
  *
  * SQLite cannot limit how long the write lock is held. A process that is paused inside its transaction blocks all other
- * writers until it resumes or is killed. Do not use a network file system, where the lock is not reliable.
+ * writers until it resumes or is killed.
  *
  * @packageDocumentation
  */
@@ -17,7 +17,7 @@ import { type FencedCall, FencedCalls, type Rules, SharedLeaseError, valueOf } f
 import { observerOf, type ObserverOptions } from '../core/observer.js';
 import type { FencedLease, LeaseInput, Outcome } from '../core/types.js';
 import { confine } from './confine.js';
-import { checkDatabase, FENCE_TABLE, parseFence, isBusy, requireDurability, type SqliteDatabase } from './file.js';
+import { checkDatabase, durabilityCheck, FENCE_TABLE, parseFence, isBusy, type SqliteDatabase } from './file.js';
 import { asynchronousError, attachedFilesCheck, isAsyncFunction } from './hazards.js';
 
 export type { Fence } from '../core/fence.js';
@@ -78,7 +78,8 @@ export interface SqliteFence<D> {
  * A call fails if the connection has an attached file and any of its files is in WAL mode, in which SQLite commits each
  * file separately.
  *
- * Throws if `synchronous` is below FULL, or if `journal_mode` is OFF or MEMORY. The message names the pragma to set.
+ * Throws `UNSAFE_SETUP` if the file is on NFS or SMB under Linux. Both this function and each call throw it if
+ * `synchronous` is below FULL, or if `journal_mode` is OFF or MEMORY. The message names the pragma to set.
  * Otherwise the guard sets `synchronous` to EXTRA, which the default journal mode needs to survive a power failure.
  * Throws a TypeError for an invalid option, and if `db` is not a connection of a synchronous driver.
  */
@@ -86,7 +87,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
   checkDatabase(db);
   const observe = observerOf(options);
   const calls = new FencedCalls();
-  requireDurability(db);
+  const checkDurability = durabilityCheck(db);
   db.exec(FENCE_TABLE);
   // Tokens are passed as text in both directions, because the drivers convert integers to doubles by default.
   const select = db.prepare(
@@ -125,6 +126,7 @@ export function sqliteFence<D extends SqliteDatabase>(db: D, options: ObserverOp
 
   const transact = <T>(leases: readonly FencedLease[], work: SqliteWork<D, T>, rules: Rules): Outcome<T> => {
     try {
+      checkDurability();
       // A reader's snapshot begins when it reads the fence, so it needs no write lock.
       db.exec(rules.readOnly ? 'begin' : 'begin immediate');
     } catch (error) {

@@ -1,11 +1,14 @@
 /** Tests what the SQLite guard requires of a connection, and what it changes there. */
+import { statfsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type SqliteDatabase, sqliteFence } from '../../../src/guard/sqlite/index.js';
 import { SQLITE, type SqliteConnection, type SqliteOptions } from '../../support/third-party/sqlite.js';
 import { outcomeOfSync } from '../outcomes.js';
+
+vi.mock('node:fs', { spy: true });
 
 const LEASE = { domain: 'orders/eu', token: 9_007_199_254_740_993n, cluster: 'prod', incarnation: 'a' };
 const EXTRA = 3;
@@ -36,6 +39,12 @@ describe.each(SQLITE)('$name', ({ open }) => {
       sqliteFence(db);
       db.exec('pragma journal_mode = delete');
       expect(db.prepare('pragma synchronous').get()).toEqual({ synchronous: EXTRA });
+    });
+
+    it('rejects a file on NFS', async () => {
+      const db = await connect();
+      vi.mocked(statfsSync).mockReturnValueOnce({ ...statfsSync('.'), type: 0x6969 });
+      expect(() => sqliteFence(db)).toThrow('network file system');
     });
 
     it('guards a connection that returns rows as arrays', async () => {

@@ -241,6 +241,14 @@ describe.each(SQLITE)('$name', ({ open }) => {
       expect(() => sqliteFence(db)).toThrow(says);
     });
 
+    it.each(['synchronous = normal', 'journal_mode = memory'])('rejects a call after a change to %s', (setting) => {
+      db.exec('pragma journal_mode = delete');
+      const guard = sqliteFence(db);
+      db.exec(`pragma ${setting}`);
+      expect(() => guard.fenced(lease(5), () => null)).toThrow(expect.objectContaining({ code: 'UNSAFE_SETUP' }));
+      expect(guard.fence('orders/eu')).toBeUndefined();
+    });
+
     it('rejects a connection without a journal', () => {
       // The drivers do not allow this setting, so the test fakes it.
       const off = { get: () => ({ journal_mode: 'off' }), run: () => ({ changes: 0 }) };
