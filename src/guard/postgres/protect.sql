@@ -33,7 +33,7 @@ end if;
 <<definitions>>
 begin
 if pg_catalog.to_regproc('fencing.is_installed') is not null then
-  exit definitions when fencing.is_installed('ad9af1d2b9b688eb1291640a218bd637a349e8a1c461af199f928d67928cec6d',
+  exit definitions when fencing.is_installed('f5b4972bef6ee99183692d134036864c0bfba90ecbca098cb01074e98445601c',
     'add_observations add_tally observe judge writer_owns in_maintenance is_restoring missing_column admit
     domain_sql covered_sql admit_row check_row check_statement row_check triggers tables_of has_random_value
     trigger_changes retired drop_retired register unprotect trigger_args holds_table_lock protect protect_all
@@ -704,6 +704,12 @@ begin
   elsif 'delete' <> all(operations) and pg_partition_root(relation) is not null then
     raise exception 'protect: an update can move a row of % to another partition, which counts as a delete: add delete '
       'to the operations', relation using errcode = '22023';
+  end if;
+  if 'delete' = any(operations) and current_setting('server_version_num')::integer < 160000 then
+    for each in select t from fencing.tables_of(relation) t join pg_class c on c.oid = t where c.relkind = 'f' loop
+      raise exception 'protect: no trigger can check a TRUNCATE of the foreign table % before PostgreSQL 16: upgrade the '
+        'server, or detach that table from %', each.t, relation using errcode = '0A000';
+    end loop;
   end if;
   for each in
     select n, a.attgenerated from unnest(columns || array_remove(array[domain_column::text], null)) n

@@ -278,6 +278,10 @@ describeEach(POSTGRES)('fence doctor on $name', (kind) => {
       await db.pool.query(`create foreign data wrapper unused; create server unused foreign data wrapper unused;
         create foreign table far () inherits (stock) server unused`);
       expect((await doctor(at)).faults).toContain('trigger-missing public.far');
+      if (await db.one("select current_setting('server_version_num')::int < 160000")) {
+        await expect(all([PROTECT])).rejects.toThrow('TRUNCATE of the foreign table public.far');
+        await db.pool.query('alter foreign table far no inherit stock');
+      }
       await all([PROTECT]);
       expect((await doctor(at)).faults).toEqual([]);
     });

@@ -23,7 +23,7 @@ export const TRIGGERS = `
 
 /**
  * Lists the tables that have a fencing trigger, and the tables that inherit from them. A write through a parent skips
- * the child's statement triggers. A foreign table can have a TRUNCATE trigger only from PostgreSQL 16.
+ * the child's statement triggers.
  */
 const TABLES = `
   with recursive triggers as (${TRIGGERS}),
@@ -33,9 +33,8 @@ const TABLES = `
   select f.relation::regclass::text as table, heir,
     (select bit_or(t.events) = bit_or(t.events) filter (where not t.idle and not (heir and t.by_statement))
       from triggers t where t.relation = f.relation and not t.truncates) is true as written,
-    exists (select from triggers t where t.relation = f.relation and t.truncates)
-      or c.relkind = 'f' and current_setting('server_version_num')::int < 160000 as truncated
-  from family f join pg_class c on c.oid = f.relation,
+    exists (select from triggers t where t.relation = f.relation and t.truncates) as truncated
+  from family f,
     lateral (select exists (select from pg_inherits i where i.inhrelid = f.relation) as heir) h
   order by 1`;
 
