@@ -27,6 +27,7 @@ import { type Obstacle, OutboxMetrics } from './metrics.js';
 import { openPool, type Pool } from './pool.js';
 import { post, type Receiver } from './receiver.js';
 import { withoutExcerpt } from './response.js';
+import { findRival, senderMetadata } from './rival.js';
 import { openRoute, proxyNote, readRoute, type Route, ROUTE_OPTIONS } from './route.js';
 import { Throttle } from './throttle.js';
 import { readWebhook, type Webhook, WEBHOOK_OPTIONS } from './webhook.js';
@@ -170,7 +171,8 @@ function report({ queue, pool, log, metrics }: Sender, obstacle: Obstacle, messa
 }
 
 async function campaign(sender: Sender, where: ConnectionSettings): Promise<void> {
-  const { queue, ttlMs, log } = sender;
+  const { queue, ttlMs, pool, log } = sender;
+  const metadata = await senderMetadata(pool);
   const quit = new AbortController();
   const onSignal = (): void => {
     log.say('stopping', `any requests in flight have ${STOP_GRACE_MS} ms to finish`);
@@ -184,12 +186,20 @@ async function campaign(sender: Sender, where: ConnectionSettings): Promise<void
   const onRetry = ({ message }: FencepostError): void => {
     report(sender, 'cluster', message);
   };
-  const options = { ...(ttlMs !== undefined && { ttlMs }), signal: quit.signal, onRetry };
+  const options = { ...(ttlMs !== undefined && { ttlMs }), metadata, signal: quit.signal, onRetry };
+  let rival: ResourceError | undefined;
+  if (metadata.database !== undefined)
+    void findRival(client, queue, metadata.database, quit.signal).then((error) => {
+      rival = error;
+      quit.abort(error);
+    });
   try {
     log.say('standby', `waiting for the lease on ${outboxDomain(queue)}`);
     while (!quit.signal.aborted)
       await client.elect(outboxDomain(queue), options, (lease, stop) => lead(sender, lease, stop));
+    if (rival !== undefined) throw rival;
   } finally {
+    quit.abort();
     await client.close();
     for (const signal of SIGNALS) process.off(signal, onSignal);
   }

@@ -262,6 +262,21 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect((await outbox('status')).out).toBe('the outbox is empty');
     });
 
+    it('exits while the queue of another database has the lease', async () => {
+      await db.pool.query('create database other');
+      const other = new URL('other', at('postgres')).href;
+      await fence(`migrate --at ${other}`);
+      using shop = await receiver(() => [204]);
+      await using first = sender(shop.url);
+      await first.until('the lease', () => first.stderr.includes('sending'));
+      await using second = fencepost(['outbox', 'run', 'pay', '--at', other, '--post', shop.url], {
+        env: { FENCEPOST_ENDPOINTS: node.endpoints.join() },
+      });
+      await first.until('the exit of the second', () => second.exit !== undefined);
+      expect([second.exit, second.stderr]).toEqual([3, expect.stringContaining('a queue pay in another database')]);
+      await first.kill('SIGTERM');
+    });
+
     it('fails at its start without the grant', async () => {
       using shop = await receiver(() => [200]);
       const { code, stderr } = await sender(shop.url, [], 'stranger').result();
