@@ -407,10 +407,14 @@ export function rejectGenerator(method: string, value: unknown): void {
   ]);
 }
 
-/** Throws if work has returned a generator. That work has run, so the error cannot say that nothing was done. */
+/** Throws if work has returned a generator, or an array with a promise. That work has run, so the error cannot say that nothing was done. */
 export function checkResult(method: string, result: unknown): void {
   try {
     if (isGenerator(result)) rejectGenerator(method, result);
+    if (Array.isArray(result) && result.some((each) => each instanceof Promise))
+      throwIfInvalid(method, [
+        'the function returns an array of promises, which would finish after the release; return Promise.all of the array',
+      ]);
   } catch (error) {
     throw Object.assign(error as Error, { outcome: 'unknown' });
   }

@@ -111,6 +111,11 @@ describe('work whose body would run after the release', () => {
     yield await Promise.resolve(1);
   }
 
+  it('is rejected as an array of promises', async () => {
+    const { client } = clientWorld();
+    await expect(client.withLease('a', {}, () => [Promise.resolve()])).rejects.toThrow('Promise.all');
+  });
+
   it.each<[string, () => unknown]>([
     ['a generator', steps],
     ['a bound async generator', asyncSteps.bind(undefined)],
