@@ -2,7 +2,7 @@
 import type { FencedCall, FencedCalls } from './fenced.js';
 import { checkFences, leasesJson, rejectionIn, type Report } from './fenced-sql.js';
 import { GuardError } from './guard-error.js';
-import { checkNoHazard } from './hazards.js';
+import { checkNoHazard, checkTopLevel } from './hazards.js';
 import { observerOf } from './observer.js';
 import { FenceError } from './sql-errors.js';
 import { limitOf, type SqlOptions } from './sql.js';
@@ -14,6 +14,8 @@ export interface Joiner<Tx> {
   join(tx: Tx, limitMs: number, leases: string): Promise<Report>;
   /** Makes sure that nothing of the transaction can commit. */
   abandon(tx: Tx): Promise<unknown>;
+  /** Whether `advance_all` itself abandons a transaction that it rejects. */
+  readonly abandonsRejected?: true;
 }
 
 /** The transactions that have raised a fence. Their own further calls find that raise before it is committed. */
@@ -40,14 +42,18 @@ export function advanceSql<Tx>(
 
   return async (tx, given) => {
     let call: FencedCall | undefined;
+    let isAbandoned = false;
     try {
       call = calls.begin(given);
       checkNoHazard(tx);
-      accept(Object(tx) as object, call, await joiner.join(tx, limitOf(options, call), leasesJson(call.leases)));
+      checkTopLevel(tx);
+      const report = await joiner.join(tx, limitOf(options, call), leasesJson(call.leases));
+      isAbandoned = joiner.abandonsRejected === true && !['ready', 'raised'].includes(report.status);
+      accept(Object(tx) as object, call, report);
     } catch (error) {
       // A caller that catches the error must not be able to write. Outside a transaction, there is nothing to abandon.
       const isOutside = call !== undefined && error instanceof TypeError;
-      if (!isOutside) await joiner.abandon(tx).catch(() => undefined);
+      if (!isOutside && !isAbandoned) await joiner.abandon(tx).catch(() => undefined);
       throw error;
     }
   };

@@ -122,6 +122,8 @@ export function limitError(limitMs: number, options?: ErrorOptions): WorkTimeout
 
 /** The SQLSTATE of a write in a read-only transaction. */
 const READ_ONLY = '25006';
+/** The SQLSTATE with which PostgreSQL rolls back a commit by the work. */
+const EARLY_COMMIT = 'FT008';
 
 /** The library may wrap or replace an error, so a transaction keeps its own record. */
 interface Progress<T> {
@@ -237,6 +239,11 @@ class Operation<Tx, T> {
     const { deadline } = this.#progress;
     if (deadline === undefined || cause instanceof WorkTimeoutError) return cause;
     if (performance.now() >= deadline) return limitError(this.#limitMs, { cause });
-    return this.#call.readOnly && codesOf(cause).has(READ_ONLY) ? new SharedLeaseError({ cause }) : cause;
+    const codes = codesOf(cause);
+    if (codes.has(EARLY_COMMIT) && !(cause instanceof GuardError)) {
+      const message = 'the work tried to commit, which rolled it back. Let fenced end the transaction';
+      return new GuardError('LEFT_TRANSACTION', message, { cause });
+    }
+    return this.#call.readOnly && codes.has(READ_ONLY) ? new SharedLeaseError({ cause }) : cause;
   }
 }

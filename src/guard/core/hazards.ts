@@ -33,6 +33,34 @@ export function checkNoHazard(value: unknown): void {
   }
 }
 
+/** Where Drizzle, Knex, TypeORM and Sequelize show that a transaction is a savepoint. */
+interface Nesting {
+  readonly nestedIndex?: number;
+  readonly parentTransaction?: unknown;
+  readonly queryRunner?: { readonly transactionDepth?: number };
+  readonly parent?: unknown;
+}
+
+/** Throws a {@link GuardError} if `tx` is a library's nested transaction. MySQL and MariaDB cannot tell that themselves. */
+export function checkTopLevel(tx: unknown): void {
+  const library = libraryOf(tx);
+  const found = Object(tx) as Nesting;
+  const isNested =
+    (library === 'Drizzle' && (found.nestedIndex ?? 0) > 0) ||
+    (library === 'Knex' && found.parentTransaction !== undefined) ||
+    (library === 'TypeORM' && (found.queryRunner?.transactionDepth ?? 1) > 1) ||
+    (library === undefined && hasMethod(found.parent, 'afterCommit'));
+  if (isNested) throw savepointError();
+}
+
+export function savepointError(options?: ErrorOptions): GuardError {
+  return new GuardError(
+    'UNSAFE_USE',
+    'advance was called in a savepoint, whose rollback would unlock the fence. Join the outermost transaction',
+    options,
+  );
+}
+
 /** Throws a {@link GuardError} if `client` is a single connection of `pg` or `mysql2`. */
 export function checkPooled(client: unknown): void {
   if (!hasMethod(client, 'escapeLiteral') && !hasMethod(client, 'beginTransaction')) return;

@@ -338,6 +338,7 @@ const LIBRARIES: Readonly<Record<LibraryName, Library<unknown>>> = {
 };
 
 const ORM_GUARDS: Readonly<Record<Database, string>> = { PostgreSQL: 'postgresOrm', MySQL: 'mysqlOrm' };
+const POOL_GUARDS: Readonly<Record<Database, string>> = { PostgreSQL: 'postgresFence', MySQL: 'mysqlFence' };
 const ADAPTER_GUARDS: Readonly<Record<Database, string>> = {
   PostgreSQL: 'postgresTransactions',
   MySQL: 'mysqlTransactions',
@@ -376,7 +377,7 @@ function checkedLibraryOf(db: unknown, database: Database): Library<unknown> {
   if (name === undefined) {
     throw new TypeError(
       `${guard} takes the main object of ${Object.keys(LIBRARIES).join(', ')}. ` +
-        `For another library, use ${ADAPTER_GUARDS[database]}: see ${RECIPES}`,
+        `For a driver's pool, use ${POOL_GUARDS[database]}. For another library, use ${ADAPTER_GUARDS[database]}: see ${RECIPES}`,
     );
   }
   const library = LIBRARIES[name];

@@ -16,6 +16,15 @@ export interface Handle<Tx> {
   revoke(): void;
 }
 
+/** The handle of a library, which does not tell whether a statement is running. */
+export interface LibraryHandle<Tx> extends Handle<Tx> {
+  /**
+   * Calls `send`, whose statement queues behind any that the work has left running. A branch that nobody awaits uses the
+   * handle again when its statement ends. Resolves to the number of such uses since the work's end.
+   */
+  lateUsesAfter(send: () => Promise<unknown>): Promise<number>;
+}
+
 type Method = (...args: unknown[]) => unknown;
 type Check = () => void;
 
@@ -25,7 +34,7 @@ const caller = new AsyncLocalStorage<'library' | 'work'>();
 /** Calls `body` in a new transaction of `adapter`, with the library's own object and the handle for the work. */
 export function withHandle<Tx>(
   adapter: TransactionAdapter<Tx>,
-  body: (tx: Tx, handle: Handle<Tx>) => Promise<void>,
+  body: (tx: Tx, handle: LibraryHandle<Tx>) => Promise<void>,
 ): Promise<unknown> {
   const inTransaction = async (tx: Tx): Promise<void> => {
     checkNoHazard(tx);
@@ -34,17 +43,33 @@ export function withHandle<Tx>(
   return caller.run('library', async () => adapter.transaction(inTransaction));
 }
 
-function handleOf<Tx>(tx: Tx): Handle<Tx> {
+function handleOf<Tx>(tx: Tx): LibraryHandle<Tx> {
   let isRevoked = false;
+  let lateUses = 0;
   const check = (): void => {
-    if (isRevoked) throw endedError();
+    if (!isRevoked) return;
+    lateUses++;
+    throw endedError();
   };
   return {
+    async lateUsesAfter(send) {
+      await pendingCallbacks();
+      await send();
+      await pendingCallbacks();
+      return lateUses;
+    },
     run: (work) => caller.run('work', work, checked(tx, check) as Tx),
     revoke() {
       isRevoked = true;
     },
   };
+}
+
+/** Resolves after all promise callbacks that can run now. A library needs several to send a statement or to return its result. */
+function pendingCallbacks(): Promise<void> {
+  return new Promise((resolve) => {
+    process.nextTick(resolve);
+  });
 }
 
 function checked(tx: unknown, check: Check): unknown {

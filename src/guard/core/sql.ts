@@ -7,6 +7,7 @@ import type { ObserverOptions } from './observer.js';
 /** The limit for a lease without a TTL: the lowest TTL. */
 const DEFAULT_LIMIT_MS = 3_000;
 const MAX_LIMIT_MS = 3_600_000;
+const OPTIONS = ['limitMs', 'isolation', 'observer', 'pool'];
 const ISOLATIONS = ['read committed', 'repeatable read', 'serializable'];
 
 /** An isolation level of SQL. Each is safe, because the guard raises the fence before the work takes its snapshot. */
@@ -23,8 +24,11 @@ export function limitOf({ limitMs }: SqlOptions, { ttlMs }: Rules): number {
 }
 
 /** Throws a TypeError that lists every problem if an option is invalid. `minLimitMs` depends on the database. */
-export function checkOptions({ limitMs = DEFAULT_LIMIT_MS, isolation }: SqlOptions, minLimitMs: number): void {
-  const problems: string[] = [];
+export function checkOptions(options: SqlOptions, minLimitMs: number): void {
+  const { limitMs = DEFAULT_LIMIT_MS, isolation } = options;
+  // A misspelt `isolation` would silently leave the work at a weaker level.
+  const unknown = Object.keys(options).filter((name) => !OPTIONS.includes(name));
+  const problems = unknown.map((name) => `unknown option ${name}: the options are ${OPTIONS.join(', ')}`);
   if (!Number.isInteger(limitMs) || limitMs < minLimitMs || limitMs > MAX_LIMIT_MS) {
     problems.push(`limitMs must be an integer from ${minLimitMs} to ${MAX_LIMIT_MS}, not ${limitMs}`);
   }

@@ -40,6 +40,7 @@ export function joinerOf<Tx>(adapter: Executor<Tx>): Joiner<Tx> {
     join: (tx, limitMs, leases) =>
       reportThrough(adapter, tx, `call fencing_advance_all(${limitMs}, ${literal(leases)}, false)`),
     abandon: async (tx) => adapter.execute(tx, 'call fencing_seal(false)'),
+    abandonsRejected: true,
   };
 }
 

@@ -98,8 +98,12 @@ export function adapterDriver<Tx>(
           handle,
           start: (limitMs, leases) =>
             reportThrough(adapter, tx, `call fencing_start(${limitMs}, ${literal(leases)}, ${level}, true)`),
-          // If the library committed later, a holder that paused in between would lock the fence without a limit.
-          finish: () => withSetupAdvice(execute(tx, 'call fencing_seal(true)')).then(() => true, commitError),
+          async finish({ status }) {
+            if (status === 'ready') checkAwaited(await handle.lateUsesAfter(() => execute(tx, 'do 0')));
+            // If the library committed later, a holder that paused in between would lock the fence without a limit.
+            await withSetupAdvice(execute(tx, 'call fencing_seal(true)')).catch(commitError);
+            return true;
+          },
           cancel({ cancel }) {
             // This connection may be in a long write, and the pool may have no other.
             execute(tx, cancel).catch(ignore);

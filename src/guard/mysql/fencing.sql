@@ -822,6 +822,10 @@ begin
       call fencing_start_locks(p_leases, true, v_unused, v_unused, v_unused, v_unused);
     end if;
   end if;
+  -- The client needs a further statement to learn the result, and the application may have queued a commit meanwhile.
+  if v_status not in ('ready', 'raised') then
+    call fencing_seal(false);
+  end if;
   set @fencing_report = json_object('status', v_status, 'fences', json_extract(coalesce(v_fences, '[]'), '$'),
     'message', v_message, 'earlier', convert(v_earlier using utf8mb4), 'database', v_database);
 end /*!999999 " */ //

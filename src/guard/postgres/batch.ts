@@ -15,6 +15,10 @@ interface Query {
   prepare(wire: Wire): void;
 }
 
+interface Parsers {
+  getTypeParser(...type: unknown[]): unknown;
+}
+
 type QueryClass = new (
   config: PostgresStatement & {
     readonly binary?: boolean | undefined;
@@ -36,7 +40,9 @@ export function sendBatch(
     // This query collects all results, as it would for a string of several statements. Only tracers read its text, and
     // they add no comment to a query with a name. Without `types`, pg 8.12 uses the pool's parsers only for one result.
     const text = statements.map((statement) => statement.text).join(';\n');
-    const batch = new Query({ text, name: '', types: connection }, (error, results) => {
+    // Each result keeps this object, so it must not be the connection, which has the password.
+    const types = { getTypeParser: (...type: unknown[]) => (connection as unknown as Parsers).getTypeParser(...type) };
+    const batch = new Query({ text, name: '', types }, (error, results) => {
       const failure = unencodable[0] ?? error;
       if (failure === null) resolve(results);
       else reject(failure);

@@ -111,8 +111,7 @@ function isDriverTimeout(error: unknown): boolean {
 async function abort<Tx>(statements: Statements<Tx>, tx: Tx, limitMs: number): Promise<void> {
   const deadline = performance.now() + limitMs;
   let isBusy = true;
-  while (isBusy && performance.now() < deadline)
-    isBusy = await statements.abandon(tx).then(() => false, isDriverTimeout);
+  while (isBusy && performance.now() < deadline) isBusy = await statements.fail(tx).then(() => false, isDriverTimeout);
 }
 
 export function adapterDriver<Tx>(
@@ -146,7 +145,10 @@ export function adapterDriver<Tx>(
             if (isolation !== undefined) await adapter.execute(tx, `set transaction isolation level ${isolation}`);
             return statements.start(tx, limitMs, leases);
           },
-          finish: (report) => statements.finish(tx, report).then(() => false),
+          async finish(report) {
+            checkAwaited(await handle.lateUsesAfter(() => statements.finish(tx, report)));
+            return false;
+          },
           // Another library may keep a way to send a statement past the handle. The server ends the transaction.
           cancel: () => ABANDONABLE.has(adapter),
         }).catch(async (error: unknown) => {

@@ -2,8 +2,9 @@
 import { codesOf } from '../../base/error-codes.js';
 import { RECIPES, REPORT_PREFIX, reportIn, type TransactionAdapter } from '../core/adapter.js';
 import type { Joiner } from '../core/advance.js';
-import type { Report } from '../core/fenced-sql.js';
+import { rejectionIn, type Report } from '../core/fenced-sql.js';
 import { GuardError } from '../core/guard-error.js';
+import { savepointError } from '../core/hazards.js';
 import {
   finishCall,
   finishError,
@@ -51,18 +52,23 @@ export class Statements<Tx> implements Joiner<Tx> {
   async join(tx: Tx, limitMs: number, leases: string): Promise<Report> {
     const call = `fencing.advance_all(${limitMs}, ${literal(leases)})`;
     const report = (await withSetupAdvice(this.#select(tx, call))) as Report;
+    if (rejectionIn(report) !== undefined) return report;
     const outside = `advance needs the handle of an open transaction: see ${RECIPES}`;
     await this.#checkInside(tx, report, outside, TOP_LEVEL_ID).catch((cause: unknown) => {
       if (!codesOf(cause).has(ACTIVE_TRANSACTION)) throw cause;
-      const message =
-        'advance was called in a savepoint, whose rollback would unlock the fence. Join the outermost transaction';
-      throw new GuardError('UNSAFE_USE', message, { cause });
+      throw savepointError({ cause });
     });
     return report;
   }
 
+  /** A failure alone would not do, because a rollback to a savepoint undoes it. */
+  async abandon(tx: Tx): Promise<unknown> {
+    await Promise.allSettled([this.#adapter.execute(tx, 'rollback and chain')]);
+    return await this.fail(tx);
+  }
+
   /** The statement fails, which aborts the transaction. */
-  abandon(tx: Tx): Promise<unknown> {
+  fail(tx: Tx): Promise<unknown> {
     return this.#select(tx, 'fencing.finish(null)');
   }
 

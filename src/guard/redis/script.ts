@@ -223,8 +223,11 @@ const MAX_PARTS = 7_000;
 /** Limit on the values of one operation. Drivers spread them as function arguments, which uses stack space. */
 const MAX_VALUES = 30_000;
 
+const WRONG_WORK = "the work on Redis must be a list of commands, such as [['INCR', key]], or a call of a fencedScript";
+
 /** Encodes a command list for the script. Throws a TypeError that lists every problem if the list is invalid. */
 export function preparedCommands(commands: readonly RedisCommand[]): Prepared {
+  if (!commands.every(Array.isArray)) throw new TypeError(WRONG_WORK);
   const problems: string[] = [];
   const args = commands.flatMap((given: readonly unknown[], at) => {
     const [name] = given;
@@ -241,6 +244,7 @@ export function preparedCommands(commands: readonly RedisCommand[]): Prepared {
 
 /** Encodes a script call. Throws a TypeError that lists every problem if a driver could not send the call. */
 export function preparedCall({ script, keys, args }: ScriptCall): Prepared {
+  if (![keys, args].every(Array.isArray)) throw new TypeError(WRONG_WORK);
   const problems: string[] = [];
   const sent = argumentsOf(args, 'ARGV', problems);
   for (const [at, key] of keys.entries())

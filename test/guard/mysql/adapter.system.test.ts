@@ -101,7 +101,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
           };
         };
 
-        it('takes eight round trips for one write, where mysqlFence takes three, and few statements', async () => {
+        it('takes nine round trips for one write, where mysqlFence takes three, and few statements', async () => {
           const { one, adapted, pooled } = await opened();
           const costOf = async (counter: string, run: () => Promise<unknown>) => {
             const read = async () =>
@@ -111,7 +111,7 @@ describeEach(MARIADB_AND_MYSQL)('$name', (kind) => {
             // The second read counts itself.
             return (await read()) - before - 1;
           };
-          expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([8, 3]);
+          expect([await costOf('Questions', adapted), await costOf('Questions', pooled)]).toEqual([9, 3]);
           // This counter includes the statements of procedures.
           expect(await costOf('Queries', adapted)).toBeLessThan(145);
           expect(await costOf('Queries', pooled)).toBeLessThan(130);

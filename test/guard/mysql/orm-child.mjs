@@ -17,6 +17,11 @@ const steps = {
       await guard.advance(tx, { ...lease, ttlMs: 28_800_000 });
       await write(tx, qty);
     }),
+  advanceNested: (lease) =>
+    begin((tx) => {
+      const join = (nested) => guard.advance(nested, { ...lease, ttlMs: 28_800_000 });
+      return tx.sequelize === undefined ? tx.transaction(join) : db.transaction({ transaction: tx }, join);
+    }),
   async write(lease, qty) {
     const text = 'update stock set qty = ? where id <= ?';
     const results = await guard.write(lease, [
@@ -42,6 +47,14 @@ const steps = {
         process.send({ type: 'inside' });
       });
       await write(tx, qty);
+    }),
+  forgetAwait: (lease, qty) =>
+    guard.fenced(lease, (tx) => {
+      const both = async () => {
+        await write(tx, qty);
+        await write(tx, qty + 1);
+      };
+      both().catch(() => undefined);
     }),
   async writeLate(lease, qty) {
     let kept;

@@ -236,11 +236,23 @@ describe.skipIf(MARIADB_AND_MYSQL.every(({ program }) => program === undefined))
           if (name !== 'Sequelize') expect(await step('isolate')).toEqual({ type: 'done', status: 'returned' });
         });
 
+        it('commits nothing of work that misses an await', async () => {
+          const before = await stored();
+          expect(await step('forgetAwait', 1)).toMatchObject({ status: 'threw', stale: false });
+          expect(await stored()).toBe(before);
+        });
+
         it('lets no write through a transaction that has ended', async () => {
           const before = await stored();
           expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });
           expect(await stored()).toBe(before);
         });
+
+        if (['Drizzle', 'Knex', 'TypeORM', 'Sequelize'].includes(name)) {
+          it('rejects advance in a nested transaction', async () => {
+            expect(await step('advanceNested')).toMatchObject({ status: 'threw', stale: false });
+          });
+        }
 
         // The pools of the other libraries limit the wait for a connection.
         if (['Drizzle', 'Kysely', 'Prisma 7'].includes(name)) {

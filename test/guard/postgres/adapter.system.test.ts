@@ -72,6 +72,22 @@ describeEach(POSTGRES)('$name', (kind) => {
       await expect(nested).rejects.toMatchObject({ code: 'UNSAFE_USE' });
     });
 
+    it('advance lets nothing commit after the rollback of its savepoint', async () => {
+      const careless = pgAdapter(db.pool).transaction(async (tx) => {
+        await tx.query('savepoint a');
+        await fence.advance(tx, lease(5)).catch(() => tx.query('rollback to a').catch(() => undefined));
+        await put(5)(tx);
+      });
+      await expect(careless).rejects.toMatchObject({ code: '25P02' });
+      expect(await qty()).toBe(10);
+    });
+
+    it('fenced reports a commit by the work as LEFT_TRANSACTION', async () => {
+      const committing = fence.fenced(lease(5), (tx) => put(5)(tx).then(() => tx.query('commit')));
+      await expect(committing).rejects.toMatchObject({ code: 'LEFT_TRANSACTION' });
+      expect(await qty()).toBe(10);
+    });
+
     it('advance rejects a handle that is not in a transaction', async () => {
       const connection = await db.pool.connect();
       await expect(fence.advance(connection, lease(5))).rejects.toThrow(/needs the handle of an open transaction/);

@@ -59,6 +59,14 @@ const steps = {
     }),
   // A library may reject the transaction while its work is still running.
   settled: () => ({ status: working ? 'working' : 'settled' }),
+  forgetAwait: (lease, qty) =>
+    guard.fenced(lease, (tx) => {
+      const both = async () => {
+        await write(tx, qty);
+        await write(tx, qty + 1);
+      };
+      both().catch(() => undefined);
+    }),
   async writeLate(lease, qty) {
     let kept;
     const failing = guard.fenced(lease, (tx) => {

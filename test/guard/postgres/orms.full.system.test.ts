@@ -434,6 +434,12 @@ describe.skipIf(NEWER_POSTGRES.bin === undefined || !PGBOUNCER.isHere)(
             expect([await step('write', 3), await stored()]).toEqual([{ type: 'done', status: 'returned' }, 3]);
           });
 
+        it('commits nothing of work that misses an await', async () => {
+          const before = await stored();
+          expect(await step('forgetAwait', 1)).toMatchObject({ status: 'threw', stale: false });
+          expect(await stored()).toBe(before);
+        });
+
         it('lets no write through a transaction that has ended', async () => {
           const before = await stored();
           expect(await step('writeLate', 1)).toMatchObject({ status: 'threw', stale: false });

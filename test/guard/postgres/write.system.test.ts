@@ -85,6 +85,11 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect(await db.one('select qty from stock where id = 1')).toBe(9);
     });
 
+    it('returns no result that refers to the connection', async () => {
+      const results = await postgresFence(db.pool).write(lease(5), [{ text: 'select 1' }]);
+      expect(JSON.stringify(results)).not.toContain('secretKey');
+    });
+
     it('checks each of several leases', async () => {
       await db.pool.query("select fencing.protect('stock', domain_column => 'domain', mode => 'enforce')");
       const fence = postgresFence(db.pool, LONG);

@@ -86,6 +86,8 @@ else
           ['INCRBY', KEY, NaN],
           ['DEL', ...Array<string>(7_000).fill('k')],
         ];
+        for (const work of [['INCR', KEY], () => 1])
+          await expect(fence.fenced(lease(5), work as never)).rejects.toThrow('must be a list of commands');
         await expect(fence.fenced(lease(5), wrong as unknown as RedisCommand[])).rejects.toThrow(
           new TypeError(
             'invalid Redis commands: command 1 of 5 has no name; ' +

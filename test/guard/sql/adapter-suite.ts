@@ -62,6 +62,31 @@ export function describeAdapterGuard<T extends Tx>(
     expect(await stored(dialect())).toEqual({ qty: 6, fence: 6 });
   });
 
+  it('a stale advance that nobody awaits lets nothing commit', async () => {
+    const adapter = adapterOf();
+    const guard = create(adapter, {});
+    await guard.fenced(joinable(6), () => undefined);
+    await adapter.transaction(async (tx) => {
+      guard.advance(tx, joinable(5)).catch(() => undefined);
+      await put(1)(tx).catch(() => undefined);
+    });
+    expect(await stored(dialect())).toEqual({ qty: 10, fence: 6 });
+  });
+
+  it('fenced commits nothing of work that does not await its statements', async () => {
+    const hasty = create(adapterOf(), PATIENT).fenced(lease(5), (tx) => {
+      put(1)(tx)
+        .then(() => put(2)(tx))
+        .catch(() => undefined);
+    });
+    await expect(hasty).rejects.toThrow('Await every statement');
+    expect((await stored(dialect())).qty).toBe(10);
+  });
+
+  it('rejects an unknown option', () => {
+    expect(() => create(adapterOf(), { isolationLevel: 'serializable' } as Options)).toThrow('isolationLevel');
+  });
+
   it('fenced never repeats work that has been committed', async () => {
     const adapter = adapterOf();
     await create(adapter, PATIENT).fenced(lease(5), () => undefined);

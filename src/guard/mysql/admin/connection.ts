@@ -160,7 +160,7 @@ const ADVICE: Readonly<Record<number, string>> = {
   1133: ACCOUNT_ADVICE,
   1142: PRIVILEGE_ADVICE,
   1205: '; find the lock holder in information_schema.innodb_trx, and try again when its transaction has ended',
-  1227: PRIVILEGE_ADVICE,
+  1227: '; connect as an administrator, or grant this account the privilege that the server names',
   1290: '; this server is a replica or is read-only: connect to the primary',
   1370: PRIVILEGE_ADVICE,
   1410: ACCOUNT_ADVICE,

@@ -108,7 +108,8 @@ async function absenceProblems(connection: PostgresConnection, domain: string, m
   // After a typo, the suggested command would take a table away from its real domain.
   const others = canProtect ? await connection.query(OTHER_DOMAINS, [domain]) : [];
   const names = others.map((row) => String(row['domain'])).join(', ');
-  const spelling = names === '' ? '' : ` Check the spelling: the protected domains include ${names}.`;
+  const spelling =
+    names === '' || tables.length > 0 ? '' : ` Check the spelling: the protected domains include ${names}.`;
   return [
     `No table of ${connection.displayAddress} is protected for ${domain}${observed}, so a stale command can ` +
       `still write.${spelling} For a table without protection, run: fencepost fence migrate --protect TABLE=${domain}`,

@@ -30,8 +30,9 @@ perform pg_catalog.pg_advisory_xact_lock(1718969203, 0);
 -- Even with IF NOT EXISTS, the statement needs the privilege to create a schema.
 if not exists (select from pg_catalog.pg_namespace n where n.nspname = 'fencing') then
   if not pg_catalog.has_database_privilege(pg_catalog.current_database(), 'create') then
-    raise insufficient_privilege using message = pg_catalog.format('permission denied to create the schema fencing: let the '
-      'owner of the database run "create schema fencing authorization %I", and try again', current_user);
+    raise insufficient_privilege using message = pg_catalog.format('permission denied to create the schema fencing: connect as '
+      'the owner of your tables, and never as the application. If this role is that owner, let the owner of the database '
+      'run "create schema fencing authorization %I", and try again', current_user);
   end if;
   create schema if not exists fencing;
 end if;
