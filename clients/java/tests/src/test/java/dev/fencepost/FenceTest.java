@@ -2,6 +2,7 @@ package dev.fencepost;
 
 import static dev.fencepost.Support.assertCode;
 import static dev.fencepost.Support.assertFails;
+import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -10,6 +11,7 @@ import dev.fencepost.jdbc.Fence;
 import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.FenceRejectedException;
 import dev.fencepost.jdbc.SpringFence;
+import dev.fencepost.jdbc.SqlStatement;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
@@ -29,6 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.dao.ConcurrencyFailureException;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -36,6 +39,11 @@ import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.interceptor.MatchAlwaysTransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Runs on each JDBC URL in TEST_DATABASES. The table is not protected, so only the guard can stop a write. */
@@ -229,6 +237,53 @@ final class FenceTest {
     var proxy = new TransactionAwareDataSourceProxy(source);
     transaction.executeWithoutResult(status -> SpringFence.advance(proxy, lease(2), LIMIT));
     assertThrows(FenceRejectedException.class, () -> raise(lease(1)));
+  }
+
+  /** Runs the work as a method with {@code @Transactional}. */
+  private static void asTransactional(TransactionManager manager, Runnable work) {
+    var proxies = new ProxyFactory(work);
+    proxies.addAdvice(new TransactionInterceptor(manager, new MatchAlwaysTransactionAttributeSource()));
+    ((Runnable) proxies.getProxy()).run();
+  }
+
+  @Test
+  void springRejectsTheDataSourceOfAnOuterManager() {
+    var innerSource = new DriverManagerDataSource(url);
+    var inner = new DataSourceTransactionManager(innerSource);
+    Runnable fenceOuter = () -> SpringFence.advance(source, lease(1), LIMIT);
+    asTransactional(transaction.getTransactionManager(), () -> {
+      assertCode("UNSAFE_USE", "innermost", () -> new TransactionTemplate(inner).executeWithoutResult(status -> fenceOuter.run()));
+      assertCode("UNSAFE_USE", "innermost", () -> asTransactional(inner, fenceOuter));
+      asTransactional(inner, () -> SpringFence.advance(innerSource, lease(1), LIMIT));
+    });
+  }
+
+  @Test
+  void springRejectsACallOnAnotherConnectionInsideItsFence() throws SQLException {
+    var statement = SqlStatement.of(insert);
+    transaction.executeWithoutResult(status -> {
+      SpringFence.advance(source, lease(1), LIMIT);
+      var other = lease(domain + "/other", 1);
+      assertCode("UNSAFE_USE", "nested", () -> Fence.fenced(source, other, connection -> null));
+      assertCode("UNSAFE_USE", "nested", () -> Fence.write(source, other, statement));
+    });
+    assertEquals(0, writes());
+    Fence.write(source, lease(1), statement);
+  }
+
+  @Test
+  void aCallbackAfterTheCommitIsOutsideTheFence() {
+    var fresh = new TransactionTemplate(transaction.getTransactionManager());
+    fresh.setPropagationBehaviorName("PROPAGATION_REQUIRES_NEW");
+    SpringFence.fenced(transaction.getTransactionManager(), lease(1), new FenceOptions().withLimit(LIMIT), () -> {
+      TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+        @Override
+        public void afterCommit() {
+          assertAll(() -> fenceIn(fresh), () -> assertCode("UNSAFE_USE", "REQUIRES_NEW", () -> fenceIn(transaction)));
+        }
+      });
+      return null;
+    });
   }
 
   @Test

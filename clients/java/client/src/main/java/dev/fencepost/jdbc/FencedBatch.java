@@ -52,7 +52,8 @@ final class FencedBatch {
   }
 
   private boolean isPossible() throws SQLException {
-    return !call.readOnly && EarlyRaise.canBatch(connection)
+    // A batch learns its database only after its commit, so it could not reject a nested call.
+    return !call.readOnly && !JoinedWork.isRunning() && EarlyRaise.canBatch(connection)
         && (raises || call.grants.stream().allMatch(each -> FencedTransaction.COMMITTED.highest(each) == each.token()))
         && statements.stream().mapToLong(each -> each.values.size()).sum() <= MAX_VALUES
         // In one string, a statement with too few values could take those of the next.

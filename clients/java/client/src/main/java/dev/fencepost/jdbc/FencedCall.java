@@ -31,6 +31,8 @@ final class FencedCall {
   final int limitMs;
   /** Whether a data source lends the connection for this call alone, so that the guard may close it. */
   boolean ownsConnection;
+  /** Whether the work's transaction is over. Spring then still runs the application's callbacks inside the call. */
+  boolean hasEnded;
   private int failures;
 
   /** A null limit stands for the shortest TTL. */
@@ -50,7 +52,8 @@ final class FencedCall {
 
   /** An inner call could wait for the locks or the connection of the outer one, and would commit even if that one failed. */
   static void requireOutermost() {
-    if (CURRENT.isBound()) throw Guards.unsafeUse("Guarded calls cannot be nested. Pass all leases to the outer call.");
+    if (!CURRENT.isBound() || CURRENT.get().hasEnded) return;
+    throw Guards.unsafeUse("Guarded calls cannot be nested. Pass all leases to the outer call.");
   }
 
   /** Returns whether this call has every lease of the other, and allows no write that the other forbids. */

@@ -73,6 +73,7 @@ final class FencedTransaction {
     report = raisesEarly ? EarlyRaise.start(call, connection)
         : Json.fields(Sql.column(connection, sql, call.limitMs, call.json).getFirst());
     check.accept(report);
+    JoinedWork.requireNoneOn(report.get("database"));
     return report.get("status").equals("ready");
   }
 

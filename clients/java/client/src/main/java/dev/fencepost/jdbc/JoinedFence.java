@@ -10,8 +10,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import javax.sql.DataSource;
-import org.springframework.jdbc.datasource.ConnectionHolder;
-import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -24,6 +22,7 @@ final class JoinedFence implements TransactionSynchronization {
   private final List<? extends FencedLease> leases;
   /** It is null for the default. */
   private final Duration limit;
+  private final JoinedWork work = new JoinedWork();
   private FencedCall call;
   private JoinedCall joined;
   private Deadline deadline;
@@ -41,7 +40,7 @@ final class JoinedFence implements TransactionSynchronization {
           + "another bean: Spring ignores the annotation on a call within one bean.");
     }
     try {
-      var holder = requireHolder();
+      var holder = InnermostTransaction.requireHolder(source);
       int timeout = holder.hasTimeout() ? holder.getTimeToLiveInSeconds() : 0;
       call = new FencedCall(leases, limit == null ? defaultLimit(timeout) : limit);
       if (SpringCall.hasFenced(source, call)) return;
@@ -60,17 +59,6 @@ final class JoinedFence implements TransactionSynchronization {
     return timeoutSeconds > ttl.toSeconds() ? Duration.ofSeconds(timeoutSeconds) : ttl;
   }
 
-  /** Any other source gives a second connection, whose fence would not cover the transaction. */
-  private ConnectionHolder requireHolder() {
-    // A template's use of another source binds a holder too. That one is synchronized, but has no transaction.
-    if (TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder
-        && (!holder.isSynchronizedWithTransaction() || new ManagerProbe(source).hasTransaction())) {
-      return holder;
-    }
-    throw Guards.unsafeUse("The current transaction has no connection of this data source. Pass the data source of its "
-        + "transaction manager. With JTA, call JpaFence.advance, or Fence.advance on the enlisted connection.");
-  }
-
   private void lock(Connection connection, int waitSeconds) throws SQLException {
     // The inner call could wait for the locks of the outer one, and would commit even if that one failed.
     if (SUSPENDED.get().stream().anyMatch(outer -> outer.source.equals(source))) throw nesting();
@@ -83,6 +71,7 @@ final class JoinedFence implements TransactionSynchronization {
     if (SUSPENDED.get().stream().anyMatch(outer -> outer.joined.database().equals(locked.database()))) throw nesting();
     if (earlier.isEmpty()) locked.markTransaction();
     joined = locked;
+    work.begin(locked.database());
     deadline = new Deadline(System.nanoTime() + MILLISECONDS.toNanos(call.limitMs), () -> Sql.abort(connection));
   }
 
@@ -119,6 +108,7 @@ final class JoinedFence implements TransactionSynchronization {
 
   @Override
   public void beforeCompletion() {
+    work.end();
     // The errors of the application's own statements do not pass through this class, so only a log can explain them.
     if (deadline != null && deadline.stop()) {
       Guards.warn("A transaction outlasted the limit of " + call.limitMs + " ms of SpringFence.advance, and was rolled "
@@ -128,19 +118,8 @@ final class JoinedFence implements TransactionSynchronization {
 
   @Override
   public void afterCompletion(int status) {
+    // A call inside a callback of the commit has missed beforeCompletion.
+    work.end();
     if (status == STATUS_COMMITTED && joined != null) joined.remember();
-  }
-
-  /** Only a transaction manager may ask a holder whether it has a transaction. */
-  private static final class ManagerProbe extends DataSourceTransactionManager {
-    private static final long serialVersionUID = 1;
-
-    ManagerProbe(DataSource source) {
-      super(source);
-    }
-
-    boolean hasTransaction() {
-      return isExistingTransaction(doGetTransaction());
-    }
   }
 }

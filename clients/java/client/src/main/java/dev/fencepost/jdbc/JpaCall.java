@@ -78,8 +78,13 @@ final class JpaCall extends SpringCall {
   }
 
   @Override
-  void afterCall() {
+  void afterWork() {
     if (rules != null) rules.close();
+  }
+
+  @Override
+  void afterCall() {
+    afterWork();
     if (view != null) view.close();
   }
 }

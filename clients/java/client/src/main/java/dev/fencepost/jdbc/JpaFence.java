@@ -97,7 +97,7 @@ public final class JpaFence {
 
   /** Works like {@link #advance(EntityManager, FencedLease, Duration)}, with the lease's TTL as the limit. */
   public static void advance(EntityManager entities, FencedLease lease) {
-    join(entities, connection -> Fence.advance(connection, lease));
+    join(entities, lease, null);
   }
 
   /**
@@ -107,14 +107,16 @@ public final class JpaFence {
    * @throws GuardException with the code {@code UNSAFE_USE} if the entity manager already holds an entity
    */
   public static void advance(EntityManager entities, FencedLease lease, Duration limit) {
-    join(entities, connection -> Fence.advance(connection, lease, limit));
+    FenceOptions.checkLimit(limit);
+    join(entities, lease, limit);
   }
 
-  private static void join(EntityManager entities, org.hibernate.jdbc.Work advance) {
+  private static void join(EntityManager entities, FencedLease lease, @Nullable Duration limit) {
     if (!SessionRules.isInTransaction(entities)) throw Guards.unsafeUse("A fence needs a transaction. Begin one first.");
     var session = entities.unwrap(SessionImplementor.class);
     try {
       var rules = new SessionRules(session);
+      var work = new JoinedWork();
       session.accessTransaction().registerSynchronization(new Synchronization() {
         @Override
         public void beforeCompletion() {
@@ -123,10 +125,15 @@ public final class JpaFence {
 
         @Override
         public void afterCompletion(int status) {
+          work.end();
           rules.close();
         }
       });
-      session.doWork(advance);
+      session.doWork(connection -> {
+        var joined = new JoinedCall(new FencedCall(List.of(lease), limit), connection);
+        joined.lockAndRemember();
+        work.begin(joined.database());
+      });
     } catch (RuntimeException error) {
       session.markForRollbackOnly();
       throw error;

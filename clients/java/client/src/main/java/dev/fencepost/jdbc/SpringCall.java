@@ -65,6 +65,8 @@ class SpringCall {
 
   void flush() {}
 
+  void afterWork() {}
+
   void afterCall() {}
 
   final <T, E extends Exception> T run(
@@ -211,7 +213,15 @@ class SpringCall {
     }
 
     boolean covers(DataSource otherSource, FencedCall other) {
-      return source.equals(otherSource) && call.covers(other);
+      if (!source.equals(otherSource)) return false;
+      if (!call.hasEnded) return call.covers(other);
+      throw Guards.unsafeUse("The fenced transaction has already committed. Give this callback its own, with REQUIRES_NEW.");
+    }
+
+    private void end() {
+      transaction.leave();
+      call.hasEnded = true;
+      afterWork();
     }
 
     @Override
@@ -227,12 +237,12 @@ class SpringCall {
     @Override
     public void afterCommit() {
       transaction.remember();
-      transaction.leave();
+      end();
     }
 
     @Override
     public void afterCompletion(int status) {
-      transaction.leave();
+      end();
       // An earlier close would fail Spring's rollback, whose error would then replace that of the flush.
       if (flushFailure != null && keepsConnection()) transaction.retireIfReadOnly(flushFailure);
     }

@@ -1,0 +1,33 @@
+package dev.fencepost.jdbc;
+
+import dev.fencepost.internal.Guards;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The rest of a framework's transaction after {@code advance}. A call of {@code fenced} inside it could commit alone. */
+final class JoinedWork {
+  /** JTA may end a transaction on another thread. */
+  private static final ThreadLocal<Set<JoinedWork>> RUNNING = ThreadLocal.withInitial(ConcurrentHashMap::newKeySet);
+
+  private final Set<JoinedWork> running = RUNNING.get();
+  private String database;
+
+  static boolean isRunning() {
+    return !RUNNING.get().isEmpty();
+  }
+
+  static void requireNoneOn(String database) {
+    if (RUNNING.get().stream().noneMatch(work -> work.database.equals(database))) return;
+    throw Guards.unsafeUse("Guarded calls cannot be nested, and advance has fenced an open transaction on this database. "
+        + "Write in that transaction, and pass all leases to advance.");
+  }
+
+  void begin(String fencedDatabase) {
+    database = fencedDatabase;
+    running.add(this);
+  }
+
+  void end() {
+    running.remove(this);
+  }
+}
