@@ -1,5 +1,6 @@
 package dev.fencepost.fenced;
 
+import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotSame;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -10,6 +11,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.fencepost.FencedLease;
 import dev.fencepost.Grant;
 import dev.fencepost.GuardException;
+import dev.fencepost.jdbc.Fence;
 import dev.fencepost.jdbc.FenceOptions;
 import dev.fencepost.jdbc.JpaFence;
 import dev.fencepost.jdbc.SpringFence;
@@ -20,15 +22,22 @@ import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.Id;
 import jakarta.persistence.OneToMany;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.hibernate.KeyType;
+import org.hibernate.ReplicationMode;
 import org.hibernate.Session;
+import org.hibernate.StatelessSession;
 import org.hibernate.annotations.Filter;
 import org.hibernate.annotations.FilterDef;
+import org.hibernate.annotations.NaturalId;
+import org.hibernate.annotations.NaturalIdCache;
 import org.hibernate.annotations.ParamDef;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -61,6 +70,13 @@ final class EntitiesTest {
     @OneToMany(cascade = CascadeType.ALL) List<Item> items = new ArrayList<>();
   }
 
+  @Entity(name = "label")
+  @NaturalIdCache
+  static class Label {
+    @Id String id = UUID.randomUUID().toString();
+    @NaturalId(mutable = true) String name = "current";
+  }
+
   private final FencedLease lease = FencedLease.of(new Grant(UUID.randomUUID().toString(), 1, "fencepost:test", "first"));
   private final HikariDataSource source = new HikariDataSource();
   private final Jpa jpa;
@@ -74,7 +90,7 @@ final class EntitiesTest {
     source.setMaximumPoolSize(1);
     other = new JdbcTemplate(new DriverManagerDataSource(url));
     var properties = Map.of("hibernate.hbm2ddl.auto", "create", "hibernate.javax.cache.missing_cache_strategy", "create");
-    jpa = Jpa.start(source, properties, Item.class, Kit.class);
+    jpa = Jpa.start(source, properties, Item.class, Kit.class, Label.class);
     inTransaction(() -> jpa.entities().persist(item));
   }
 
@@ -169,6 +185,60 @@ final class EntitiesTest {
   }
 
   @Test
+  void theWorkCanMergeAnEntityThatItHasCreated() {
+    withoutSpring(entities -> {
+      var created = new Item();
+      entities.persist(created);
+      entities.flush();
+      entities.clear();
+      created.n = 1;
+      return entities.merge(created);
+    });
+    assertEquals(1, total());
+  }
+
+  @Test
+  @SuppressWarnings("deprecation") // Hibernate 7 still has replicate.
+  void noOtherCallStoresAnEntityFromOutside() {
+    other.update("update item set n = 10");
+    List<Consumer<Session>> stores = List.of(
+        session -> session.replicate(item, ReplicationMode.OVERWRITE),
+        session -> inStateless(session, stateless -> stateless.update(item)),
+        session -> inStateless(session, stateless -> stateless.upsert(item)),
+        session -> {
+          try (var child = session.sessionWithOptions().connection().openSession()) {
+            child.merge(item);
+            child.flush();
+          }
+        });
+    assertAll(stores.stream().map(store -> () -> assertRejected("UNSAFE_USE", () -> fenced(() -> {
+      store.accept(jpa.entities().unwrap(Session.class));
+      return null;
+    }))));
+    assertEquals(10, total());
+    inTransaction(() -> inStateless(jpa.entities().unwrap(Session.class), stateless -> stateless.update(item)));
+    assertEquals(0, total());
+  }
+
+  private static void inStateless(Session session, Consumer<StatelessSession> work) {
+    try (var stateless = session.statelessWithOptions().connection().open()) {
+      work.accept(stateless);
+    }
+  }
+
+  @Test
+  void onlyALookupIsRejectedForTheCacheOfNaturalIds() {
+    var label = new Label();
+    inTransaction(() -> jpa.entities().persist(label));
+    other.update("update label set name = 'former'");
+    assertRejected("UNSAFE_USE", () -> withoutSpring(entities ->
+        entities.unwrap(Session.class).find(Label.class, "current", KeyType.NATURAL)));
+    assertEquals("former", withoutSpring(entities -> entities.find(Label.class, label.id).name));
+    withoutSpring(entities -> entities.createQuery("from label where name = 'former'", Label.class).getSingleResult().name = "new");
+    assertEquals(1, (long) withoutSpring(entities -> entities.createQuery("from label", Label.class).getResultStream().count()));
+  }
+
+  @Test
   void theSecondLevelCacheIsBypassedAndStaysRight() {
     findItem();
     other.update("update item set n = 10");
@@ -195,6 +265,19 @@ final class EntitiesTest {
       return jpa.entities().getCacheRetrieveMode();
     }));
     assertEquals(12, total());
+  }
+
+  @Test
+  void advanceRejectsANestedCallUntilItsTransactionEnds() throws SQLException {
+    jpa.factory().runInTransaction(entities -> {
+      JpaFence.advance(entities, lease, LIMIT);
+      assertRejected("UNSAFE_USE", () -> Fence.fenced(other.getDataSource(), otherLease(), connection -> null));
+    });
+    Fence.fenced(other.getDataSource(), otherLease(), connection -> null);
+  }
+
+  private FencedLease otherLease() {
+    return FencedLease.of(new Grant(lease.grant().domain() + "/other", 1, "fencepost:test", "first"));
   }
 
   @Test
