@@ -4,6 +4,7 @@ import asyncio
 import queue
 import signal
 import threading
+from concurrent.futures import Future
 
 import pytest
 from support import ENDPOINTS, LIMIT, force_release, operate, until
@@ -51,6 +52,12 @@ def test_work_that_returns_after_the_abort_is_not_early(client, domain, caplog):
     abort = threading.Event()
     client.group(domain, lambda *_: abort.set(), shards=1, abort=abort)
     assert not [each for each in caplog.messages if domain in each]
+
+
+def test_on_error_may_leave_its_report_to_a_future(client, domain):
+    abort, report = threading.Event(), Future()
+    client.group(domain, lambda *_: 1 / 0, shards=1, abort=abort, on_error=lambda *_: abort.set() or report)
+    assert not report.cancelled()
 
 
 def test_an_error_of_on_error_ends_the_worker(client, domain):

@@ -36,6 +36,13 @@ async def run_work_async(work: Callable[..., Any], /, *args: Any, **kwargs: Any)
     return _finished(work, await _awaited(work(*args, **kwargs)))
 
 
+def run_callback(callback: Callable[..., object], /, *args: Any) -> None:
+    """A callback needs no lease, so it may leave its work to a future."""
+    result = callback(*args)
+    if not isinstance(result, asyncio.Future | concurrent.futures.Future):
+        _finished(callback, result)
+
+
 async def _awaited(result: Any) -> Any:
     if inspect.isawaitable(result):
         result = await result

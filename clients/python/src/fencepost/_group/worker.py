@@ -31,7 +31,7 @@ from .._options import (
 )
 from .._threads import Latch, log
 from .._warnings import WaitWarnings
-from .._work import run_work
+from .._work import run_callback
 
 type Done = Callable[[BaseException | None], object]
 
@@ -95,7 +95,7 @@ class Worker(abc.ABC):
 
     def report(self, error: BaseException, shard: int | None = None) -> None:
         """Reports an error after which the worker continues."""
-        self.tell(lambda: run_work(self._on_error, error, shard))
+        self.tell(lambda: run_callback(self._on_error, error, shard))
 
     def warn(self, message: str) -> None:
         """Logs a message, unless it repeats the last one. An `on_error` that raises would end the worker."""
