@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import gc
+import itertools
 import sys
 import types
 from dataclasses import replace
@@ -207,6 +208,20 @@ def test_django_rejects_an_instance_from_outside(block, save, kind, lease, row):
                 SAVE[save](old)
             old.refresh_from_db()
             SAVE[save](old)
+
+
+def test_django_rejects_an_instance_that_a_router_has_read_elsewhere(lease, row, monkeypatch):
+    connections = django.db.connections
+    monkeypatch.setitem(connections.settings, "replica", connections.settings["default"])
+    # Like the router in Django's manual, this one spreads the reads over the databases.
+    aliases = itertools.cycle(["default", "replica"])
+    router = types.SimpleNamespace(db_for_read=lambda *_, **__: next(aliases))
+    with contextlib.closing(connections["replica"]), fencepost.fenced(django.db.connection, lease):
+        monkeypatch.setattr(django.db.router, "routers", [router])
+        [old] = model().objects.filter(id=row)
+        assert old._state.db == "replica"
+        with pytest.raises(fencepost.StaleInstanceError):
+            old.save(using="default")
 
 
 @both_calls

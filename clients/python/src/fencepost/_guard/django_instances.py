@@ -128,9 +128,11 @@ def _check(instances: list[Any], alias: str) -> None:
     if (mark := _current_mark(alias)) is None:
         return
     for instance in instances:
+        # A router may send a query to another database than the one that it has named to `_marking_query`.
+        is_from_here = instance._state.db in (None, alias)
         if instance._state.adding or instance.pk is None:
             instance._state.fencepost_mark = mark
-        elif getattr(instance._state, "fencepost_mark", None) != mark:
+        elif not is_from_here or getattr(instance._state, "fencepost_mark", None) != mark:
             raise StaleInstanceError(
                 f"{instance._meta.label} {instance.pk} was not loaded from the database {alias!r} in this fenced "
                 "transaction, so saving it could undo another write. Inside the transaction, query it again or call "
