@@ -346,6 +346,19 @@ def test_a_raise_that_was_rolled_back_has_not_moved_back(connect, lease):
             db.rollback()
 
 
+@pytest.mark.parametrize("connect", [psycopg.connect, psycopg2.connect])
+def test_a_call_inside_the_joined_transaction_of_a_plain_driver_is_rejected(connect, lease):
+    inner = replace(lease, domain=f"{lease.domain}/other")
+    with contextlib.closing(connect(DSN)) as db, psycopg.connect(DSN) as other:
+        fencepost.fence(db, lease)
+        with pytest.raises(fencepost.OpenTransactionError, match="inside another"):
+            fencepost.write(other, inner, ["select 1"])
+        db.commit()
+        # The driver cannot tell this transaction from the fenced one.
+        db.cursor().execute("select 1")
+        fencepost.write(other, inner, ["select 1"])
+
+
 def test_unsuitable_arguments(client, domain):
     lease = client.acquire(domain)
 

@@ -16,7 +16,7 @@ from .fenced import advance_in_test, checked_limit
 from .grant import Grant, Leases, grants_of, leases_json, note_write, reporting
 from .libraries import library_of
 from .nesting import note_joined, reject_nested
-from .open_transaction import is_surely_in_transaction
+from .open_transaction import is_surely_in_transaction, status_probe
 from .sql_errors import diagnosis, rejection, typed_errors
 from .support import run_now
 
@@ -91,6 +91,8 @@ async def _join(driver: Driver, grants: Sequence[Grant], limit: float) -> None:
     has_commit_hook = driver.follow_transaction(remember)
     if is_open := driver.transaction_probe():
         note_joined(report["database"], driver.db, is_open)
+    elif not driver.mysql:
+        note_joined(report["database"], driver.db, status_probe(driver.db), report["transaction"])
     transaction = report["database"], report["transaction"]
     if report["status"] == "raised":
         _raising.append(transaction)
@@ -109,7 +111,7 @@ async def _advance_or_abandon(driver: Driver, grants: Sequence[Grant], limit_ms:
         if report["status"] not in ("ready", "raised"):
             raise rejection(report["message"], report["status"])
         require_reached(grants, reached, report)
-        reject_nested(report["database"], joining=driver.db)
+        await reject_nested(driver, report["database"], joins=True)
     except NoTransactionError:
         raise
     except Exception:

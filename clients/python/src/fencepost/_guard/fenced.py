@@ -291,7 +291,7 @@ class Call:
         if report["status"] not in ("ready", "raised"):
             raise rejection(report["message"], report["status"])
         require_reached(self._grants, reached, report)
-        reject_nested(report["database"])
+        await reject_nested(self.driver, report["database"])
         if raised := report["status"] == "raised":
             await self._finish()
         return not raised

@@ -1,5 +1,7 @@
 """Decides whether a guard may commit the implicit transaction that it finds, which must have only read."""
 
+import weakref
+from collections.abc import Callable
 from typing import Any
 
 from .._errors import OpenTransactionError
@@ -52,6 +54,22 @@ def is_surely_in_transaction(raw: Any) -> bool:
     if is_a(raw, "asyncpg", "Connection"):
         return bool(raw.is_in_transaction())
     return getattr(getattr(raw, "info", None), "transaction_status", None) == _IN_TRANSACTION
+
+
+def status_probe(raw: Any) -> Callable[[], bool]:
+    """Returns a test of whether a PostgreSQL connection is in any transaction."""
+    # A strong reference would keep an abandoned transaction open. asyncpg's pool keeps its proxies anyway.
+    is_lent = is_a(raw, "asyncpg.pool", "PoolConnectionProxy")
+    reference = (lambda: raw) if is_lent else weakref.ref(raw)
+
+    def is_open() -> bool:
+        try:
+            return bool(in_transaction(reference()))
+        except Exception:
+            # The connection is closed, or back in its pool.
+            return False
+
+    return is_open
 
 
 async def require_only_reads(driver: Driver, raw: Any) -> None:
