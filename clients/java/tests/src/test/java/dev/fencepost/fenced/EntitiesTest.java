@@ -44,8 +44,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.interceptor.MatchAlwaysTransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** The rules for entities that the generated programs of test/guard/orms do not reach, on each URL in TEST_DATABASES. */
@@ -265,6 +269,19 @@ final class EntitiesTest {
       return jpa.entities().getCacheRetrieveMode();
     }));
     assertEquals(12, total());
+  }
+
+  @Test
+  void advanceJoinsATransactionalMethod() {
+    Runnable work = () -> {
+      SpringFence.advance(source, lease, LIMIT);
+      findItem().n++;
+    };
+    TransactionManager manager = jpa.manager();
+    var proxies = new ProxyFactory(work);
+    proxies.addAdvice(new TransactionInterceptor(manager, new MatchAlwaysTransactionAttributeSource()));
+    ((Runnable) proxies.getProxy()).run();
+    assertEquals(1, total());
   }
 
   @Test
