@@ -2,7 +2,7 @@
 import type { FencedCall, FencedCalls } from './fenced.js';
 import { checkFences, leasesJson, rejectionIn, type Report } from './fenced-sql.js';
 import { GuardError } from './guard-error.js';
-import { checkNoHazard, checkTopLevel } from './hazards.js';
+import { checkNoHazard, isSavepoint, savepointError } from './hazards.js';
 import { observerOf } from './observer.js';
 import { FenceError } from './sql-errors.js';
 import { limitOf, type SqlOptions } from './sql.js';
@@ -46,7 +46,8 @@ export function advanceSql<Tx>(
     try {
       call = calls.begin(given);
       checkNoHazard(tx);
-      checkTopLevel(tx);
+      // MySQL and MariaDB cannot tell that themselves.
+      if (isSavepoint(tx)) throw savepointError();
       const report = await joiner.join(tx, limitOf(options, call), leasesJson(call.leases));
       isAbandoned = joiner.abandonsRejected === true && !['ready', 'raised'].includes(report.status);
       accept(Object(tx) as object, call, report);

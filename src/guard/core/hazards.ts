@@ -41,16 +41,16 @@ interface Nesting {
   readonly parent?: unknown;
 }
 
-/** Throws a {@link GuardError} if `tx` is a library's nested transaction. MySQL and MariaDB cannot tell that themselves. */
-export function checkTopLevel(tx: unknown): void {
+/** Whether `tx` is a nested transaction of a library that tells. */
+export function isSavepoint(tx: unknown): boolean {
   const library = libraryOf(tx);
   const found = Object(tx) as Nesting;
-  const isNested =
+  return (
     (library === 'Drizzle' && (found.nestedIndex ?? 0) > 0) ||
     (library === 'Knex' && found.parentTransaction !== undefined) ||
     (library === 'TypeORM' && (found.queryRunner?.transactionDepth ?? 1) > 1) ||
-    (library === undefined && hasMethod(found.parent, 'afterCommit'));
-  if (isNested) throw savepointError();
+    (library === undefined && hasMethod(found.parent, 'afterCommit'))
+  );
 }
 
 export function savepointError(options?: ErrorOptions): GuardError {

@@ -4,7 +4,7 @@ import { RECIPES, REPORT_PREFIX, reportIn, type TransactionAdapter } from '../co
 import type { Joiner } from '../core/advance.js';
 import { rejectionIn, type Report } from '../core/fenced-sql.js';
 import { GuardError } from '../core/guard-error.js';
-import { savepointError } from '../core/hazards.js';
+import { isSavepoint, savepointError } from '../core/hazards.js';
 import {
   finishCall,
   finishError,
@@ -33,8 +33,10 @@ export class Statements<Tx> implements Joiner<Tx> {
   async start(tx: Tx, limitMs: number, leases: string): Promise<Report> {
     const outside = `the adapter's execute must run in the transaction: see ${RECIPES}`;
     // A transaction with an id has written, so the library has begun it inside another one, or has left that one open.
-    const ifNew = `case when pg_current_xact_id_if_assigned() is null then ${startCall(limitMs, leases)} else 'null' end`;
-    const report = (await withSetupAdvice(this.#select(tx, ifNew)).catch((cause: unknown) => {
+    const call = startCall(limitMs, leases);
+    const ifNew = `case when pg_current_xact_id_if_assigned() is null then ${call} else 'null' end`;
+    // The end of a savepoint commits nothing, so a test may run the guard inside its own transaction.
+    const report = (await withSetupAdvice(this.#select(tx, isSavepoint(tx) ? call : ifNew)).catch((cause: unknown) => {
       throw codesOf(cause).has(LEFT_TRANSACTION) ? new TypeError(outside, { cause }) : cause;
     })) as Report | null;
     if (report === null) throw openTransactionError();
