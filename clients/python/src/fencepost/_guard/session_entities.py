@@ -144,7 +144,7 @@ def _after_commit(session: Any) -> None:
         fenced.on_commit()
 
 
-def _after_transaction_end(session: Any, transaction: Any) -> None:
+def _forget_transaction(session: Any, transaction: Any) -> None:
     if transaction.parent is None and session in _fenced:
         del _fenced[session], session._merge, session.bulk_save_objects
 
@@ -155,5 +155,7 @@ _LISTENERS = {
     "after_begin": _after_begin,
     "before_commit": _before_commit,
     "after_commit": _after_commit,
-    "after_transaction_end": _after_transaction_end,
+    "after_transaction_end": _forget_transaction,
+    # SQLAlchemy reports no end of a transaction if a cancellation interrupts its close.
+    "after_transaction_create": _forget_transaction,
 }
