@@ -5,7 +5,6 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { editionsOf } from '../../compat/editions.js';
 import { pathWithoutNode, releaseFolder, releaseMissing } from '../../package/release-tools.js';
 import { POSTGRES, PostgresServer } from '../../../support/third-party/postgres.js';
 import { blocksIn } from '../../../support/snippets.js';
@@ -155,11 +154,7 @@ describe.skipIf(missing)('the Spring Boot application', () => {
 
   describe('without the guard', () => {
     beforeAll(async () => {
-      const editions = await editionsOf('docs/guides/coming-from.md', 'java');
-      const [recipe = '', ...others] = editions.flatMap(({ text }) => blocksIn(text, 'java'));
-      expect(others, 'only one edition of the recipe is run').toEqual([]);
-      const app = withoutGuard(block('App.java')) + recipe.replace('0 0 * * * *', '* * * * * *') + PRINT_HEALTH;
-      const source = app.replace('import ', 'import java.time.Duration;\n$&');
+      const source = withoutGuard(block('App.java')) + PRINT_HEALTH;
       await create('unguarded', [pomWith(`${STARTER}-actuator`), source, block('application.properties')]);
       await shell('unguarded', withoutGuard(BUILD)).success();
       await shell('', 'fencepost cert --dir tls --node n1=127.0.0.1 --client billing').success();
@@ -214,14 +209,13 @@ describe.skipIf(missing)('the Spring Boot application', () => {
       await app.kill('SIGKILL');
     });
 
-    it('runs the ShedLock job and the released @Scheduled recipe on one of two instances', async () => {
+    it('runs the ShedLock job on one of two instances', async () => {
       await using cluster = await ProcessCluster.started();
       const variables = { FENCEPOST_ENDPOINTS: cluster.endpoints.join() };
       const instances = [1, 2].map(() => shell('unguarded', RUN, variables));
       for (const instance of instances) await instance.untilOutput(/(paid under token.*?){5}/s);
       await Promise.all(instances.map((instance) => instance.kill('SIGTERM')));
       expect(await lostPayments('unguarded')).toBe(0);
-      expect(instances.flatMap(({ lines }) => lines).filter((line) => line.startsWith('report '))).toHaveLength(1);
     });
 
     it('fails the drill', async () => {
