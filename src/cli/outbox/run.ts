@@ -187,17 +187,16 @@ async function campaign(sender: Sender, where: ConnectionSettings): Promise<void
     report(sender, 'cluster', message);
   };
   const options = { ...(ttlMs !== undefined && { ttlMs }), metadata, signal: quit.signal, onRetry };
-  let rival: ResourceError | undefined;
-  if (metadata.database !== undefined)
-    void findRival(client, queue, metadata.database, quit.signal).then((error) => {
-      rival = error;
-      quit.abort(error);
-    });
+  const rival = metadata.database === undefined ? undefined : findRival(client, queue, metadata.database, quit.signal);
+  const rivalError = rival?.finally(() => {
+    quit.abort();
+  });
   try {
     log.say('standby', `waiting for the lease on ${outboxDomain(queue)}`);
     while (!quit.signal.aborted)
       await client.elect(outboxDomain(queue), options, (lease, stop) => lead(sender, lease, stop));
-    if (rival !== undefined) throw rival;
+    const error = await rivalError;
+    if (error !== undefined) throw error;
   } finally {
     quit.abort();
     await client.close();

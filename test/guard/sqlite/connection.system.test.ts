@@ -43,7 +43,7 @@ describe.each(SQLITE)('$name', ({ open }) => {
 
     it('rejects a file on NFS', async () => {
       const db = await connect();
-      vi.mocked(statfsSync).mockReturnValueOnce({ ...statfsSync('.'), type: 0x6969 });
+      vi.mocked(statfsSync).mockReturnValueOnce(Object.assign(statfsSync('.'), { type: 0x6969 }));
       expect(() => sqliteFence(db)).toThrow('network file system');
     });
 
