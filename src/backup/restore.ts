@@ -30,9 +30,9 @@ export interface RestoreOptions {
   /** The data directory to create. */
   readonly dataDir: string;
   /** A lower bound for the new tokens. */
-  readonly floor: Revision | undefined;
-  /** The grant freeze in milliseconds. The default follows from the longest TTL plus cool-down in the backup. */
-  readonly freezeMs: number | undefined;
+  readonly floor: Revision;
+  /** The grant freeze in milliseconds. */
+  readonly freezeMs: number;
 }
 
 /**
@@ -71,7 +71,7 @@ export async function restoreBackup(path: string, options: RestoreOptions): Prom
   const backup = await inspectBackup(path);
   const problem = floorProblem(floor, backup);
   if (problem !== undefined) throw new BackupRefused(path, problem, 'Nothing was restored');
-  const state = { ...backup.state, floor: floor ?? ZERO_REVISION, freezeMs: freezeMs ?? backup.state.freezeMs };
+  const state = { ...backup.state, floor, freezeMs };
   await writeRestore(dataDir, state, nodeFiles);
   return { ...backup, state };
 }
@@ -82,7 +82,7 @@ export function assumedRevision({ state }: InspectedBackup): number {
 }
 
 /** Bootstrap decides with the clocks of all members. This check only tells the operator sooner. */
-export function floorProblem(floor: Revision | undefined, backup: InspectedBackup | undefined): string | undefined {
+export function floorProblem(floor: Revision, backup: InspectedBackup | undefined): string | undefined {
   return baseProblem(Date.now() * 1_000, floor, backup?.state);
 }
 

@@ -134,7 +134,7 @@ it('a current backup from a follower is restored on other machines, and reaches 
 
   const restored = await nodes('new', 'n1', 'n2');
   for (const node of restored) {
-    await fencepost(`snapshot restore a.backup --data-dir ${node.config.dataDir} --grant-freeze 0s`);
+    await fencepost(`snapshot restore a.backup --data-dir ${node.config.dataDir} --floor 1 --grant-freeze 0s`);
     await node.start();
   }
   const [first, second] = restored;
@@ -173,7 +173,7 @@ it('one backup that is restored twice freezes grants and gives higher tokens eac
   const incarnations = new Set([old.context?.genesis.incarnation]);
   for (const generation of ['first', 'second', 'frozen']) {
     const [node] = await nodes(generation, 'n1');
-    const hold = generation === 'frozen' ? '' : '--grant-freeze 50ms';
+    const hold = `--floor 1 --grant-freeze ${generation === 'frozen' ? '1m' : '50ms'}`;
     await fencepost(`snapshot restore a.backup --data-dir ${node.config.dataDir} ${hold}`);
     await node.start();
     if (generation === 'frozen') expect(await node.outcome(acquire('other'))).toMatchObject({ reason: 'recovering' });
@@ -186,7 +186,9 @@ it('one backup that is restored twice freezes grants and gives higher tokens eac
 
   await truncate(join(home, 'a.backup'), 200);
   expect(await failure('snapshot inspect a.backup')).toContain('is truncated');
-  expect(await failure('snapshot restore a.backup --data-dir damaged')).toContain('is truncated');
+  expect(await failure('snapshot restore a.backup --data-dir damaged --floor 1 --grant-freeze 0s')).toContain(
+    'is truncated',
+  );
   expect(await readdir(home)).not.toContain('damaged');
 });
 
@@ -195,7 +197,7 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   for (const node of [survivor, lost]) await node.start();
   await survivor.token(acquire('first'));
   const { dataDir, clientAddress, cluster, nodeId } = survivor.config;
-  const recover = `recover --from ${dataDir} --save r.backup --data-dir new-n1 --grant-freeze 0s`;
+  const recover = `recover --from ${dataDir} --save r.backup --data-dir new-n1 --floor 1 --grant-freeze 0s`;
   await lost.stop();
   await until(
     'the survivor has no leader',
@@ -223,7 +225,7 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   const file = await readFile(join(home, 'r.backup'));
   expect(await failure(recover)).toContain('r.backup: already exists');
   expect(await readFile(join(home, 'r.backup'))).toEqual(file);
-  expect(await fencepost('snapshot restore r.backup --data-dir new-n2 --grant-freeze 0s')).toMatchObject({
+  expect(await fencepost('snapshot restore r.backup --data-dir new-n2 --floor 1 --grant-freeze 0s')).toMatchObject({
     stateDigest: result['stateDigest'],
   });
 
@@ -235,9 +237,11 @@ it("recover uses a survivor's log beyond its snapshot, and keeps the survivor's 
   // LevelDB fails in the same way on a read-only volume snapshot.
   await rm(join(home, 'copy/database/LOCK'));
   await mkdir(join(home, 'copy/database/LOCK'));
-  expect(await failure('recover --from copy --save c.backup --data-dir c')).toContain('recover from a writable copy');
+  expect(await failure('recover --from copy --save c.backup --data-dir c --floor 1 --grant-freeze 0s')).toContain(
+    'recover from a writable copy',
+  );
   await truncate(join(home, 'copy/MARK'), 3);
-  expect(await failure('recover --from copy --save c.backup --data-dir c')).toMatch(
+  expect(await failure('recover --from copy --save c.backup --data-dir c --floor 1 --grant-freeze 0s')).toMatch(
     /MARK.*Recover from another member/,
   );
 });
@@ -280,9 +284,9 @@ it('move succeeds with a warning if it cannot copy the history', async () => {
 
 it('recover copies the history, which outlasts a repeated restore, and every member serves it', async () => {
   await afterOneRun();
-  await fencepost('recover --from old-n1 --save r.backup --data-dir new-n1');
+  await fencepost('recover --from old-n1 --save r.backup --data-dir new-n1 --floor 1 --grant-freeze 0s');
   for (const name of ['n1', 'n2'])
-    await fencepost(`snapshot restore r.backup --data-dir new-${name} --grant-freeze 0s`);
+    await fencepost(`snapshot restore r.backup --data-dir new-${name} --floor 1 --grant-freeze 0s`);
   const recovered = await nodes('new', 'n1', 'n2');
   for (const node of recovered) await node.start();
   const gap = { reason: 'before_bootstrap' };
@@ -293,19 +297,23 @@ it('recover copies the history, which outlasts a repeated restore, and every mem
 it("the restore of another cluster's backup removes a recovered history", async () => {
   for (const name of ['a', 'b']) {
     const { dataDir } = (await afterOneRun()).config;
-    await fencepost(`recover --from old-n1 --save ${name}.backup --data-dir ${name}`);
+    await fencepost(`recover --from old-n1 --save ${name}.backup --data-dir ${name} --floor 1 --grant-freeze 0s`);
     await rm(dataDir, { recursive: true });
   }
   expect(await readdir(join(home, 'a'))).toContain('history');
-  await fencepost('snapshot restore b.backup --data-dir a');
+  await fencepost('snapshot restore b.backup --data-dir a --floor 1 --grant-freeze 0s');
   expect(await readdir(join(home, 'a'))).toEqual(['RESTORE']);
 });
 
 it('recover keeps its directories apart if a symbolic link names one of them', async () => {
   await mkdir(join(home, 'old'));
   await symlink('old', join(home, 'link'));
-  expect(await failure('recover --from link --data-dir old/new --save a', 2)).toContain('must be outside --from');
-  expect(await failure('recover --from c --data-dir link --save old/a', 2)).toContain('--save must be outside');
+  expect(await failure('recover --from link --data-dir old/new --save a --floor 1 --grant-freeze 0s', 2)).toContain(
+    'must be outside --from',
+  );
+  expect(await failure('recover --from c --data-dir link --save old/a --floor 1 --grant-freeze 0s', 2)).toContain(
+    '--save must be outside',
+  );
 });
 
 it.each([
@@ -316,12 +324,17 @@ it.each([
   ['recover --from c --data-dir d --save backups/', 2, 'names a directory'],
   ['snapshot inspect a --floor 5', 2, '--floor applies only to restore'],
   ['snapshot restore a', 2, '--data-dir is missing'],
-  ['snapshot restore a --data-dir d --floor=', 2, '--floor needs a value'],
+  ['snapshot restore a --data-dir d --floor=', 2, '--floor is missing: give the highest floor'],
+  ['recover --from c --data-dir d --save a --floor 1', 2, '--grant-freeze is missing: give the longest TTL'],
   ['snapshot inspect missing', 1, 'FILE_ERROR: snapshot: ENOENT'],
   ['recover --data-dir d', 2, '--from is missing'],
-  ['recover --from d --data-dir d --save a', 2, '--data-dir must be outside --from'],
-  ['recover --from c --data-dir d --save d/a', 2, '--save must be outside both data directories'],
-  ['recover --from c --data-dir d --save a', 1, 'holds no member'],
+  ['recover --from d --data-dir d --save a --floor 1 --grant-freeze 0s', 2, '--data-dir must be outside --from'],
+  [
+    'recover --from c --data-dir d --save d/a --floor 1 --grant-freeze 0s',
+    2,
+    '--save must be outside both data directories',
+  ],
+  ['recover --from c --data-dir d --save a --floor 1 --grant-freeze 0s', 1, 'holds no member'],
 ])('"%s" exits with %i and changes nothing', async (line, code, text) => {
   expect(await failure(line, code)).toContain(text);
   expect(await readdir(home)).toEqual([]);
@@ -335,7 +348,7 @@ it('a restore warns about semaphores and keeps a hold, which end-cool-down ends'
   await old.call({ type: 'release', lease: { domain: job.domain, token: await old.token(job) } });
   await fencepost(`snapshot save a.backup --endpoints ${old.config.clientAddress}`);
   await old.stop();
-  const { warnings } = await fencepost('snapshot restore a.backup --data-dir new-n1 --grant-freeze 0s');
+  const { warnings } = await fencepost('snapshot restore a.backup --data-dir new-n1 --floor 1 --grant-freeze 0s');
   expect(warnings).toEqual([expect.stringContaining('loses the added slots')]);
   await next.start();
   expect(await next.outcome(acquire('daily'))).toMatchObject({ reason: 'cool_down' });

@@ -1,6 +1,7 @@
 /** The arguments that `snapshot`, `recover` and `move` share. */
 import { isAbsolute, relative, resolve, sep } from 'node:path';
-import { MAX_TTL_MS } from '../../base/limits.js';
+import { MAX_TTL_MS, RECOVERY_MARGIN_US } from '../../base/limits.js';
+import { ZERO_REVISION } from '../../base/revision.js';
 import { followLinks } from '../../backup/files.js';
 import type { RestoreOptions } from '../../backup/restore.js';
 import type { OptionSpec } from '../arguments/command.js';
@@ -8,6 +9,8 @@ import type { Input } from '../arguments/input.js';
 import type { Io } from '../io.js';
 
 const DATA_DIR_VARIABLE = 'FENCEPOST_DATA_DIR';
+const FREEZE_ADVICE =
+  'give the longest TTL plus cool-down that any client uses, plus 2 %, such as 62s for a TTL of 60 s. "fencepost snapshot inspect" shows the least that a backup needs. See docs/operations/backup.md#the-grant-freeze';
 
 /** The flags as `--help` lists them. */
 export const RESTORE_OPTIONS: readonly OptionSpec[] = [
@@ -15,13 +18,12 @@ export const RESTORE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'floor',
     value: 'TOKEN',
-    about: 'the token floor: all new tokens will be higher than TOKEN, even if the clocks are behind',
+    about: 'the token floor: all new tokens will be higher than TOKEN, even if the clocks are behind (required)',
   },
   {
     flag: 'grant-freeze-ms',
     value: 'MS',
-    about:
-      'grant no lease for this long after the restore, so that the old leases run out (default: the longest TTL plus cool-down in the backup, plus 2 %)',
+    about: 'grant no lease for this long after the restore, so that the old leases run out (required)',
   },
 ];
 
@@ -30,12 +32,15 @@ export function readRestoreOptions(input: Input, io: Io): RestoreOptions {
   const dataDir = input.text('data-dir') ?? io.environment[DATA_DIR_VARIABLE] ?? '';
   if (dataDir === '' && input.value('data-dir') !== true)
     input.addProblem("--data-dir is missing: give the node's data directory");
-  // An unset shell variable must not silently remove the floor.
-  if (input.value('floor') === '') input.addProblem('--floor needs a value');
+  // No backup knows the latest tokens and leases, so neither value has a safe default.
+  const tomorrowUs = Date.now() * 1_000 + RECOVERY_MARGIN_US;
+  const floorAdvice = `give the highest floor that "fencepost fence doctor" prints for any resource, or tomorrow's time, ${tomorrowUs}, if that is higher. See docs/operations/backup.md#the-token-floor`;
+  if (!input.has('floor') || input.value('floor') === '') input.addProblem(`--floor is missing: ${floorAdvice}`);
+  if (!input.has('grant-freeze-ms')) input.addProblem(`--grant-freeze is missing: ${FREEZE_ADVICE}`);
   return {
     dataDir: resolve(io.folder, dataDir),
-    floor: input.revision('floor'),
-    freezeMs: input.integer('grant-freeze-ms', 0, MAX_TTL_MS),
+    floor: input.revision('floor') ?? ZERO_REVISION,
+    freezeMs: input.integer('grant-freeze-ms', 0, MAX_TTL_MS) ?? 0,
   };
 }
 

@@ -68,13 +68,13 @@ export function inspectedView(file: string, backup: InspectedBackup): View {
 /** Describes a completed restore, and the next step. */
 export function restoredView(file: string, dataDir: string, backup: InspectedBackup): View {
   const { json, rows } = inspectedView(file, backup);
-  const floor = backup.state.floor === 0 ? null : String(backup.state.floor);
+  const floor = String(backup.state.floor);
   const warnings = backup.counts.semaphores === 0 ? [] : [DROPPED_SLOTS];
   return {
     json: { ...json, dataDir, floor, warnings },
     rows: [
       ...rows,
-      ['floor', floor ?? 'none: only the clock keeps new tokens above the old ones'],
+      ['floor', floor],
       ['restored into', `${dataDir}, without the leases and waiters`],
       ...warnings.map((text) => ['warning', text] as const),
       ['next', 'restore this file on every other member, then start all members with --form'],

@@ -164,7 +164,17 @@ test(
     ).catch((error: unknown) => (error as { stdout: string }).stdout);
     const floor = (JSON.parse(doctor) as { floors: [{ floor: string }] }).floors[0].floor;
     for (const node of nodes)
-      await fencepost('snapshot', 'restore', backup, '--data-dir', node.dataDir, '--floor', floor);
+      await fencepost(
+        'snapshot',
+        'restore',
+        backup,
+        '--data-dir',
+        node.dataDir,
+        '--floor',
+        floor,
+        '--grant-freeze',
+        '16s',
+      );
     for (const node of nodes) cluster.start(node);
     expect((await writeAsNewClient('after the restore')).incarnation).not.toBe(lost.incarnation);
     expect(await ledger.write(lost)).toBe('stale');

@@ -110,7 +110,10 @@ test(`the data directory and a backup of ${LAST_RELEASE.version} open`, async (c
 
   await cluster.kill(node);
   await cluster.wipe(node);
-  await CURRENT.command(['snapshot', 'restore', file, '--data-dir', node.dataDir, '--grant-freeze', '0s'], home);
+  await CURRENT.command(
+    ['snapshot', 'restore', file, '--data-dir', node.dataDir, '--floor', '1', '--grant-freeze', '0s'],
+    home,
+  );
   cluster.start(node);
   await cluster.untilAllServe();
   await using after = connectWith(CURRENT, { endpoints });

@@ -202,6 +202,7 @@ test(
       main: commandOf(),
       image: 'one',
       backup: 'format-1.backup',
+      freeze: '62s',
       floor: `${Date.now()}000`,
     };
     const said = execFileSync('sh', ['-ec', KUBECTL + steps.join('')], { cwd, env: { ...process.env, ...given } });

@@ -31,5 +31,6 @@ it('a member that is started from a copy exits for good, and its directory can s
   cluster.start(node);
   expect(await node.exited).toBe(1);
   await until('the recorded reason', () => /RETIRED.*started from a copy/.test(node.log));
-  await CURRENT.command(['recover', '--from', node.dataDir, '--save', 'a.backup', '--data-dir', 'new'], home);
+  const terms = ['--floor', '1', '--grant-freeze', '0s'];
+  await CURRENT.command(['recover', '--from', node.dataDir, '--save', 'a.backup', '--data-dir', 'new', ...terms], home);
 });
