@@ -27,6 +27,7 @@ import {
   waitsForRepair,
 } from './messages.js';
 import type { BootstrapOptions } from './options.js';
+import { isRival, supersededBy, supersedes } from './successor.js';
 
 export type { BootstrapOptions };
 
@@ -48,7 +49,9 @@ export type BootstrapEvent =
   | { readonly type: 'unreachable'; readonly peer: MemberAddress }
   /** A peer sent a request. It gets exactly one `respond` effect with the same id. */
   | { readonly type: 'asked'; readonly id: number; readonly request: FormRequest }
-  /** A member of some cluster tried to open a stream to this node. There is no hello if TLS failed. */
+  /** A peer has turned down a stream of this node, so another process may have its address now. */
+  | { readonly type: 'rejectedBy'; readonly node: NodeId }
+  /** A node that this one does not admit tried to open a stream. There is no hello if TLS failed. */
   | { readonly type: 'dialled'; readonly hello: Hello | undefined }
   /** The record is durable, and the directory now belongs to a member. */
   | { readonly type: 'stored' }
@@ -65,6 +68,10 @@ export type BootstrapEffect =
   | { readonly type: 'formed'; readonly genesis: Genesis }
   /** Bootstrap failed. The process must exit with this message and exit code 1. */
   | { readonly type: 'refused'; readonly message: string }
+  /** The cluster was replaced. The member must retire its directory for this reason, and exit. */
+  | { readonly type: 'superseded'; readonly reason: string }
+  /** A member of another incarnation takes this node for its peer. */
+  | { readonly type: 'rival'; readonly hello: Hello }
   | { readonly type: 'log'; readonly message: string };
 
 /** One member's bootstrap state machine. */
@@ -174,15 +181,21 @@ function handleEvent(machine: Machine, event: BootstrapEvent): void {
     case 'answered':
       onResponse(machine, event.peer, event.response);
       if (machine.state.type === 'seeking') evaluateResponses(machine);
+      else checkSuccessor(machine);
+      return;
+    case 'rejectedBy':
+      for (const peer of machine.peers) if (peer.address.node === event.node) peer.response = undefined;
       return;
     case 'unreachable':
       onResponse(machine, event.peer, undefined);
       return;
     case 'asked':
+      reportRival(machine, event.request.hello);
       onRequest(machine, event.id, event.request);
       return;
     case 'dialled':
-      onDial(machine, event.hello);
+      if (machine.state.type === 'member') reportRival(machine, event.hello);
+      else onDial(machine, event.hello);
       return;
     case 'stored': {
       const { state } = machine;
@@ -213,6 +226,19 @@ function onDial(machine: Machine, hello: Hello | undefined): void {
     machine.heardStranger = true;
     machine.startedAt = machine.time.nowMs;
   }
+}
+
+function checkSuccessor({ state, peers, out }: Machine): void {
+  if (state.type !== 'member') return;
+  const successor = peers.find(({ response }) => response?.genesis && supersedes(response.genesis, state.genesis));
+  const genesis = successor?.response?.genesis;
+  if (successor !== undefined && genesis !== undefined)
+    out.push({ type: 'superseded', reason: supersededBy(genesis, successor.address) });
+}
+
+function reportRival({ state, out }: Machine, hello: Hello | undefined): void {
+  if (state.type === 'member' && hello !== undefined && isRival(hello, state.genesis))
+    out.push({ type: 'rival', hello });
 }
 
 function onResponse(machine: Machine, { node, peerAddress }: MemberAddress, response: FormResponse | undefined): void {

@@ -1,3 +1,4 @@
+import type { NodeId } from '../base/ids.js';
 import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../bootstrap/machine.js';
 import type { MemberAddress } from '../raft/types.js';
 import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../replica/types.js';
@@ -10,6 +11,8 @@ export interface BootstrapPorts {
   readonly store: (genesis: Genesis, replaces: boolean) => Promise<void>;
   readonly formed: (genesis: Genesis) => void;
   readonly refused: (message: string) => void;
+  readonly superseded: (reason: string) => void;
+  readonly rival: (hello: Hello) => void;
   /** Called if the Genesis record could not be stored. */
   readonly failed: (error: unknown) => void;
   readonly log: (message: string) => void;
@@ -56,7 +59,12 @@ export class BootstrapDriver {
     });
   }
 
-  /** Reports a peer that tried to open a stream before this node had joined. */
+  /** Reports a peer that has turned down a stream. */
+  rejectedBy(node: NodeId): void {
+    this.#step({ type: 'rejectedBy', node });
+  }
+
+  /** Reports a peer that is not of this node's incarnation, and tried to open a stream. */
   dialled(hello: Hello | undefined): void {
     this.#step({ type: 'dialled', hello });
   }
@@ -115,6 +123,12 @@ export class BootstrapDriver {
         return;
       case 'refused':
         this.#ports.refused(effect.message);
+        return;
+      case 'superseded':
+        this.#ports.superseded(effect.reason);
+        return;
+      case 'rival':
+        this.#ports.rival(effect.hello);
         return;
       case 'log':
         this.#ports.log(effect.message);

@@ -53,6 +53,7 @@ import { addConnectionMetrics } from './connection-metrics.js';
 import { Monitor } from '../monitoring/monitor.js';
 import { directorySteps, type NodePorts, systemPorts } from './ports.js';
 import { watchReplacement } from './replacement-watch.js';
+import { Rivals } from './rivals.js';
 import { yieldingToAccepts } from './schedule-turn.js';
 import { startTicker } from './ticker.js';
 import { loadTls } from '../credentials/tls/node-tls.js';
@@ -93,6 +94,7 @@ export class Node {
   readonly #monitor: Monitor;
   readonly #files: readonly PolledFiles[];
   readonly #risk: BootstrapRisk;
+  readonly #rivals: Rivals;
   readonly #issuers: Issuers | undefined;
   #bootstrap: BootstrapDriver | undefined;
   #waitingFor: string[] = [];
@@ -138,6 +140,7 @@ export class Node {
     const access = loadAccess(config, log);
     this.#issuers = access.file?.issuers;
     this.#risk = new BootstrapRisk(config, settingsFile);
+    this.#rivals = new Rivals(log, ports.time);
     const run = settingsFile && new InstalledRun(settingsFile.path);
     const backups = settingsFile && new BackupWatch(settingsFile.path);
     this.#files = [...tls.certificates, access.file, this.#risk, run, backups].filter((each) => each !== undefined);
@@ -145,7 +148,7 @@ export class Node {
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
-      alarms: this.#files.flatMap(({ alarm }) => alarm ?? []),
+      alarms: [...this.#files.flatMap(({ alarm }) => alarm ?? []), ...this.#rivals.alarms],
       accessDigest: access.file?.digest,
       initRun: run?.id,
       withoutBackupMs: backups?.withoutBackupMs,
@@ -206,7 +209,8 @@ export class Node {
       lastCallAt: () => this.#lastCallAt,
       echoTimeoutMs: config.electionMaxMs,
       onForm: (request) => this.#bootstrap?.respond(request) ?? Promise.reject(new Error('this node is starting')),
-      onEarlyHello: (hello) => this.#bootstrap?.dialled(hello),
+      onStranger: (hello) => this.#bootstrap?.dialled(hello),
+      onRejected: (peer) => this.#bootstrap?.rejectedBy(peer),
       openSnapshot: () => {
         if (this.#store === undefined) throw new Error('a snapshot was requested before the store was opened');
         return this.#store.openSnapshot();
@@ -333,6 +337,13 @@ export class Node {
       },
       refused: (message) => {
         this.#end({ type: 'refused', message });
+      },
+      superseded: (reason) => {
+        this.#bootstrap?.stop();
+        this.#retire({ reason });
+      },
+      rival: (hello) => {
+        this.#rivals.note(hello);
       },
       failed: (error) => {
         this.#end(storageFailure(error));

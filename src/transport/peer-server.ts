@@ -37,8 +37,8 @@ export interface PeerServerOptions {
   readonly admitted: (incoming: Incoming, hello: Hello) => StreamHandler;
   /** Handles a bootstrap request. A rejection reaches the caller as FAILED_PRECONDITION with the error's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
-  /** Gets the hello of each peer that dials before this node has joined a cluster, or undefined if TLS fails first. */
-  readonly onEarlyHello?: ((hello: Hello | undefined) => void) | undefined;
+  /** See the same option of the transport. */
+  readonly onStranger?: ((hello: Hello | undefined) => void) | undefined;
   /** Whether `caller` should displace `admitted`, a connected process with the same node id. */
   readonly outranks: (caller: Hello, admitted: Hello) => boolean;
   readonly reporter: MemberReporter;
@@ -94,13 +94,14 @@ export class PeerServer implements IncomingOwner, PeerService {
   }
 
   distrusted(): void {
-    if (this.#self === undefined) this.#options.onEarlyHello?.(undefined);
+    if (this.#self === undefined) this.#options.onStranger?.(undefined);
   }
 
   onHello(incoming: Incoming, hello: Hello): void {
     const self = this.#self;
-    if (self === undefined && this.#identityProblem(incoming.certificate, hello) === undefined)
-      this.#options.onEarlyHello?.(hello);
+    const isStranger = self?.incarnation !== hello.incarnation;
+    if (isStranger && this.#identityProblem(incoming.certificate, hello) === undefined)
+      this.#options.onStranger?.(hello);
     if (self === undefined || this.#closing) {
       incoming.reject(grpc.status.UNAVAILABLE, this.#closing ? 'this node is stopping' : 'not bootstrapped yet');
       return;

@@ -32,6 +32,7 @@ interface PeerOptions {
   readonly log: Log;
   readonly echoTimeoutMs: number;
   readonly lastPosition: () => Position | undefined;
+  readonly onRejected?: ((node: NodeId) => void) | undefined;
 }
 
 /**
@@ -187,6 +188,7 @@ export class Peer {
       },
       failed: (failure) => {
         this.#outages?.failed(kind, failure, this.#platform.nowMs());
+        if (kind === 'control' && !failure.transient) this.#options.onRejected?.(node);
       },
     };
     return new PeerLink(this.#platform, { ...LIMITS[kind], ...this.#platform.queueLimits }, owner);

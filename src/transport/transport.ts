@@ -39,8 +39,13 @@ export interface TransportOptions {
   readonly listener: (event: Event) => void;
   /** Handles a bootstrap request, before or after {@link Transport.activate}. The caller gets a rejection's message. */
   readonly onForm: (request: FormRequest) => Promise<FormResponse>;
-  /** Gets the hello of each peer that dials before this node has joined a cluster, or undefined if TLS fails first. */
-  readonly onEarlyHello?: ((hello: Hello | undefined) => void) | undefined;
+  /**
+   * Gets the hello of each peer that dials and is not of this node's incarnation. Before this node has joined one, it also
+   * gets undefined for a peer whose TLS fails.
+   */
+  readonly onStranger?: ((hello: Hello | undefined) => void) | undefined;
+  /** Called when the process at a peer's address has turned down a stream. */
+  readonly onRejected?: ((node: NodeId) => void) | undefined;
   /** Reports this node's status and state hash to other members. It is called only after {@link Transport.activate}. */
   readonly reporter: MemberReporter;
   /** Whether `caller` should displace `admitted`, a connected process with the same node id. */
@@ -111,7 +116,7 @@ export class PeerTransport implements Transport {
     this.#server = new PeerServer(platform, {
       admitted: (incoming, hello) => this.#admitted(incoming, hello),
       onForm: options.onForm,
-      onEarlyHello: options.onEarlyHello,
+      onStranger: options.onStranger,
       outranks: options.outranks,
       reporter: options.reporter,
       log: options.log,

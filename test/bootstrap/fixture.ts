@@ -20,6 +20,7 @@ export interface Member {
   genesis: Genesis | undefined;
   formed: Genesis | undefined;
   refused: string | undefined;
+  superseded: string | undefined;
   wallAheadMs: number;
   readonly logs: string[];
 }
@@ -61,6 +62,7 @@ export class BootstrapFixture {
       genesis: undefined,
       formed: undefined,
       refused: undefined,
+      superseded: undefined,
       wallAheadMs: 0,
       logs: [],
     };
@@ -159,6 +161,11 @@ export class BootstrapFixture {
         return;
       case 'refused':
         member.refused = effect.message;
+        return;
+      case 'superseded':
+        member.superseded = effect.reason;
+        return;
+      case 'rival':
         return;
       case 'log':
         member.logs.push(effect.message);

@@ -42,6 +42,8 @@ it('stops ticking once every member holds the record, and ticks again for a new 
       store: () => Promise.resolve(),
       formed: () => formed.push(node),
       refused: (message) => expect.fail(message),
+      superseded: (reason) => expect.fail(reason),
+      rival: ({ node }) => expect.fail(node),
       failed: () => expect.fail('the record was not stored'),
       log: () => undefined,
     });

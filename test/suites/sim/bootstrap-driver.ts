@@ -32,6 +32,8 @@ export interface BootstrapPorts {
   readonly opened: (store: Store) => void;
   readonly formed: (genesis: Genesis) => void;
   readonly refused: (message: string) => void;
+  readonly superseded: (reason: string) => void;
+  readonly rival: (hello: Hello) => void;
   /** Called if the Genesis record could not be stored. */
   readonly failed: (error: unknown) => void;
 }
@@ -63,6 +65,10 @@ export class SimBootstrap {
       this.#asked.set(id, resolve);
       this.#step({ type: 'asked', id, request });
     });
+  }
+
+  rejectedBy(node: NodeId): void {
+    this.#step({ type: 'rejectedBy', node });
   }
 
   dialled(hello: Hello | undefined): void {
@@ -110,6 +116,12 @@ export class SimBootstrap {
         return;
       case 'refused':
         this.#ports.refused(effect.message);
+        return;
+      case 'superseded':
+        this.#ports.superseded(effect.reason);
+        return;
+      case 'rival':
+        this.#ports.rival(effect.hello);
         return;
       case 'log':
         trace(`${self} says: ${effect.message}`);

@@ -30,6 +30,10 @@ export function handleExit(world: SupervisedWorld, member: SimMember, ending: Ex
       world.coverage.count('failing disk retired');
       member.gone = true;
       return;
+    case 'superseded':
+      // Only the unobserved copies of `Copies.keepDark` belong to a replaced cluster.
+      world.report({ code: 'SUCCESSOR', text: `${member.node} retires although its cluster is the latest` });
+      return;
     case 'assertion':
       if (ending.error instanceof RolledBack && world.checksDisabled) {
         world.coverage.count('member left after a rollback');

@@ -89,6 +89,8 @@ export class SimMember implements Server {
   trafficMs = 0;
   /** The `client:port` of each connection to this machine so far. */
   readonly handshakes: string[] = [];
+  /** The nodes of other incarnations about which a process has raised an alarm. */
+  readonly rivals = new Set<NodeId>();
   readonly #ports: MemberPorts;
   #state: ProcessState | undefined;
   #directory: DirectoryId | undefined;
@@ -363,6 +365,16 @@ export class SimMember implements Server {
       },
       refused: (message) => {
         this.#exit(state, { type: 'refused', where: 'forming', message });
+      },
+      superseded: (reason) => {
+        state.running?.executor.halt();
+        const exit = (): void => {
+          this.#exit(state, { type: 'superseded' });
+        };
+        this.disk.retire({ reason }).then(exit, exit);
+      },
+      rival: ({ node }) => {
+        this.rivals.add(node);
       },
       failed: (error) => {
         this.#failedToOpen(state, error);

@@ -30,7 +30,8 @@ export function openPeerPort(
       dispatch(event);
     },
     onForm: (request) => state.bootstrap?.respond(request) ?? unexpected(),
-    onEarlyHello: (hello) => state.bootstrap?.dialled(hello),
+    onStranger: (hello) => state.bootstrap?.dialled(hello),
+    onRejected: (peer) => state.bootstrap?.rejectedBy(peer),
     reporter: { status: unexpected, hash: unexpected, history: unexpected, diverged: unexpected },
     outranks: (caller, admitted) =>
       state.running !== undefined && outranks(state.running.replica.context.raft, caller, admitted),

@@ -18,6 +18,8 @@ export type ExitReason =
   | { readonly type: 'refused'; readonly message: string; readonly where: 'directory' | 'forming' }
   /** The disk is failing, and the leader can spare the member. */
   | { readonly type: 'retired' }
+  /** The member has found a successor of its cluster. */
+  | { readonly type: 'superseded' }
   | { readonly type: 'disk'; readonly error: Error }
   | { readonly type: 'assertion'; readonly error: Error };
 
