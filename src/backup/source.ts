@@ -100,6 +100,7 @@ function headerOf({ genesis, options }: Context, first: StoredChunk, { atLeast }
     // The configuration has addresses only after the first membership change.
     members: addresses.length > 0 ? addresses : options.addresses,
     summary: encodeSummary(first.summary),
+    leadUs: genesis.leadUs,
   };
 }
 

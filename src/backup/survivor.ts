@@ -69,6 +69,7 @@ export function survivorState(
     freezeMs: state.grantsFrozen ? genesis.freezeMs : 0,
     members: latestConfiguration(loaded).addresses,
     summary: encodeSummary(summaryOf(state)),
+    leadUs: genesis.leadUs,
   };
   return { header, state };
 }

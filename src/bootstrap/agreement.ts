@@ -70,6 +70,7 @@ export function decideGenesis(options: BootstrapOptions, time: Time, peers: read
       limits: restored?.limits ?? options.limits,
       members: members.sort((left, right) => (left.node < right.node ? -1 : 1)),
       stateDigest: restored?.digest ?? '',
+      ...(base > clock && { leadUs: base - clock }),
     },
   };
 }

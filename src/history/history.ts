@@ -11,6 +11,7 @@ import {
 } from '../base/history.js';
 import type { MemberAddress } from '../raft/types.js';
 import { otherNodes } from '../replica/membership/current.js';
+import { timeOfRevision } from '../replica/revisions/lead.js';
 import { type Context, failed } from '../replica/state.js';
 import type { CallResult } from '../replica/types.js';
 import type { PeerMonitor } from '../transport/monitor.js';
@@ -104,8 +105,8 @@ export class LeaseHistory<Own extends OwnHistory = LocalHistory> {
   #beforeBootstrap({ token, sinceUnixMs, untilUnixMs }: GetHistoryCall): HistoryGap[] {
     const { numbering, stateDigest } = this.#context.genesis;
     if (stateDigest !== '') return [];
-    // The base is the time of the bootstrap in microseconds, unless a floor has raised it.
-    const toUnixMs = Math.min(Math.floor(numbering.base / 1_000), this.local.earliestUnixMs);
+    // A Genesis record from before 0.9.0 does not tell its lead, so its base may stand for a later time.
+    const toUnixMs = Math.min(timeOfRevision(this.#context.genesis, numbering.base), this.local.earliestUnixMs);
     if (token > numbering.base || sinceUnixMs > toUnixMs) return [];
     const asked = token > 0 || sinceUnixMs > 0 || (untilUnixMs > 0 && untilUnixMs <= toUnixMs);
     return asked ? [{ fromUnixMs: 0, toUnixMs, reason: 'before_bootstrap' }] : [];

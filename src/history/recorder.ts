@@ -3,6 +3,7 @@ import { ADVANCE_VERSION } from '../base/cluster-version.js';
 import { CRASH_END } from '../base/lifeline.js';
 import type { Command } from '../lease/commands.js';
 import type { Applied } from '../lease/types.js';
+import { timeOfRevision } from '../replica/revisions/lead.js';
 import type { Context } from '../replica/state.js';
 import type { Genesis } from '../replica/types.js';
 import { type Block, BLOCK_WEIGHT, stepsBack } from './block.js';
@@ -57,7 +58,7 @@ export class Recorder {
     this.#index = index;
     this.#term = term;
 
-    const unixMs = loggedTime(command);
+    const unixMs = loggedTime(this.#context.genesis, command);
     const endsOutage = command?.type === 'advance' && mayFollowRollback;
     // Queries find outages and steps of the clock at the borders of blocks.
     if (endsOutage || stepsBack(this.open.span.toUnixMs, unixMs)) this.closeBlock();
@@ -134,8 +135,8 @@ export function bootstrapRevision({ numbering, stateDigest }: Genesis): number {
 }
 
 /** Returns the wall clock time in an entry, or 0. */
-export function loggedTime(command: Command | undefined): number {
-  if (command?.type === 'advance') return Math.floor(command.to / 1_000);
+export function loggedTime(genesis: Genesis, command: Command | undefined): number {
+  if (command?.type === 'advance') return timeOfRevision(genesis, command.to);
   return command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
 }
 

@@ -40,7 +40,7 @@ export class WitnessedAdvances {
       this.#advances.push({ after: this.#revision, through: lease.revision });
       if (this.#advances.length > MAX_ADVANCES) this.#advances.shift();
     }
-    if (isAdvance || loggedTime(command) > 0) this.witness.appliedTime(term);
+    if (isAdvance || loggedTime(this.#context.genesis, command) > 0) this.witness.appliedTime(term);
     this.#index = index;
     this.#revision = lease.revision;
   }

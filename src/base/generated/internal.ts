@@ -1117,4 +1117,9 @@ export interface Genesis {
    * only format 1 would ignore it, start from an empty state and diverge.
    */
   readonly stateDigest: string;
+  /**
+   * The microseconds by which the base was ahead of the clock. Every Advance keeps this lead. A version that reads only
+   * format 2 would ignore it, and could repeat tokens after a rollback.
+   */
+  readonly leadUs?: number | undefined;
 }

@@ -48,6 +48,8 @@ const deployment = z.object({
   repairs: z.boolean().optional(),
   /** The floor of the latest restore or bootstrap. */
   floor: z.int().positive().optional(),
+  /** When that floor was chosen, in Unix milliseconds. A rebuild before 0.9.0 has no such time, and keeps no lead. */
+  floorUnixMs: z.int().positive().optional(),
   /** The grant freeze of a bootstrap that is pending after a total loss. */
   freezeMs: z.int().positive().optional(),
   /** The latest stage of an unfinished change of the CAs. */

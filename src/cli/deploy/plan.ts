@@ -47,6 +47,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
     started: before?.started === true || showsStart(request),
     repairs: before === undefined ? true : before.repairs,
     floor: isRebuild(task) ? task.floor : before?.floor,
+    floorUnixMs: isRebuild(task) ? Date.now() : before?.floorUnixMs,
     freezeMs: task?.type === 'bootstrap' ? task.freezeMs : pendingFreezeMs,
     caChange: nextStage(problems, before?.caChange, task),
     backup: clients.backup,

@@ -50,7 +50,8 @@ export async function readRun(caller: Caller, problems: Problems, place: Place):
   if (latest === undefined || !isRepetition(request, latest.request)) return newRun(await planFrom(current));
 
   // The earlier attempt at a rebuild may have granted leases, so the next floor must exceed its floor.
-  const replanned = await planFrom(latest.before && { ...latest.before, floor: current.floor });
+  const { floor, floorUnixMs } = current;
+  const replanned = await planFrom(latest.before && { ...latest.before, floor, floorUnixMs });
   // A repeated first run must not turn on the repairs in a deployment of an earlier release.
   const plan = { ...replanned, after: { ...replanned.after, repairs: current.repairs } };
   // A move retires the old data, so it can only continue with the copies that it has made.

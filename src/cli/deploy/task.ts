@@ -86,7 +86,10 @@ async function readBackup(
   }
 }
 
-/** Applies "The token floor" in docs/operations/backup.md. A cluster starts less than two margins above its floor. */
+/**
+ * Applies "The token floor" in docs/operations/backup.md. A cluster starts less than two margins above its floor, and its
+ * tokens then keep pace with the clock.
+ */
 function floorOf(
   task: WantedRebuild,
   problems: Problems,
@@ -94,11 +97,12 @@ function floorOf(
   backup: InspectedBackup | undefined,
 ): number {
   const earlier = [before.floor, ...before.nodes.map((node) => storedSetting(changes, node, 'floor'))];
+  const elapsedUs = Math.max(0, Date.now() - (before.floorUnixMs ?? Infinity)) * 1_000;
   const floor = Math.max(
     task.floor ?? 0,
     backup === undefined ? 0 : assumedRevision(backup),
     Date.now() * 1_000 + RECOVERY_MARGIN_US,
-    ...earlier.map((each) => Number(each) + 2 * RECOVERY_MARGIN_US).filter(Number.isSafeInteger),
+    ...earlier.map((each) => Number(each) + 2 * RECOVERY_MARGIN_US + elapsedUs).filter(Number.isSafeInteger),
   );
   const problem = floorProblem(floor as Revision, backup);
   if (problem !== undefined) problems.addProblem(problem);

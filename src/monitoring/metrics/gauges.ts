@@ -108,7 +108,7 @@ export function addGauges(
   );
   gauge(
     'fencepost_revision_headroom_seconds',
-    'The seconds by which the wall clock is ahead of the time that the latest revision stands for. Far below 0, the tokens are ahead of the clock, and a rebuilt cluster needs a token floor.',
+    'The seconds by which the wall clock is ahead of the time that the latest revision stands for. The lead from a token floor does not count. Far below 0, the clocks were fast or are now slow, and tokens can repeat after a rollback.',
     () => revisionHeadroomUs(context) / 1_000_000,
   );
 }

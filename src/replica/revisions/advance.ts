@@ -1,16 +1,17 @@
 /**
  * Keeps tokens growing when all data directories are put back to earlier copies. The members then restart, so they elect
  * a leader. Before a new leader appends anything that can grant, it appends an Advance, which moves the revision to the
- * wall clock of a majority. The forgotten entries had lower revisions, because revisions grow more slowly than the clock.
+ * wall clock of a majority, plus the cluster's lead. The forgotten entries had lower revisions, because revisions grow more
+ * slowly than the clock.
  *
  * Reads and renewals do not wait for the Advance. See docs/internals/tokens.md.
  */
 import { BASELINE_CLUSTER_VERSION } from '../../base/cluster-version.js';
-import type { Revision } from '../../base/revision.js';
 import { afterRound, proposeInternal } from '../leader/propose.js';
 import type { Context, Leadership } from '../state.js';
 import { isHugeJump, majorityClock } from './clocks.js';
 import { nextEntryVersion, raiseClusterVersion } from './cluster-version.js';
+import { revisionAtTime } from './lead.js';
 
 /** The least time between two Advances of one leader. */
 const INTERVAL_MS = 1_000;
@@ -46,7 +47,7 @@ export function continueAdvance(context: Context, leadership: Leadership): boole
     const mayWait = nowMs - revisions.wantedSince < context.options.electionMinMs;
     const { unixMs, reported, settled } = majorityClock(context, leadership);
     if (!reported || (mayWait && !settled)) return false;
-    const to = (unixMs * 1_000) as Revision;
+    const to = revisionAtTime(context.genesis, unixMs);
     if (proposeInternal(context, leadership, { type: 'advance', to }) === undefined) return false;
     if (to > revisions.advancedTo) revisions.advancedTo = to;
     revisions.advancedAt = nowMs;

@@ -15,6 +15,7 @@ import { followers } from '../../raft/view.js';
 import { clearAlarm, raiseAlarm } from '../health/alarms.js';
 import { currentConfiguration } from '../membership/current.js';
 import type { Context, Leadership } from '../state.js';
+import { timeOfRevision } from './lead.js';
 
 /** Clocks this close together agree, so the leader need not wait for the remaining voters. */
 export const AGREEMENT_MS = 1_000;
@@ -57,7 +58,8 @@ export function majorityClock(context: Context, { revisions }: Leadership): Majo
 /** Returns how far a majority of the clocks was set forward since the last Advance; -Infinity before the first one. */
 export function jumpMs(context: Context, leadership: Leadership): number {
   const { advancedTo, advancedAt } = leadership.revisions;
-  return majorityClock(context, leadership).unixMs - advancedTo / 1_000 - (context.time.nowMs - advancedAt);
+  const advancedToMs = timeOfRevision(context.genesis, advancedTo);
+  return majorityClock(context, leadership).unixMs - advancedToMs - (context.time.nowMs - advancedAt);
 }
 
 /**

@@ -3,11 +3,12 @@ import { MAX_BOOTSTRAP_CLOCK_SPREAD_MS, MIN_REVISION_HEADROOM_US, RECOVERY_MARGI
 import { lastIndex } from '../../raft/view.js';
 import { clearAlarm, raiseAlarm } from '../health/alarms.js';
 import type { Context, Leadership } from '../state.js';
+import { revisionAtTime } from './lead.js';
 import { revisionOf } from './mapping.js';
 
-/** Microseconds by which the wall clock is ahead of the last revision; negative when it is behind. */
+/** Microseconds by which the wall clock, plus the cluster's lead, is ahead of the last revision; negative when it is behind. */
 export function revisionHeadroomUs(context: Readonly<Context>): number {
-  return context.time.unixMs * 1_000 - revisionOf(context, lastIndex(context.raft));
+  return revisionAtTime(context.genesis, context.time.unixMs) - revisionOf(context, lastIndex(context.raft));
 }
 
 /**
@@ -21,7 +22,7 @@ export function revisionHeadroomUs(context: Readonly<Context>): number {
 export function checkHeadroom(context: Context, { revisions }: Leadership): void {
   // Until its first Advance, a leader does not know when the revision was last set.
   if (revisions.grantsBlocked) return;
-  const nowUs = context.time.unixMs * 1_000;
+  const nowUs = revisionAtTime(context.genesis, context.time.unixMs);
   const headroomUs = revisionHeadroomUs(context);
   const sinceUs = nowUs - Math.max(context.genesis.numbering.base, revisions.advancedTo);
   // The revision was set from other members' clocks, which may be a little ahead of this one.
@@ -37,7 +38,7 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   const seconds = Math.floor(Math.abs(headroomUs) / 1_000_000);
   const text =
     `the next revision is ${headroomUs < 0 ? `${seconds} s ahead of` : `only ${seconds} s behind`} the wall clock ` +
-    '(caused by a floor, or by clocks that were fast or are now behind): bootstrapping this cluster again needs --floor, ' +
+    '(caused by clocks that were fast or are now behind): bootstrapping this cluster again needs --floor, ' +
     'and a rollback of its data directories may issue tokens again' +
     (headroomUs < 0
       ? `; to acknowledge this, restart each member with the setting floor "${context.lease.revision}"`
@@ -45,7 +46,10 @@ export function checkHeadroom(context: Context, { revisions }: Leadership): void
   raiseAlarm(context, 'headroom', text);
 }
 
-/** An operator who has restored the cluster, or whose `floor` has decided its base, has asked for the base's margin. */
+/**
+ * An operator who has restored the cluster, or whose `floor` has decided its base, has asked for the base's margin. A Genesis
+ * record from before 0.9.0 does not have that margin as its lead.
+ */
 function acknowledgedRevision({ options, genesis: { numbering, stateDigest } }: Context): number {
   const floor = options.floor ?? 0;
   const chosen = stateDigest !== '' || numbering.base <= floor + 2 * RECOVERY_MARGIN_US;

@@ -10,6 +10,7 @@ import { reject } from '../leader/respond.js';
 import type { LeaderRequest } from '../leader/state.js';
 import type { Context, Leadership } from '../state.js';
 import { advanceAgain } from './advance.js';
+import { revisionAtTime } from './lead.js';
 
 /** Whether an entry that is appended now might get a revision that the client has already seen. */
 export function hasSeenMore({ lease }: Context, { revisions }: Leadership, { seenRevision }: AcquireCall): boolean {
@@ -33,7 +34,7 @@ export function rejectAhead(
     }
     reportRevisionAhead(context, call.seenRevision, request.principal.name);
     // An Advance cannot reach a revision above the clock.
-    if (call.seenRevision <= (context.time.unixMs + MAX_BOOTSTRAP_CLOCK_SPREAD_MS) * 1_000)
+    if (call.seenRevision <= revisionAtTime(context.genesis, context.time.unixMs + MAX_BOOTSTRAP_CLOCK_SPREAD_MS))
       advanceAgain(context, leadership);
     const message = `the client has seen revision ${call.seenRevision}, but the leader is at ${context.lease.revision} and grants no lower token`;
     reject(context, request, 'NODE_BEHIND', message);

@@ -31,7 +31,7 @@ export interface BackupCounts {
 
 /** What a new incarnation keeps. */
 export interface CarriedOver {
-  /** The highest revision in `records`, or the backup's revision if that is higher. */
+  /** The highest revision in `records`, or the one that an election at the time of the backup could have reached. */
   readonly revision: Revision;
   readonly summary: StateSummary;
   readonly records: readonly StateRecord[];
@@ -116,8 +116,11 @@ export class CarryOver {
     const batches = [...this.#finished, ...dropped].sort((left, right) => left.lastRevision - right.lastRevision);
     this.#evict(batches);
     const freezeMs = Math.ceil(((this.#longestMs === 0 ? DEFAULT_TTL_MS : this.#longestMs) * FREEZE_PERCENT) / 100);
+    const { leadUs } = this.#header;
+    // The revision may be behind the clock if the last election was long ago, but the next one restores the lead.
+    const reachable = leadUs === undefined ? 0 : this.#latestUnixMs * 1_000 + leadUs;
     return {
-      revision: this.#revision,
+      revision: Math.max(this.#revision, reachable) as Revision,
       summary: { ...this.#summary, forgotten: this.#forgotten },
       records: [...this.#kept, ...batches.filter(({ lastRevision }) => lastRevision > this.#forgotten)],
       freezeMs: Math.max(freezeMs, this.#header.freezeMs),

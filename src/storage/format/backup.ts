@@ -19,6 +19,8 @@ import { RecordReader, RecordWriter, viewOf } from './sealed.js';
 
 /** The format version of the frames that this version writes. */
 const BACKUP_FORMAT = 1;
+/** The format version of a header that ends with a lead. */
+const LEAD_FORMAT = 2;
 /** The first bytes of every backup file. */
 export const BACKUP_MAGIC = encodeUtf8('fencepost-backup\n');
 /** The size of the length that precedes each frame. */
@@ -54,6 +56,8 @@ export interface BackupHeader {
   readonly members: readonly MemberAddress[];
   /** The encoded state summary. */
   readonly summary: Uint8Array;
+  /** The microseconds by which the cluster keeps its tokens ahead of the clock, if it does. */
+  readonly leadUs?: number | undefined;
 }
 
 /** A frame after the header. */
@@ -67,7 +71,8 @@ export class BackupEncoder {
 
   /** Returns the magic and the header frame. */
   begin(header: BackupHeader): Uint8Array {
-    const writer = new RecordWriter(HEADER_KIND, BACKUP_FORMAT)
+    const { leadUs } = header;
+    const writer = new RecordWriter(HEADER_KIND, leadUs === undefined ? BACKUP_FORMAT : LEAD_FORMAT)
       .text(header.cluster)
       .text(header.incarnation)
       .text(header.node)
@@ -76,7 +81,9 @@ export class BackupEncoder {
       .uint64(header.savedAtUnixMs)
       .uint64(header.freezeMs);
     writeAddresses(writer, header.members);
-    return this.#hashed(Buffer.concat([BACKUP_MAGIC, frameOf(writer.bytes(header.summary))]));
+    writer.bytes(header.summary);
+    if (leadUs !== undefined) writer.uint64(leadUs);
+    return this.#hashed(Buffer.concat([BACKUP_MAGIC, frameOf(writer)]));
   }
 
   /** Returns a frame with these state records. */
@@ -100,12 +107,13 @@ export class BackupEncoder {
 /** Decodes the first frame, without its length. Throws {@link CorruptBytes}. */
 export function decodeBackupHeader(bytes: Uint8Array): BackupHeader {
   const what = 'the header';
-  const reader = new RecordReader(bytes, HEADER_KIND, BACKUP_FORMAT, what);
+  const reader = new RecordReader(bytes, HEADER_KIND, LEAD_FORMAT, what);
   const [cluster, incarnation, node] = [reader.text(), reader.text(), reader.text()];
   const origin = ORIGINS[reader.uint8()];
   const [revision, savedAtUnixMs, freezeMs] = [reader.uint64() as Revision, reader.uint64(), reader.uint64()];
   const members = readAddresses(reader, what);
   const summary = reader.bytes();
+  const lead = reader.format === LEAD_FORMAT ? { leadUs: reader.uint64() } : {};
   reader.end();
   if (!isHexId(incarnation) || !isNodeId(node) || origin === undefined)
     throw new CorruptBytes(what, 'has an invalid incarnation, node id or origin');
@@ -119,6 +127,7 @@ export function decodeBackupHeader(bytes: Uint8Array): BackupHeader {
     freezeMs,
     members,
     summary,
+    ...lead,
   };
 }
 

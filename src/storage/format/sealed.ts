@@ -111,6 +111,8 @@ export class RecordWriter {
 
 /** Verifies the checksum of a sealed record, and then reads its fields in the order in which they were written. */
 export class RecordReader {
+  /** The format version of this record. */
+  readonly format: number;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #what: string;
@@ -130,6 +132,7 @@ export class RecordReader {
     const [foundKind, foundFormat] = [this.uint8(), this.uint8()];
     if (foundKind !== kind) throw new CorruptBytes(what, `is a record of kind ${foundKind}, not ${kind}`);
     checkFormatVersion(what, foundFormat, format);
+    this.format = foundFormat;
   }
 
   /** One byte. */

@@ -4774,13 +4774,14 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
   let $limits: types.Genesis['limits'] | undefined;
   let $members: types.Genesis['members'][number][] | undefined;
   let $stateDigest = '';
+  let $leadUs: number | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         rules.wireType(tag, 0, 'format');
         $format = from.uint32();
-        checkFormatVersion(from.what, $format, 2);
+        checkFormatVersion(from.what, $format, 3);
         break;
       case 2:
         rules.wireType(tag, 2, 'incarnation');
@@ -4818,6 +4819,10 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
         rules.wireType(tag, 2, 'stateDigest');
         $stateDigest = from.string();
         break;
+      case 11:
+        rules.wireType(tag, 0, 'leadUs');
+        $leadUs = from.safeInteger('leadUs');
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -4825,7 +4830,7 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
     }
   }
   from.leave(outer);
-  checkFormatVersion(from.what, $format, 2);
+  checkFormatVersion(from.what, $format, 3);
   const message: runtime.Mutable<types.Genesis> = {
     incarnation: rules.incarnation($incarnation, 'incarnation'),
     cluster: rules.name($cluster, 'cluster'),
@@ -4837,6 +4842,7 @@ function readGenesis(from: FieldReader, outer: number): types.Genesis {
     members: $members ?? runtime.EMPTY,
     stateDigest: rules.text($stateDigest, 'stateDigest'),
   };
+  if ($leadUs !== undefined) message.leadUs = $leadUs;
   return message;
 }
 
@@ -4859,11 +4865,13 @@ function writeGenesis(to: FieldWriter, message: types.Genesis): void {
     to.end(begun);
   }
   to.cleanString(10, message.stateDigest, 'stateDigest');
+  if (message.leadUs !== undefined) to.uint64(11, message.leadUs, 'leadUs');
 }
 
 /** Returns the lowest format that has all the fields that are set. */
 export function formatOfGenesis(message: Omit<types.Genesis, 'format'>): number {
   let format = 1;
   if (message.stateDigest !== '') format = Math.max(format, 2);
+  if (message.leadUs !== undefined) format = Math.max(format, 3);
   return format;
 }

@@ -46,6 +46,11 @@ describe('reading a backup', () => {
     expect(state.summary.limits.finishedRequests).toBe(16);
   });
 
+  it('opens the frozen file of format 2, whose header has a lead', async () => {
+    const { header, counts } = await inspectBackup(join(import.meta.dirname, 'fixtures/format-2.backup'));
+    expect([header.leadUs, header.revision, counts.leases]).toEqual([172_800_000_000, 100_000, 2]);
+  });
+
   it('rejects a file that is truncated at any length', async () => {
     const file = await freshFile();
     for (let length = 0; length < WHOLE.length; length++)
@@ -82,9 +87,9 @@ describe('reading a backup', () => {
     expect(await rejection(file, Buffer.from('{"cluster": "test"}'))).toContain('is not a Fencepost backup');
     const newer = Buffer.from(PIECES[0] ?? []);
     const sealed = newer.subarray(BACKUP_MAGIC.length + FRAME_LENGTH_BYTES);
-    sealed.writeUInt8(2, 1);
+    sealed.writeUInt8(3, 1);
     sealed.writeUInt32BE(crc32c(sealed.subarray(0, -4)), sealed.length - 4);
-    expect(await rejection(file, newer)).toMatch(/has format 2.*start a newer version.*it is not damaged/);
+    expect(await rejection(file, newer)).toMatch(/has format 3.*start a newer version.*it is not damaged/);
   });
 });
 

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import type { DirectoryId, Domain } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { State } from '../../../src/lease/state.js';
-import { inspectBackup, restoreBackup, type RestoreOptions } from '../../../src/backup/restore.js';
+import { assumedRevision, inspectBackup, restoreBackup, type RestoreOptions } from '../../../src/backup/restore.js';
 import { replay } from '../../../src/backup/revisions.js';
 import type { Genesis, Loaded } from '../../../src/replica/types.js';
 import { inspectDirectory, prepareDirectory } from '../../../src/storage/directory.js';
@@ -32,7 +32,7 @@ afterAll(removePaths);
 
 async function restored(file: string, options: Partial<RestoreOptions> = {}): Promise<string> {
   const dataDir = await freshPath();
-  await restoreBackup(file, { dataDir, floor: undefined, freezeMs: undefined, ...options });
+  await restoreBackup(file, { dataDir, floor: 1 as Revision, freezeMs: 15_300, ...options });
   return dataDir;
 }
 
@@ -139,10 +139,11 @@ describe('a restore', () => {
     expect(await nodeFiles.list(dataDir)).toBeUndefined();
   });
 
-  it('asks for a floor if the clock is behind the backup', async () => {
-    const file = await backupOf(RECORDS, { savedAtUnixMs: Date.now() + 3_600_000 });
-    await expect(restored(file)).rejects.toThrow(/behind the time of the backup.*--floor.*Nothing was restored/);
-    await restored(file, { floor: 200_000 as Revision });
+  it('assumes that a cluster has kept its lead, although its revision has fallen behind the clock', async () => {
+    const leadUs = 172_800_000_000;
+    const backup = await inspectBackup(await backupOf(RECORDS, { savedAtUnixMs: Date.now() - 60_000, leadUs }));
+    const before = Date.now() * 1_000;
+    expect(assumedRevision(backup)).toBeGreaterThanOrEqual(before + leadUs);
   });
 
   it('replaces an earlier restore, but never a directory that a node has used', async () => {

@@ -56,9 +56,11 @@ export class FixtureCluster implements AsyncDisposable {
     for (const { name, peerAddress } of this.#processes.nodes) {
       redirect.searchParams.set(portOf(storedAddress(name)), isolated ? String(await freePort()) : portOf(peerAddress));
     }
+    // A floor ahead of the clock gives the cluster a lead.
+    const floor = bootstrap && { floor: String((Date.now() + 3_600_000) * 1_000) };
     for (const name of names) {
       const members = (bootstrap ? names : [name]).map((nodeId) => ({ nodeId, peerAddress: storedAddress(nodeId) }));
-      await this.#processes.configure(this.#node(name), { cluster: CLUSTER, members, form: bootstrap });
+      await this.#processes.configure(this.#node(name), { cluster: CLUSTER, members, form: bootstrap, ...floor });
       this.#environment[name] = { NODE_OPTIONS: `--import=${redirect.href}` };
       this.#processes.start(this.#node(name));
     }

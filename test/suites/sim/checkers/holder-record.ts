@@ -15,6 +15,8 @@ export interface Holding {
 
 /** Every lease of a run up to a rollback, across all incarnations. */
 export class HolderRecord {
+  /** The lead of each cluster's tokens, by its base. */
+  readonly leadsUs = new Map<number, number | undefined>();
   readonly holdings: Holding[] = [];
   /** The times of all bootstraps and committed entries, in true order, also after a rollback. */
   readonly times: number[] = [];
@@ -31,7 +33,7 @@ export class HolderRecord {
   /** Notes the entry that `model` has just applied. */
   committed(model: LeaseModel, command: Command | undefined): void {
     const { base, revision } = model;
-    const unixMs = timeOf(command);
+    const unixMs = timeOf(command, this.leadsUs.get(base));
     if (unixMs === 0) return;
     const position = this.noteTime(String(revision), unixMs);
     const granted = model.granted.map((lease): Holding => ({ lease, base, moments: [], endedRevision: 0 }));
@@ -51,7 +53,7 @@ export class HolderRecord {
 }
 
 /** Returns the wall clock time in a command, or 0. */
-export function timeOf(command: Command | undefined): number {
-  if (command?.type === 'advance') return command.to / 1_000;
+export function timeOf(command: Command | undefined, leadUs = 0): number {
+  if (command?.type === 'advance') return Math.max(0, command.to - leadUs) / 1_000;
   return command !== undefined && 'atUnixMs' in command ? command.atUnixMs : 0;
 }

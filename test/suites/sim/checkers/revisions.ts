@@ -16,6 +16,8 @@ const SHORT_BYTES = 20;
 const FOLLOW_MS = 2_100;
 /** A leader must not follow clocks that are this far ahead of its last Advance. */
 const HUGE_MS = 30 * 86_400_000;
+/** A token floor puts the base ahead of the clock by whole days. */
+const DAY_US = 86_400_000_000;
 
 /** One leader's last Advance, and the clocks that were reported to it. Other times are on its monotonic clock. */
 interface Following {
@@ -32,7 +34,7 @@ interface Rollback {
   copied: number;
   /** The nodes whose copies were read. */
   readonly read: Set<string>;
-  /** False once a clock was at or below `issued`, which breaks the assumption of the guarantee. */
+  /** False once a clock, plus the cluster's lead, was at or below `issued`, which breaks the assumption of the guarantee. */
   guaranteed: boolean;
 }
 
@@ -51,6 +53,8 @@ export class RevisionChecker implements Observer {
   /** By process: the end of its log after its last step. */
   readonly #ends = new Map<number, number>();
   readonly #following = new WeakMap<Leadership, Following>();
+  /** By incarnation: how far its base was ahead of the clock at its first step. The product's own record is not trusted. */
+  readonly #leadsUs = new Map<string, number>();
   #issued = 0;
   #rollback: Rollback | undefined;
 
@@ -92,6 +96,9 @@ export class RevisionChecker implements Observer {
     const { raft, leadership } = context;
     this.#clocks.set(node, Math.max(this.#clocks.get(node) ?? 0, time.unixMs));
     this.#issued = Math.max(this.#issued, context.lease.revision);
+    const { incarnation, numbering } = context.genesis;
+    if (!this.#leadsUs.has(incarnation))
+      this.#leadsUs.set(incarnation, Math.max(0, Math.round((numbering.base - time.unixMs * 1_000) / DAY_US)) * DAY_US);
     const [before, end] = [this.#ends.get(process.run) ?? 0, lastIndex(raft)];
     this.#ends.set(process.run, end);
     if (leadership !== undefined && end > before && before >= raft.snapshot.index) {
@@ -110,14 +117,12 @@ export class RevisionChecker implements Observer {
     this.#coverage.count('revision advanced');
     const following = this.#followingOf(leadership);
     const lastMs = following.advance?.unixMs ?? 0;
-    if (lastMs > 0 && command.to / 1_000 > lastMs + HUGE_MS)
-      this.#report({
-        code: 'ADVANCE',
-        text: `${node} follows a jump of the clocks from ${lastMs} ms to ${command.to} µs`,
-      });
-    following.advance = { unixMs: Math.max(command.to / 1_000, lastMs), at: time.nowMs };
+    const toMs = (command.to - (context.genesis.leadUs ?? 0)) / 1_000;
+    if (lastMs > 0 && toMs > lastMs + HUGE_MS)
+      this.#report({ code: 'ADVANCE', text: `${node} follows a jump of the clocks from ${lastMs} ms to ${toMs} ms` });
+    following.advance = { unixMs: Math.max(toMs, lastMs), at: time.nowMs };
     following.behindSince = undefined;
-    if (command.to <= majorityClockMs(configuration, (voter) => this.#clocks.get(voter.node)) * 1_000) return;
+    if (toMs <= majorityClockMs(configuration, (voter) => this.#clocks.get(voter.node))) return;
     this.#report({
       code: 'ADVANCE',
       text: `${node} advances to ${command.to}, which no majority's clock has reached`,
@@ -155,7 +160,8 @@ export class RevisionChecker implements Observer {
   }
 
   #checkTokens({ process, time, context }: Step, rollback: Rollback): void {
-    if (time.unixMs * 1_000 <= rollback.issued) {
+    const leadUs = this.#leadsUs.get(context.genesis.incarnation) ?? 0;
+    if (time.unixMs * 1_000 + leadUs <= rollback.issued) {
       rollback.guaranteed = false;
       this.#coverage.count('rolled back with a clock behind the tokens');
       return;

@@ -69,7 +69,8 @@ export class TenureChecker implements Observer {
     const folder = this.#folders.get(directory) ?? this.#recovered.get(node) ?? [];
     this.#recovered.delete(node);
     this.#folders.set(directory, folder);
-    this.record.noteTime('bootstrap', Math.floor(genesis.numbering.base / 1_000));
+    this.record.leadsUs.set(genesis.numbering.base, genesis.leadUs);
+    this.record.noteTime('bootstrap', Math.floor((genesis.numbering.base - (genesis.leadUs ?? 0)) / 1_000));
     const own = new SimHistory(context, folder);
     const progress = { flushedAt: 0, lastIndex: context.applied, hasSeenAll: false, isCheckDue: true };
     this.#running.set(node, { node, context, own, ...progress });
@@ -82,7 +83,8 @@ export class TenureChecker implements Observer {
     noteSnapshot(running, index - 1);
     running.lastIndex = index;
     running.own.recorder.add(index, applied, command);
-    if (timeOf(command) > 0) this.record.noteTime(String(lease.revision), timeOf(command));
+    const unixMs = timeOf(command, genesis.leadUs);
+    if (unixMs > 0) this.record.noteTime(String(lease.revision), unixMs);
     else if (command?.type !== 'advance') return;
     if (this.#usedBases.has(genesis.numbering.base)) return;
     this.#usedBases.add(genesis.numbering.base);

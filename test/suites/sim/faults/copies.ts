@@ -73,10 +73,7 @@ export class Copies {
     this.#withCopy(member, ms, (copy) => {
       if (world.healed) return;
       world.coverage.count('directory cloned');
-      const { node } = member;
-      const Disk = world.parameters.codecs ? ByteDisk : ObjectDisk;
-      const disk = new Disk(world.runtimeFor(`clone ${node}`), { node, cluster: CLUSTER }, world.parameters.disk);
-      disk.restore(copy);
+      const disk = this.#diskWith(member, copy);
       const admitted = (): void => {
         if (!world.checksDisabled) world.coverage.count('clone let in');
         world.checksDisabled = true;
@@ -93,6 +90,12 @@ export class Copies {
     });
   }
 
+  /** Kills the member, and returns a second machine with a copy of its directory. No checker observes that machine. */
+  keepDark(member: SimMember): SimMember {
+    member.kill(KILLED);
+    return member.createClone(this.#diskWith(member, member.disk.copy()), () => undefined);
+  }
+
   /** Kills all clones. */
   stopClones(): void {
     for (const clone of this.#clones.splice(0)) clone.kill(KILLED);
@@ -102,6 +105,14 @@ export class Copies {
   discard(): void {
     this.#copies.clear();
     this.stopClones();
+  }
+
+  #diskWith({ node }: SimMember, copy: unknown): ByteDisk | ObjectDisk {
+    const world = this.#world;
+    const Disk = world.parameters.codecs ? ByteDisk : ObjectDisk;
+    const disk = new Disk(world.runtimeFor(`clone ${node}`), { node, cluster: CLUSTER }, world.parameters.disk);
+    disk.restore(copy);
+    return disk;
   }
 
   #withCopy(member: SimMember, ms: number, use: (copy: unknown) => void): void {

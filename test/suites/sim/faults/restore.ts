@@ -58,6 +58,7 @@ export async function saveBackup({ store, replica, machine, node }: SimMember): 
       freezeMs: first.summary.grantsFrozen ? genesis.freezeMs : 0,
       members: options.addresses,
       summary: encodeSummary(first.summary),
+      leadUs: genesis.leadUs,
     },
     records: chunks.flatMap(({ records }) => records.map(({ key, value }) => decodeStateRecord(key, value))),
   };

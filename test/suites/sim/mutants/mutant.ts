@@ -44,6 +44,7 @@ export interface Mutant extends Patch {
     | 'RETIRED'
     | 'REPAIR'
     | 'FORM'
+    | 'SUCCESSOR'
     | 'IDLE'
     | 'DEFER'
     | 'ROLLBACK'

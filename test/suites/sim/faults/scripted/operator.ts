@@ -22,7 +22,8 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       const { world, random } = stage;
       setClocks(stage, pick(random, [2 * HOUR_MS, YEARS_MS]));
       const second = await stage.transferLeadership(first);
-      await stage.wait(500);
+      // The new cluster's lead covers the time up to its first election, so the last election must come later than that.
+      await stage.wait(TTL_MS);
       const saved = await stage.orWaitForever(saveBackup(second));
       // The survivor, the backup and the fences miss the last election, and a holder that pauses before it writes.
       first.kill(POWER_LOSS);

@@ -15,6 +15,7 @@ import { MOVE_SCENARIO } from './move.js';
 import { NEEDLESS_ELECTION_SCENARIOS } from './needless-elections.js';
 import { OPERATOR_SCENARIOS } from './operator.js';
 import { OVERLOAD_SCENARIO } from './overload.js';
+import { REBUILD_SCENARIOS } from './rebuilds.js';
 import { REPAIR_SCENARIOS } from './repairs.js';
 import { type Scenario, Stage, type StageFaults } from './stage.js';
 
@@ -29,6 +30,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
+  ...REBUILD_SCENARIOS,
   ...REPAIR_SCENARIOS,
   ...FLEET_SCENARIOS,
   OVERLOAD_SCENARIO,
