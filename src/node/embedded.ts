@@ -190,6 +190,7 @@ function embeddedPorts(createStore: (genesis: Genesis) => Store): NodePorts {
   let store: Store | undefined;
   return {
     ...systemPorts,
+    makePrivate: () => Promise.resolve(),
     inspectDirectory: () => Promise.resolve({ type: 'empty' }),
     prepareDirectory: () => Promise.resolve(randomBytes(16).toString('hex') as DirectoryId),
     storeGenesis: (_, genesis) => {

@@ -242,6 +242,8 @@ export class Node {
       autoRepair,
     );
     this.#store = opened.store;
+    // At every start, because a copy, an earlier release or Kubernetes may have opened the directory to others.
+    await this.#ports.makePrivate(path);
     // The issuers write their cache into the directory, which must stay as it is until a leader agrees to its repair.
     if (opened.replacement?.hasOldFiles !== true) this.#issuers?.start(path);
     else this.#log.error(UNUSABLE_DIRECTORY, { cause: opened.replacement.cause, detail: opened.replacement.detail });

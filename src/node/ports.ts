@@ -3,6 +3,7 @@ import type { NodeConfig } from '../config/types.js';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Time } from '../replica/types.js';
 import { inspectDirectory, prepareDirectory } from '../storage/directory.js';
+import { type Files, nodeFiles } from '../storage/files.js';
 import { diskFree } from '../storage/free-space.js';
 import { storeGenesis } from '../storage/initialize.js';
 import { lostFileCheck } from '../storage/lost-files.js';
@@ -18,6 +19,7 @@ export interface NodePorts {
   readonly createTransport: typeof createTransport;
   readonly inspectDirectory: typeof inspectDirectory;
   readonly prepareDirectory: typeof prepareDirectory;
+  readonly makePrivate: Files['makePrivate'];
   readonly storeGenesis: typeof storeGenesis;
   readonly openStore: typeof openStore;
   readonly diskFree: typeof diskFree;
@@ -32,6 +34,7 @@ export const systemPorts: NodePorts = {
   createTransport,
   inspectDirectory,
   prepareDirectory,
+  makePrivate: (path) => nodeFiles.makePrivate(path),
   storeGenesis,
   openStore,
   diskFree,

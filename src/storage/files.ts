@@ -1,8 +1,14 @@
 /** File operations outside the database. They form a port, so that tests can simulate a crash between any two. */
 import { writeSync } from 'node:fs';
-import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { chmod, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { type Pace, readFromDisk } from './read-from-disk.js';
+
+/** The permissions of the group and of all other users. */
+export const NOT_OWNER = 0o077;
+
+/** The path belongs to another user, or its file system has no permissions. */
+const CANNOT_CHANGE = new Set<unknown>(['EPERM', 'ENOTSUP', 'ENOSYS']);
 
 /** An open file that is written in place. */
 export interface OpenFile {
@@ -17,6 +23,8 @@ export interface OpenFile {
 export interface Files {
   /** Durably creates the directory and its parents. */
   makeDirectory(path: string): Promise<void>;
+  /** Keeps other users out of an existing directory. */
+  makePrivate(path: string): Promise<void>;
   /** Returns the names in a directory, or undefined if it does not exist. */
   list(path: string): Promise<readonly string[] | undefined>;
   /** Returns a file's contents, or undefined if it does not exist. */
@@ -44,6 +52,7 @@ export const nodeFiles: Files = {
     for (let created = absolute; created.length >= first.length; created = dirname(created))
       await nodeFiles.syncDirectory(dirname(created));
   },
+  makePrivate,
   list: (path) => readdir(path).catch(undefinedIfMissing),
   read: (path) => readFile(path).catch(undefinedIfMissing),
   reread: (path, pace) => readFromDisk(path, pace).catch(undefinedIfMissing),
@@ -94,6 +103,32 @@ export const nodeFiles: Files = {
     };
   },
 };
+
+/**
+ * Takes all permissions for the directory at `path` away from the group and from other users.
+ *
+ * Only the owner may do that, but the root of a Kubernetes volume belongs to root, and admits a pod through its
+ * `fsGroup`. In such a directory, each entry becomes private instead.
+ */
+async function makePrivate(path: string): Promise<void> {
+  if (await restrict(path)) return;
+  for (const entry of await readdir(path, { withFileTypes: true }))
+    if (!entry.isSymbolicLink()) await restrict(join(path, entry.name));
+}
+
+/** Returns whether `path` is now private. */
+async function restrict(path: string): Promise<boolean> {
+  try {
+    const { mode } = await stat(path);
+    if ((mode & NOT_OWNER) !== 0) await chmod(path, mode & ~NOT_OWNER);
+    return true;
+  } catch (error) {
+    // An open database deletes files at any time.
+    if (Error.isError(error) && 'code' in error && (CANNOT_CHANGE.has(error.code) || error.code === 'ENOENT'))
+      return false;
+    throw error;
+  }
+}
 
 /** Replaces the file `name` in `directory` atomically: a crash leaves either the old or the new contents. */
 export async function replaceFile(files: Files, directory: string, name: string, bytes: Uint8Array): Promise<void> {

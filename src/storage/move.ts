@@ -47,6 +47,7 @@ export async function moveMember(
   const sorted = addresses.toSorted((left, right) => (left.node < right.node ? -1 : 1));
   const identity = { ...old, incarnation: movedIncarnation(old.incarnation, sorted) };
   await files.makeDirectory(to);
+  await files.makePrivate(to);
   await createMark(files, to, await writeContents(to, movedContents(loaded, identity.incarnation, sorted), ports));
   // A supervisor may have started the node meanwhile. The new directory would then lack its latest votes and entries.
   const locked = await databases.reopen(await databaseIn(from, files));

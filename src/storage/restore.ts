@@ -52,6 +52,7 @@ export async function writeRestore(path: string, state: RestoredState, files: Fi
     if (replaced?.incarnation !== state.incarnation) await files.remove(join(path, HISTORY_FOLDER));
   }
   await files.makeDirectory(path);
+  await files.makePrivate(path);
   await replaceFile(files, path, RESTORE_FILE, encodeRestore(state));
 }
 

@@ -1,4 +1,4 @@
-import { mkdtemp, rename, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -64,6 +64,19 @@ describe('a node that is stopped', () => {
     last.node.stop();
     expect(await last.ended).toEqual({ type: 'stopped' });
   });
+});
+
+it('a node makes its data directory private, whether it is new or was opened to others', async () => {
+  const config = await loneNode();
+  for (const kind of ['new', 'existing']) {
+    const { node, serving, ended } = makeNode(config);
+    await node.start();
+    await serving;
+    node.stop();
+    await ended;
+    expect((await stat(config.dataDir)).mode & 0o777, kind).toBe(0o700);
+    await chmod(config.dataDir, 0o775);
+  }
 });
 
 describe('a node whose data directory disappears while it runs', () => {

@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import { afterAll, expect, it } from 'vitest';
 import type { MemberAddress } from '../../src/raft/types.js';
 import { prepareDirectory } from '../../src/storage/directory.js';
@@ -50,6 +51,12 @@ it('a move rejects a missing address, a target with data, a running node and a s
   await moveMember(from, to, addresses);
   expect([await opens(from), await opens(to)]).toEqual([false, true]);
   await expect(moveMember(from, await freshPath(), addresses)).rejects.toThrow(`it was moved to ${to}`);
+});
+
+it('a move writes a private directory', async () => {
+  const { from, to, addresses } = await stoppedMember();
+  await moveMember(from, to, addresses);
+  expect((await stat(to)).mode & 0o777).toBe(0o700);
 });
 
 it('a move fails if the node has run in the meantime', async () => {

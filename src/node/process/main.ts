@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { seedHashes } from '../../base/collections/hash.js';
 import { isDiskFull } from '../../storage/database.js';
+import { NOT_OWNER } from '../../storage/files.js';
 import { CHECK_DISK, DirectoryRefused, START_NEWER_VERSION } from '../../storage/refused.js';
 import { NewerFormat } from '../../wire/codec/corrupt.js';
 import type { SettingsFile } from '../bootstrap-risk.js';
@@ -39,6 +40,8 @@ const NO_ACCESS = 'this user may not read and write the data directory';
 export async function runNode(config: NodeConfig, warnings: readonly string[], file?: SettingsFile): Promise<never> {
   // grpc-js would write plain text between our JSON lines. Its callbacks report the same errors.
   setLogVerbosity(logVerbosity.NONE);
+  // LevelDB takes no mode for its files, and the data directory itself may belong to another user.
+  process.umask(NOT_OWNER);
   seedHashes(randomInt(2 ** 32));
   const log = createLog(config.logLevel, { node: config.nodeId });
   let finish: (ending: Ending) => void = () => undefined;

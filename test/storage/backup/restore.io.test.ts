@@ -1,5 +1,5 @@
 /** Follows a backup into a data directory, and on to the state that the directory holds after bootstrap. */
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { DirectoryId, Domain } from '../../../src/base/ids.js';
@@ -156,6 +156,10 @@ describe('a restore', () => {
     await expect(restored(other, { dataDir })).rejects.toThrow('a restore never replaces data');
     expect((await readMember(dataDir, EXPECTED)).records).toEqual(records);
     expect(records).toHaveLength(4);
+  });
+
+  it('writes a private directory', async () => {
+    expect((await stat(await restored(await backupOf()))).mode & 0o777).toBe(0o700);
   });
 
   it('that crashes at any step, or whose first start does, never yields a member with another state', async () => {

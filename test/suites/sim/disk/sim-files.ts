@@ -57,6 +57,7 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
           directory = next;
         }
       }),
+    makePrivate: () => Promise.resolve(),
     list: (path) =>
       read(() => {
         const node = find(root, path);
