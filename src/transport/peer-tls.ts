@@ -13,6 +13,8 @@ import { closeAtExpiry } from './certificate-expiry.js';
 export interface PeerTls {
   /** This node's certificate and the members' CAs, for the next dial. */
   readonly context: SecureContext;
+  /** Takes a socket whose handshake used `context`, and closes it as soon as the other end's CA is removed. */
+  dialled(socket: TLSSocket, context: SecureContext): void;
   /** Creates a handler for accepted sockets. It calls `secured` after a handshake, or `distrusted` if the CAs differ. */
   acceptor(secured: (socket: Socket) => void, distrusted?: () => void): (socket: Socket) => void;
 }
@@ -34,9 +36,10 @@ export function nameProblem(certificate: PeerCertificate | undefined, node: Node
 /** Runs the TLS handshake on a connected socket. Rejects with a readable reason unless the other end is `node`. */
 export function secureDial(socket: Socket, node: NodeId, tls: PeerTls): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
+    const { context } = tls;
     const secure = connect({
       socket,
-      secureContext: tls.context,
+      secureContext: context,
       ALPNProtocols: ['h2'],
       // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn verification off.
       rejectUnauthorized: true,
@@ -47,7 +50,9 @@ export function secureDial(socket: Socket, node: NodeId, tls: PeerTls): Promise<
     });
     secure.once('secureConnect', () => {
       closeAtExpiry(secure);
-      resolve(secure);
+      tls.dialled(secure, context);
+      if (secure.destroyed) reject(new Error('the CA of its certificate was removed from peerCaFile'));
+      else resolve(secure);
     });
     secure.on('error', (error: Error) => {
       reject(handshakeError(error));

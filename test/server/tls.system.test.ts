@@ -106,19 +106,19 @@ describe('the client port', () => {
     );
   });
 
-  it('keeps open connections through a reload, and verifies new ones against the new CAs', async () => {
+  it('serves only the clients of the new CAs after a reload, also on an open channel', async () => {
     const files = writeCertificateFiles(NODE);
     const { address, reload } = await secured(files);
     const channel = openGrpcChannel(address, securityOf(writeCertificateFiles(ALICE)));
     const send = () => new Promise<Reply>((done) => channel.send(CALLS.get, 20_000, done));
-    await send();
+    expect(await send()).toMatchObject({ type: 'answer' });
     writeCertificateFiles(NODE, UNTRUSTED_CA.cert, files);
     await reload();
     expect(await ask(address, securityOf(writeCertificateFiles(ALICE)))).toContain('rejects this certificate');
     expect(await ask(address, securityOf(writeCertificateFiles(await issue(UNTRUSTED_CA, asClient('bob')))))).toBe(
       'answer',
     );
-    expect(await send()).toMatchObject({ type: 'answer' });
+    expect(await send()).toMatchObject({ type: 'noResponse' });
     channel.close();
   });
 

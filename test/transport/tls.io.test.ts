@@ -25,6 +25,7 @@ const memberTls = async (node: string) =>
 /** Returns TLS settings that dial with unvalidated credentials and accept no connection. */
 const showing = (pair: Partial<CertifiedKey>): PeerTls => ({
   context: createSecureContext({ ...pair, ca: TEST_CA.cert }),
+  dialled: () => undefined,
   acceptor: () => (socket) => socket.destroy(),
 });
 

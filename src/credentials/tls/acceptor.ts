@@ -1,7 +1,7 @@
 /** Terminates TLS in front of gRPC, because grpc-js does not report which client failed a handshake, or why. */
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { createServer, type PeerCertificate, type TLSSocket } from 'node:tls';
+import { createServer, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls';
 import { handshakeReason, type TlsError } from '../../base/handshake.js';
 import { closeAtExpiry } from '../../transport/certificate-expiry.js';
 import type { Log } from '../../log/log.js';
@@ -18,6 +18,15 @@ const MAX_REPORTS = 64;
  */
 const MAX_IDLE_CHECKS = 3;
 const IDLE_CHECK_MS = 10_000;
+
+/** No public API leads from a TLS socket to the underlying TCP socket. */
+type AcceptedSocket = TLSSocket & { readonly _parent?: Socket };
+
+/** What is known about a connection before its handshake. A closed socket no longer has its address. */
+interface Arrival {
+  readonly host: string | undefined;
+  readonly context: SecureContext;
+}
 
 /**
  * Returns the handler for a port's accepted sockets, which passes each socket to `secured` after the handshake. If the
@@ -40,15 +49,15 @@ export function createAcceptor(
     ALPNProtocols: [protocol],
     handshakeTimeout: HANDSHAKE_MS,
   });
-  const hosts = new WeakMap<Socket, string | undefined>();
+  const arrivals = new WeakMap<Socket, Arrival>();
+  const arrivalOf = (socket: AcceptedSocket): Arrival | undefined => socket._parent && arrivals.get(socket._parent);
   // Keys exist only after a ClientHello, which a TCP probe does not send. No other public event marks that point.
   const greeted = new WeakSet<TLSSocket>();
   if (distrusted !== undefined) server.on('keylog', (_, socket) => greeted.add(socket));
-  server.on('tlsClientError', (error: TlsError, socket: TLSSocket & { readonly _parent?: Socket }) => {
+  server.on('tlsClientError', (error: TlsError, socket: TLSSocket) => {
     // Despite its type, this is an error code or null. In that case `error` only says that the socket was closed.
     const code = (socket.authorizationError as unknown as string | null) ?? undefined;
-    // A closed socket no longer has its address, and no public API leads to the underlying TCP socket.
-    const host = socket._parent && hosts.get(socket._parent);
+    const host = arrivalOf(socket)?.host;
     if (code !== undefined) report(host, handshakeReason({ code, message: code }));
     // A reset comes from a TCP probe, or from a client that rejected this node's certificate and reports that itself.
     else if (error.code !== 'ECONNRESET') report(host, handshakeReason(error));
@@ -64,7 +73,11 @@ export function createAcceptor(
     const certificate = socket.getPeerCertificate(true);
     // grpc-js reads the certificate on every call, and Node.js would parse and hash it each time.
     socket.getPeerCertificate = () => certificate;
-    if (requestCert) closeAtExpiry(socket);
+    if (requestCert) {
+      closeAtExpiry(socket);
+      certificates.connections.add(socket, arrivalOf(socket)?.context);
+      if (socket.destroyed) return;
+    }
     const problem = requestCert ? problemOf(certificate) : undefined;
     if (problem === undefined) secured(socket);
     else {
@@ -79,7 +92,7 @@ export function createAcceptor(
       // Session tickets are disabled, because resumption would admit a certificate that has since expired.
       server.setSecureContext({ ...inUse.options, secureOptions: constants.SSL_OP_NO_TICKET });
     }
-    hosts.set(socket, socket.remoteAddress);
+    arrivals.set(socket, { host: socket.remoteAddress, context: inUse.context });
     server.emit('connection', socket);
   };
 }

@@ -5,6 +5,7 @@ import type { NodeConfig } from '../../config/types.js';
 import type { Log } from '../../log/log.js';
 import { authorityExpiries, chainExpiries, type Expiry } from './expiry.js';
 import { checkMaterial, type PortFiles, type TlsMaterial } from './material.js';
+import { OpenConnections } from './open-connections.js';
 
 /** A port that can use TLS. The value is also the prefix of the port's settings. */
 export type Port = 'client' | 'peer';
@@ -20,6 +21,8 @@ interface Source {
 
 /** The current certificates of one port. */
 export class Certificates implements PolledFiles {
+  /** A reload closes those whose CA it removes. */
+  readonly connections: OpenConnections;
   readonly #source: Source;
   readonly #log: Log;
   #material: TlsMaterial;
@@ -32,6 +35,7 @@ export class Certificates implements PolledFiles {
   #rejection: string | undefined;
 
   private constructor(source: Source, files: PortFiles<FileContents>, material: TlsMaterial, log: Log) {
+    this.connections = new OpenConnections(material);
     this.#source = source;
     this.#log = log;
     this.#material = material;
@@ -104,6 +108,8 @@ export class Certificates implements PolledFiles {
     this.#expiries = expiriesOf(port, checked, this.#expiries.cert[0]);
     this.#loaded = files;
     this.#rejection = undefined;
+    const closed = await this.connections.trustOnly(checked);
+    if (closed > 0) this.#log.info('closed the connections whose CA was removed', { port, connections: closed });
   }
 
   #announce(next: TlsMaterial): void {

@@ -57,7 +57,7 @@ export function checkMaterial(
     };
   const chain = [own, ...intermediates];
   const unfit = [...chain.flatMap(dateProblems), ...purposeProblems(own, member)];
-  if (member !== undefined && rooted && !leadsTo(own, [...chain, ...authorities], authorities))
+  if (member !== undefined && rooted && !leadsToRoot(own, intermediates, authorities))
     unfit.push('is not signed by a CA in peerCaFile: add its CA there first, on every member');
   problems.push(...unfit.map((problem) => `${files.cert.name} ${problem}`));
   if (problems.length > 0) return { problems };
@@ -130,11 +130,17 @@ function purposeProblems(own: X509Certificate, member: NodeId | undefined): stri
   return problems;
 }
 
-/** Whether signatures lead to a root in `trusted`. This only catches mistakes early; OpenSSL authenticates peers. */
-function leadsTo(from: X509Certificate, via: readonly X509Certificate[], trusted: readonly X509Certificate[]): boolean {
-  if (trusted.includes(from) && signs(from, from)) return true;
-  const rest = via.filter((each) => each !== from);
-  return rest.some((issuer) => signs(issuer, from) && leadsTo(issuer, rest, trusted));
+/** Whether signatures lead from `leaf` to a root among `authorities`. Only OpenSSL, which checks more, admits a connection. */
+export function leadsToRoot(
+  leaf: X509Certificate,
+  intermediates: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): boolean {
+  const issuers = [...intermediates.filter(({ ca }) => ca), ...authorities];
+  const reached = new Set([leaf]);
+  // The loop also visits what it adds.
+  for (const each of reached) for (const issuer of issuers) if (signs(issuer, each)) reached.add(issuer);
+  return authorities.some((each) => reached.has(each) && signs(each, each));
 }
 
 /** Whether `issuer` has signed `certificate`. */

@@ -52,6 +52,9 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
       get context() {
         return peer.material.context;
       },
+      dialled: (socket, context) => {
+        peer.connections.add(socket, context);
+      },
       acceptor: (secured, distrusted) => createAcceptor(peer, memberProblem, secured, log, 'h2', distrusted),
     },
     certificates,

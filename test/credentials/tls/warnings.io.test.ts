@@ -1,11 +1,9 @@
 /** The warnings about certificates that expire. */
-import 'reflect-metadata';
-import { KeyObject, randomUUID, webcrypto, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import type { DetailedPeerCertificate } from 'node:tls';
-import * as x509 from '@peculiar/x509';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type NodeId, nodeUri } from '../../../src/base/ids.js';
+import type { NodeId } from '../../../src/base/ids.js';
 import { connect as connectCluster } from '../../../src/cli/connection/connect.js';
 import { checkNamedFiles } from '../../../src/credentials/named-files.js';
 import { ClientExpiries } from '../../../src/credentials/tls/client-expiries.js';
@@ -14,27 +12,9 @@ import { asClient, type Files, issuedIn, tlsOf, writeCertificateFiles } from '..
 import { until } from '../../support/until.js';
 import { startCluster } from '../access/kit.js';
 import { configOf } from '../../config/kit.js';
+import { make } from './kit.js';
 
 const DAY_MS = 86_400_000;
-const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-
-/** Makes a certificate that is valid between two days, counted from now. Without `by`, it signs itself. */
-async function make(from: number, to: number, by?: { name: string; keys: webcrypto.CryptoKeyPair }) {
-  const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
-  const name = `CN=${randomUUID()}`;
-  const made = await x509.X509CertificateGenerator.create({
-    subject: name,
-    issuer: by?.name ?? name,
-    publicKey: keys.publicKey,
-    signingKey: (by?.keys ?? keys).privateKey,
-    signingAlgorithm: ALGORITHM,
-    notBefore: new Date(Date.now() + from * DAY_MS),
-    notAfter: new Date(Date.now() + to * DAY_MS),
-    extensions: [new x509.SubjectAlternativeNameExtension([{ type: 'url', value: nodeUri('n1') }])],
-  });
-  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
-  return { name, keys, key, cert: `${made.toString('pem')}\n` };
-}
 
 const ROOT = await make(-1, 3_650);
 const OLD_ROOT = await make(-3_600, 50);
