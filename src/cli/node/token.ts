@@ -25,13 +25,13 @@ export const spec: CommandSpec = {
     {
       flag: 'reader',
       value: 'PREFIX',
-      about: 'allow reading the domains with this prefix; may be repeated',
+      about: 'allow reading the domains under this prefix; may be repeated',
       repeatable: true,
     },
     {
       flag: 'holder',
       value: 'PREFIX',
-      about: 'allow reading the domains with this prefix, and holding their leases; may be repeated',
+      about: 'allow reading the domains under this prefix, and holding their leases; may be repeated',
       repeatable: true,
     },
     { flag: 'backup', about: 'allow saving backups' },
@@ -48,11 +48,14 @@ export const spec: CommandSpec = {
 file of every node. It calls no cluster and changes no access file itself.
 
 The cluster will identify the caller as token:<name>. The entry has only a hash, so a lost bearer token cannot be
-recovered. The empty prefix '' matches every domain.`,
+recovered.
+
+The prefix billing/ grants the domains under it. The prefix billing also grants the domain or semaphore of that name,
+but never billing-old. The empty prefix '' grants every domain.`,
   exitCodes: 'Exit codes: 0 success; 2 usage error, or the file cannot be created.',
   async run(input, io) {
     const { token, hash } = newBearerToken();
-    const { entry, warnings } = readEntry(input, hash);
+    const entry = readEntry(input, hash);
     const out = input.text('out');
     input.finish();
     if (out !== undefined) await save(resolve(io.folder, out), token);
@@ -61,17 +64,16 @@ recovered. The empty prefix '' matches every domain.`,
       out === undefined ? ['token', token] : ['file', out],
       ['entry', JSON.stringify(entry)],
     ]);
-    for (const warning of warnings) io.err(`warning: ${warning}`);
     if (!json) io.err('Add the entry to "principals" in the access file of every node. Keep the bearer token secret.');
     return EXIT.ok;
   },
 };
 
 /** Builds the principal's entry, and validates it as a node would. */
-function readEntry(input: Input, hash: string): { readonly entry: object; readonly warnings: readonly string[] } {
+function readEntry(input: Input, hash: string): object {
   if (input.optionalOperand() !== 'create') {
     input.addProblem('the subcommand must be create: fencepost token create <name>');
-    return { entry: {}, warnings: [] };
+    return {};
   }
   const name = input.optionalOperand();
   const holder = input.texts('holder');
@@ -87,9 +89,8 @@ function readEntry(input: Input, hash: string): { readonly entry: object; readon
   };
   if (name === undefined) input.addProblem('the name is missing: fencepost token create <name>');
   const parsed = parsePolicy('', Buffer.from(JSON.stringify({ principals: [{ ...entry, name: name ?? 'missing' }] })));
-  if ('warnings' in parsed) return { entry, warnings: parsed.warnings.map(aboutArgument) };
-  for (const problem of parsed.problems) input.addProblem(aboutArgument(problem));
-  return { entry, warnings: [] };
+  if ('problems' in parsed) for (const problem of parsed.problems) input.addProblem(aboutArgument(problem));
+  return entry;
 }
 
 /** Replaces the position and the field in a finding with the argument that they came from. */

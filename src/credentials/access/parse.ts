@@ -17,6 +17,8 @@ import { parseSetting } from '../../config/values.js';
 
 /** Each check scans the prefixes of a role, and one Renew needs up to 1 000 checks. */
 const MAX_PREFIXES = 100;
+/** A prefix such as `jobs-` is meant for `jobs-a`, which it does not grant. */
+const ENDS_INSIDE_NAME = /[-_.:]$/;
 /** A file with more problems than this is reported only in part. */
 const MAX_PROBLEMS = 20;
 /** The common attributes of a subject, as OpenSSL spells them. */
@@ -69,7 +71,10 @@ const prefixes = list(
   text(
     (value) => prefixProblem(value) === undefined,
     'must be the start of a domain, such as "orders/": segments of [A-Za-z0-9._~:@+=-] separated by single slashes; "" matches every domain',
-  ),
+  ).refine((value) => !ENDS_INSIDE_NAME.test(value), {
+    error:
+      'ends inside a name, but a prefix grants only whole segments; list each name, such as "jobs-a" and "jobs-b", or move the domains under a prefix such as "jobs/"',
+  }),
   'domain prefixes',
 )
   .refine(({ length }) => length <= MAX_PREFIXES, {
@@ -204,13 +209,6 @@ function findMistakes({ principals, issuers }: Contents, warn: Report): void {
         ['principals', at, 'subject'],
         'matches no certificate; write it as a denial shows it, such as O=Shop\\, Inc.,CN=billing: the same letter case, commas without spaces between the parts, and a backslash before any of ,+;<>" in a value',
       );
-    for (const role of ['holder', 'reader'] as const)
-      for (const [index, prefix] of entry[role].entries())
-        if (prefix !== '' && !prefix.endsWith('/'))
-          warn(
-            ['principals', at, role, index],
-            `has no final slash, so it also covers domains such as "${prefix}2/x"; add the slash unless that is intended`,
-          );
   }
 }
 

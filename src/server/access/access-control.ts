@@ -4,7 +4,7 @@ import type { Call, GetStatusAnswer } from '../../base/api.js';
 import { type DenialReason, failure, type Failure, isDenial } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
 import { type Caller, callerOf, identify, type Identity, type TokenRules } from './identity.js';
-import { type Action, missingRole, type MissingRole, type Policy, rolesOf } from './policy.js';
+import { type Action, mayRead, missingRole, type MissingRole, type Policy, rolesOf } from './policy.js';
 import { statusFor } from './status.js';
 
 /** One denied call, for the audit log. It contains no secret. */
@@ -56,6 +56,13 @@ export class AccessControl {
     const { reason, message: why } = error;
     if (isDenial(reason)) this.#options.denied({ reason, why, principal: principal.name, from, call: action.type });
     return error;
+  }
+
+  /** Whether the current policy lets an admitted caller see `domain`. No denial is audited. */
+  mayRead({ principal }: Identity, domain: string): boolean {
+    if (this.#options === undefined) return true;
+    const roles = rolesOf(this.#options.policy, principal.name);
+    return roles !== undefined && mayRead(roles, domain);
   }
 
   /** Returns a name for a lifeline's route that only principals with the same holder role share. */

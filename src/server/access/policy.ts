@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { BACKUP_DOMAIN } from '../../base/domain.js';
 import type { Call } from '../../base/api.js';
 
-/** The roles of one principal. Prefixes are compared as bytes, and '' matches every domain. */
+/** The roles of one principal. {@link covers} says which domains a prefix grants. */
 export interface Roles {
   readonly operator: boolean;
   readonly backup: boolean;
@@ -95,9 +95,9 @@ export function isJwtSubject(value: unknown): value is string {
 /**
  * Returns the role that `action` needs and `roles` lacks, or undefined if the action is allowed.
  *
- * A granted prefix has no `#`, so it covers either all slots of a semaphore or none. A requested prefix that starts
- * with a granted one matches only granted domains, so lists and watches need no filter. The state machine rejects a
- * request id that belongs to another domain, so the domain of a Withdraw cannot be a pretext.
+ * A list is allowed only if its prefix matches nothing but granted domains, so it needs no filter. A watch may also name
+ * one granted domain, as the observer of an election does; {@link mayRead} then filters its events. The state machine
+ * rejects a request id that belongs to another domain, so the domain of a Withdraw cannot be a pretext.
  */
 export function missingRole(roles: Roles, action: Action): MissingRole | undefined {
   if (roles.operator) return undefined;
@@ -118,10 +118,11 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
       return roles.backup && action.domain === BACKUP_DOMAIN ? undefined : missingReader(roles, action.domain);
     case 'list':
     case 'listSemaphores':
+      return missingReaderOfAll(roles, action.prefix);
     case 'watch':
       return missingReader(roles, action.prefix);
     case 'getHistory':
-      return missingReader(roles, action.domain === '' ? action.prefix : action.domain);
+      return action.domain === '' ? missingReaderOfAll(roles, action.prefix) : missingReader(roles, action.domain);
     case 'getStatus':
     case 'pipeline':
     case 'invalidRequest':
@@ -142,11 +143,35 @@ function missingHolder({ holder }: Roles, domain: string): MissingRole | undefin
   return covers(holder, domain) ? undefined : { role: 'holder', domain };
 }
 
-function missingReader({ holder, reader }: Roles, domain: string): MissingRole | undefined {
-  return covers(reader, domain) || covers(holder, domain) ? undefined : { role: 'reader', domain };
+function missingReader(roles: Roles, domain: string): MissingRole | undefined {
+  return mayRead(roles, domain) ? undefined : { role: 'reader', domain };
 }
 
+/** As a prefix of a request, the granted name `billing` would also match `billing-secret`. */
+function missingReaderOfAll(roles: Roles, prefix: string): MissingRole | undefined {
+  const sibling = `${prefix}x`;
+  return mayRead(roles, prefix) && mayRead(roles, sibling) ? undefined : { role: 'reader', domain: prefix };
+}
+
+/** Whether `roles` allow reading `domain`. */
+export function mayRead({ operator, holder, reader }: Roles, domain: string): boolean {
+  return operator || covers(reader, domain) || covers(holder, domain);
+}
+
+/** Whether a granted prefix ends with a name, as `billing` does, and not with a slash. */
+export function endsWithName(prefix: string): boolean {
+  return prefix !== '' && !prefix.endsWith('/');
+}
+
+/**
+ * Whether one of `prefixes` grants `domain`. Only whole segments match: `billing` grants that domain, the slots of that
+ * semaphore and the domains under `billing/`, but not `billing-secret`. The empty prefix grants every domain.
+ */
 function covers(prefixes: readonly string[], domain: string): boolean {
-  for (const prefix of prefixes) if (domain.startsWith(prefix)) return true;
+  for (const prefix of prefixes) {
+    if (!domain.startsWith(prefix)) continue;
+    const next = domain[prefix.length];
+    if (!endsWithName(prefix) || next === undefined || next === '/' || next === '#') return true;
+  }
   return false;
 }

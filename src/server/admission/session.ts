@@ -87,6 +87,11 @@ export class Session {
     return this.#context.access.check(this.#identity, action);
   }
 
+  /** Whether the current policy lets the caller see `domain`. */
+  mayRead(domain: string): boolean {
+    return this.#context.access.mayRead(this.#identity, domain);
+  }
+
   /**
    * Checks `action` again after each change of the policy, until `call` closes or the returned function is called. Calls
    * `denied` at most once, and `allowed` after each other change.

@@ -4,7 +4,7 @@
  */
 import type { Failure } from '../../base/errors.js';
 import { parseWatch, type UnvalidatedWatchRequest, WATCH_METHOD } from '../../wire/public/watch.js';
-import type { WatchMessage } from '../../base/watch.js';
+import type { ChangeView, WatchMessage, WatchUpdate } from '../../base/watch.js';
 import type { Action } from '../access/policy.js';
 import type { Admission } from './admission.js';
 import { type StreamCall, type StreamMethod, UNEXPECTED, whenDismissed } from './call.js';
@@ -42,9 +42,10 @@ function open(
   if (!context.watches.attached) return notFormed(context);
   const id = context.watches.open(session.principal, parsed.ok, {
     send: (message, sent) => {
+      const update = readablePart(message.update, session);
       // The watch ends if its connection has too many unread responses.
-      const overload = message.update.type === 'events' ? call.account?.overload('not-done') : undefined;
-      if (overload === undefined) call.send({ ...message, header: session.headerFor(message.header) }, sent);
+      const overload = update.type === 'events' ? call.account?.overload('not-done') : undefined;
+      if (overload === undefined) call.send({ update, header: session.headerFor(message.header) }, sent);
       else call.fail(overload);
     },
     end: (error) => {
@@ -62,4 +63,18 @@ function open(
     context.watches.close(id);
   });
   return undefined;
+}
+
+/** A watch of the granted domain `billing` also matches `billing-secret`, whose events the caller must not get. */
+function readablePart(update: WatchUpdate, session: Session): WatchUpdate {
+  if (update.type !== 'events') return update;
+  const isReadable = (event: ChangeView): boolean => session.mayRead(domainOf(event));
+  if (update.events.every(isReadable)) return update;
+  const events = update.events.filter(isReadable);
+  return events.length === 0 ? { type: 'progress' } : { type: 'events', events };
+}
+
+function domainOf(event: ChangeView): string {
+  if (event.type === 'queueChanged') return event.domain;
+  return event.type === 'granted' ? event.lease.domain : event.ended.lease.domain;
 }

@@ -24,14 +24,14 @@ describe('token create', () => {
     expect((await run(line)).out).not.toContain(token);
   });
 
-  it('gives an expiry and the backup role, and warns of a prefix without its slash', async () => {
+  it('gives an expiry, the backup role and a single domain', async () => {
     vi.setSystemTime('2030-01-01T00:00:00Z');
     onTestFinished(() => void vi.useRealTimers());
     const { out, err } = await run('token create job --backup --reader jobs --expires-in 30d --json');
     expect(JSON.parse(out)).toMatchObject({
-      entry: { backup: true, tokenHashes: [{ expires: '2030-01-31T00:00:00.000Z' }] },
+      entry: { backup: true, reader: ['jobs'], tokenHashes: [{ expires: '2030-01-31T00:00:00.000Z' }] },
     });
-    expect(err).toMatch(/^warning: --reader has no final slash/);
+    expect(err).toBe('');
   });
 
   it('with --out writes a private file, prints no token and overwrites nothing', async () => {
@@ -49,6 +49,7 @@ describe('token create', () => {
   it.each([
     ['token', /the subcommand must be create/],
     ['token create a --expires-in 0s', /--expires-in must be from 1000 ms/],
+    ['token create a --reader jobs-', /--reader ends inside a name/],
     ['token create', /the name is missing/],
     ['token create a/b --holder a/*', /the name must be.*--holder must be the start of a domain/s],
   ])('rejects "%s"', async (line, problem) => {

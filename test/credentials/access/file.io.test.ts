@@ -9,7 +9,6 @@ import { newBearerToken } from '../../../src/credentials/access/new-token.js';
 import { loadAccess } from '../../../src/credentials/access/node-access.js';
 import { parsePolicy } from '../../../src/credentials/access/parse.js';
 import { loadConfig } from '../../../src/config/load.js';
-import { checkNamedFiles } from '../../../src/credentials/named-files.js';
 import type { NodeConfig } from '../../../src/config/types.js';
 import { createLog, type LogFields } from '../../../src/log/log.js';
 import type { Denial } from '../../../src/server/access/access-control.js';
@@ -67,6 +66,7 @@ describe('an access file', () => {
     ['one prefix for a list', fileOf({ ...APP, holder: 'a/' }), /holder must be a list/],
     ['a wildcard', fileOf({ ...APP, holder: ['a/*'] }), /holder\[0\] must be the start of a domain/],
     ['two prefixes in one string', fileOf({ ...APP, holder: ['a/,b/'] }), /segments of \[A-Za-z0-9/],
+    ['half of a name as a prefix', fileOf({ ...APP, holder: ['a/', 'tenant:'] }), /holder\[1\] ends inside a name/],
     ['a slot as a prefix', fileOf({ ...APP, reader: ['gpu#1'] }), /reader\[0\] must be the start of a domain/],
     ['too many prefixes', fileOf({ ...APP, reader: Array<string>(101).fill('a') }), /at most 100 prefixes/],
     ['prefixes for an operator', fileOf({ ...APP, operator: ['a/'] }), /operator must be true or false/],
@@ -132,14 +132,6 @@ describe('an access file', () => {
     ];
     const right = ['O=Shop\\, Inc.,CN=a b', 'CN=a + OU=b', 'CN=*.a/b,emailAddress=a@b', '1.2.3=a=b', 'CN=a\\ '];
     expect([...wrong, ...right].filter(warns)).toEqual(wrong);
-  });
-
-  it('causes a warning in config check for a prefix without its slash', () => {
-    const { path } = open(`${yaml}  holder: [a/, billing]`, {}, 'a.yaml');
-    expect(checkNamedFiles({ ...CONFIG, accessFile: path })).toEqual({
-      problems: [],
-      warnings: [expect.stringContaining('a.yaml:8:16: principals[0].holder[1] has no final slash')],
-    });
   });
 
   it('that is known to be complete is loaded at the first poll', async () => {

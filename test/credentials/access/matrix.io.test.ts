@@ -26,7 +26,7 @@ const ROLES = {
   operator: { operator: true },
   holder: { holder: ['other/', 'orders/'] },
   reader: { reader: ['orders/'] },
-  elsewhere: { holder: ['orders/us/', 'billing/'], reader: ['orders-'] },
+  elsewhere: { holder: ['orders/us/', 'billing/'], reader: ['order'] },
   backup: { backup: true },
   roleless: {},
 };
