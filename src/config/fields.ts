@@ -238,14 +238,6 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   clientCaFile: optionalFile(
     'PEM file with the CAs that sign client certificates; if it is set, clients must present a certificate, and the nodes must use TLS with each other',
   ),
-  spiffeIds: {
-    kind: 'boolean',
-    schema: boolean,
-    fallback: false,
-    about:
-      'identify a client by the SPIFFE id in its certificate; a certificate without a SPIFFE id is still identified by its subject',
-    protective: true,
-  },
   peerCertFile: optionalFile('PEM file with the certificate that names this node; enables mutual TLS between members'),
   peerKeyFile: optionalFile('PEM file with the private key of peerCertFile'),
   peerCaFile: optionalFile('PEM file with the CAs that sign the certificates of the members'),

@@ -92,8 +92,6 @@ function checkTls(valid: Valid, report: Report): void {
   const peer = ['peerCertFile', 'peerKeyFile', 'peerCaFile'] as const;
   demand([...client, 'clientCaFile'], client);
   demand(peer, peer);
-  if (valid.spiffeIds === true && !given('clientCaFile'))
-    report(['spiffeIds'], 'spiffeIds needs clientCaFile: set it to the bundle of the trust domain');
   if (given('clientCaFile') && !peer.some(given))
     report(
       ['clientCaFile'],

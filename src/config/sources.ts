@@ -5,15 +5,19 @@ import { dirname, join, resolve } from 'node:path';
 import { distance } from 'fastest-levenshtein';
 import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from './fields.js';
 import { readConfigFile, type ValuePath } from './file.js';
+import { REMOVED_SETTINGS } from './removed-settings.js';
 import type { NodeConfig } from './types.js';
 import { parseSetting } from './values.js';
+
+/** The names that a variable or a flag may have. Those of removed settings are read in order to reject them. */
+export const KNOWN_KEYS: readonly string[] = [...SPELLINGS.keys(), ...REMOVED_SETTINGS.keys()];
 
 /** Where a configuration comes from. */
 export interface ConfigSources {
   /** Path of the YAML or JSON file; undefined for none. */
   readonly file: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The flag values by the keys of {@link SPELLINGS}; `true` for a flag that was given without a value. */
+  /** The flag values by the {@link KNOWN_KEYS}; `true` for a flag that was given without a value. */
   readonly flags: Readonly<Partial<Record<string, string | boolean>>>;
   /** Problems that the command-line parser found. They are reported together with the others. */
   readonly usageProblems?: readonly string[];
@@ -47,11 +51,10 @@ export function mergeSources(sources: ConfigSources, findings: Findings): Merged
   const file = fromFile(sources, findings);
   const named = (source: RawValue['source'], key: string, origin: string, value: unknown): RawValue[] =>
     value === undefined ? [] : [{ key, value, source, locate: () => origin }];
-  const keys = [...SPELLINGS.keys()];
-  const variables = keys.flatMap((key) =>
+  const variables = KNOWN_KEYS.flatMap((key) =>
     named('environment', key, environmentName(key), sources.environment[environmentName(key)]),
   );
-  const flags = keys.flatMap((key) => named('flag', key, flagName(key), sources.flags[key]));
+  const flags = KNOWN_KEYS.flatMap((key) => named('flag', key, flagName(key), sources.flags[key]));
   const given: Merged['given'] = {};
   for (const raw of [...(file ?? []), ...variables, ...flags]) add(raw, given, findings);
   return { given, complete: file !== undefined };
@@ -94,6 +97,8 @@ function fromFile({ file, environment }: ConfigSources, { problems }: Findings):
 }
 
 function unknownSetting(key: string): string {
+  const remedy = REMOVED_SETTINGS.get(key);
+  if (remedy !== undefined) return `${key} is no longer a setting: ${remedy}`;
   const typed = key.slice(0, 60);
   const letters = (text: string): string => text.toLowerCase().replace(/^fencepost|[-_]/g, '');
   const away = (name: string): number => distance(letters(typed), letters(name));

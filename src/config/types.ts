@@ -61,8 +61,6 @@ export interface NodeConfig {
   readonly clientKeyFile: string;
   /** PEM file with the CAs of clients. Makes client certificates mandatory, and needs peer TLS. Default '', none. */
   readonly clientCaFile: string;
-  /** Whether a SPIFFE id in a client's certificate is its principal. Needs clientCaFile. Default false. */
-  readonly spiffeIds: boolean;
   /** PEM file with the certificate that names this node. Enables mutual TLS between members. Default '', none. */
   readonly peerCertFile: string;
   /** PEM file with the private key of peerCertFile. Default '', none. */

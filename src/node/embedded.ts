@@ -162,7 +162,6 @@ function configOf(cluster: string): NodeConfig {
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',
-    spiffeIds: false,
     peerCertFile: '',
     peerKeyFile: '',
     peerCaFile: '',

@@ -26,7 +26,6 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',
-    spiffeIds: false,
     peerCertFile: '',
     peerKeyFile: '',
     peerCaFile: '',

@@ -61,7 +61,6 @@ describe('a valid configuration', () => {
       clientCertFile: '',
       clientKeyFile: '',
       clientCaFile: '',
-      spiffeIds: false,
       accessFile: '',
       peerCertFile: '',
       peerKeyFile: '',

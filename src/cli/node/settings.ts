@@ -1,6 +1,8 @@
 /** The flags for a node's settings, which `start` and `config check` share. */
 import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from '../../config/fields.js';
 import { explainConfig, type ExplainedConfig } from '../../config/load.js';
+import { REMOVED_SETTINGS } from '../../config/removed-settings.js';
+import { KNOWN_KEYS } from '../../config/sources.js';
 import { UsageError } from '../../config/usage-error.js';
 import type { Kind } from '../../config/values.js';
 import type { OptionSpec } from '../arguments/command.js';
@@ -36,6 +38,7 @@ export const SETTING_OPTIONS: readonly OptionSpec[] = [
     const value = VALUES[kind];
     return value === undefined ? option : { ...option, value };
   }),
+  ...[...REMOVED_SETTINGS].map(([key, about]) => ({ flag: flagName(key).slice(2), about, hidden: true })),
 ];
 
 /** The help text about the sources and the units. */
@@ -44,9 +47,7 @@ A SIZE has a unit, as in 512MiB or 2GB.`;
 
 /** Loads the configuration. Call this after reading all operands. @throws {@link UsageError} with every problem. */
 export function readSettings(file: string | undefined, input: Input, io: Io): ExplainedConfig {
-  const flags = Object.fromEntries(
-    [...SPELLINGS.keys()].map((key) => [key, givenValue(input, flagName(key).slice(2))]),
-  );
+  const flags = Object.fromEntries(KNOWN_KEYS.map((key) => [key, givenValue(input, flagName(key).slice(2))]));
   input.rejectExtraOperands();
   try {
     return explainConfig({ file, environment: io.environment, flags, usageProblems: input.problems });

@@ -56,17 +56,14 @@ export class AccessFile implements PolledFiles {
     });
     this.issuers.trust(loaded.policy.issuers);
     this.denials = new DenialLog(log);
-    this.control = new AccessControl(
-      {
-        policy: loaded.policy,
-        jwts: this.issuers,
-        encrypted: config.clientCertFile !== '',
-        denied: (denial) => {
-          this.denials.add(denial);
-        },
+    this.control = new AccessControl({
+      policy: loaded.policy,
+      jwts: this.issuers,
+      encrypted: config.clientCertFile !== '',
+      denied: (denial) => {
+        this.denials.add(denial);
       },
-      config.spiffeIds,
-    );
+    });
     this.#loaded = loaded;
     this.#announce();
     this.checkExpiries();
@@ -86,6 +83,10 @@ export class AccessFile implements PolledFiles {
   /** Identifies the rules in use. The file's format, order and comments do not change it. */
   get digest(): string {
     return this.#loaded.digest;
+  }
+
+  get listsSpiffeIds(): boolean {
+    return listsSpiffeIds(this.#loaded.policy);
   }
 
   /** The earliest expiry among the listed tokens, in Unix milliseconds, or Infinity. */
@@ -134,22 +135,20 @@ export class AccessFile implements PolledFiles {
     const names = [...policy.roles.keys(), ...(policy.prefixRoles?.keys() ?? [])];
     this.#log.audit('access file loaded', { path: this.#setting.path, principals: names.length, sha256, digest });
     for (const warning of warnings) this.#log.warn(warning);
-    if (!this.#config.spiffeIds && names.some((name) => name.startsWith('spiffe://')))
-      this.#log.warn('the access file lists SPIFFE ids, but this node uses subjects: set spiffeIds');
     if (this.#config.clientCaFile === '' && names.some(isCertificateSubject))
       this.#log.warn('the access file lists certificate subjects, but this node asks for none: set clientCaFile');
   }
 }
 
 function load(
-  { accessFile: path, spiffeIds }: NodeConfig,
+  { accessFile: path }: NodeConfig,
   contents: FileContents,
 ): Loaded | { readonly problems: readonly string[] } {
   if ('error' in contents) return { problems: [`the file cannot be read: ${contents.error}`] };
   const parsed = parsePolicy(basename(path), contents.bytes);
   if ('problems' in parsed) return parsed;
   const policy = { ...parsed.policy, issuers: parsed.policy.issuers.map((issuer) => locatedIn(dirname(path), issuer)) };
-  return { ...parsed, policy, sha256: hashOf(contents.bytes), digest: digestOf(policy, spiffeIds) };
+  return { ...parsed, policy, sha256: hashOf(contents.bytes), digest: digestOf(policy) };
 }
 
 function locatedIn(folder: string, issuer: Issuer): Issuer {
@@ -159,8 +158,10 @@ function locatedIn(folder: string, issuer: Issuer): Issuer {
 }
 
 /** Members of different versions compare digests. Only granted rights count, so a new kind of role changes none. */
-function digestOf({ roles, prefixRoles, tokens, issuers }: Policy, spiffeIds: boolean): string {
-  const grants = new Set<string>(spiffeIds ? ['spiffeIds'] : []);
+function digestOf(policy: Policy): string {
+  const { roles, prefixRoles, tokens, issuers } = policy;
+  // A node of 0.8.0 honours SPIFFE ids only with a setting, for which it adds this mark.
+  const grants = new Set<string>(listsSpiffeIds(policy) ? ['spiffeIds'] : []);
   // Each member may have its own way to the keys.
   for (const { name, issuer, audience } of issuers) grants.add(JSON.stringify({ name, issuer, audience }));
   const prefixEntries = [...(prefixRoles ?? [])].map(([prefix, granted]) => [{ prefix }, granted] as const);
@@ -172,6 +173,10 @@ function digestOf({ roles, prefixRoles, tokens, issuers }: Policy, spiffeIds: bo
       for (const scope of [value].flat()) if (scope !== false) grants.add(JSON.stringify([principal, role, scope]));
   for (const [hash, { principal, expiresAt }] of tokens) grants.add(JSON.stringify([principal, hash, expiresAt]));
   return hashOf([...grants].sort().join('')).slice(0, 16);
+}
+
+function listsSpiffeIds({ roles, prefixRoles }: Policy): boolean {
+  return [...roles.keys(), ...(prefixRoles?.keys() ?? [])].some((name) => name.startsWith('spiffe://'));
 }
 
 function hashOf(data: string | Buffer): string {

@@ -24,7 +24,7 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   if (config.accessFile === '') {
     warnIfReachable(config, log);
     return {
-      control: new AccessControl(undefined, config.spiffeIds),
+      control: new AccessControl(),
       start(registry) {
         addMetrics(registry, undefined);
         return () => undefined;

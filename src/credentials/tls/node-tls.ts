@@ -1,7 +1,7 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import type { NodeWarning } from '../../base/api.js';
 import { nodeUri } from '../../base/ids.js';
-import { principalIn } from '../../server/access/certificate.js';
+import { principalIn, principalProblem } from '../../server/access/certificate.js';
 import type { ClientTls } from '../../server/listener.js';
 import { nodesNamed, type PeerTls } from '../../transport/peer-tls.js';
 import { keepPolling } from '../../config/polled-files.js';
@@ -10,7 +10,6 @@ import { UsageError } from '../../config/usage-error.js';
 import type { Log } from '../../log/log.js';
 import { createAcceptor } from './acceptor.js';
 import { Certificates } from './certificates.js';
-import { clientCheck } from './client-check.js';
 import { ClientExpiries } from './client-expiries.js';
 import { earlyAuthorityWarnings, expiryWarning, isDue } from './expiry.js';
 
@@ -33,7 +32,6 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
   const peer = Certificates.load(config, 'peer', log, problems);
   if (problems.length > 0) throw new UsageError('The certificate files cannot be used', problems);
   const certificates = [client, peer].filter((each) => each !== undefined);
-  const clientProblem = clientCheck(config.spiffeIds, log);
   const authenticates = config.clientCaFile !== '';
   const clients = new ClientExpiries();
   return {
@@ -42,10 +40,10 @@ export function loadTls(config: NodeConfig, log: Log): NodeTls {
       acceptor: (secured, protocol) => {
         const accepted = (socket: TLSSocket): void => {
           const certificate = socket.getPeerCertificate(true);
-          if (authenticates) clients.presented(principalIn(certificate, config.spiffeIds), certificate, socket);
+          if (authenticates) clients.presented(principalIn(certificate), certificate, socket);
           secured(socket);
         };
-        return createAcceptor(client, clientProblem, accepted, log, protocol);
+        return createAcceptor(client, principalProblem, accepted, log, protocol);
       },
     },
     peer: peer && {

@@ -32,19 +32,17 @@ export function isLongPoll(call: Call): boolean {
 /** Decides who may do what on one node. */
 export class AccessControl {
   #options: AccessControlOptions | undefined;
-  readonly #spiffeIds: boolean;
   readonly #listeners = new Set<() => void>();
 
   /** Without `options` the access control allows everything and ignores bearer tokens. */
-  constructor(options?: AccessControlOptions, spiffeIds = false) {
-    this.#spiffeIds = spiffeIds;
+  constructor(options?: AccessControlOptions) {
     this.#options = options;
   }
 
   /** Returns the identity of `caller`. Bad credentials yield an identity that fails every {@link check}. */
   identify(caller: Caller): Identity | Promise<Identity> {
-    if (this.#options === undefined) return { principal: callerOf(caller, this.#spiffeIds), from: '' };
-    return identify(caller, this.#options, this.#spiffeIds);
+    if (this.#options === undefined) return { principal: callerOf(caller), from: '' };
+    return identify(caller, this.#options);
   }
 
   /** Returns undefined if the current policy allows `action`. Otherwise audits the denial and returns its error. */

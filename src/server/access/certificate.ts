@@ -6,7 +6,7 @@ import type { PeerCertificate } from 'node:tls';
 export const MAX_SUBJECT_BYTES = 512;
 
 /** The names in a certificate. */
-export interface CertificateNames {
+interface CertificateNames {
   /** As `O=Shop,CN=billing`, in certificate order. Escaped commas keep it unambiguous. */
   readonly subject: string;
   /** The first URI with the scheme `spiffe`. */
@@ -22,28 +22,27 @@ export function isSpiffeId(text: string): boolean {
   return /^spiffe:\/\/[a-z0-9._-]+(\/(?!\.\.?(\/|$))[\w.-]+)+$/.test(text);
 }
 
-export function namesIn(certificate: PeerCertificate): CertificateNames {
+function namesIn(certificate: PeerCertificate): CertificateNames {
   let names = known.get(certificate);
   if (names === undefined) known.set(certificate, (names = parse(new X509Certificate(certificate.raw))));
   return names;
 }
 
-/** Returns the name of the principal. `spiffeIds` is the node's setting. */
-export function principalIn(certificate: PeerCertificate, spiffeIds: boolean): string {
-  const { subject, spiffeId = subject } = namesIn(certificate);
-  return spiffeIds ? spiffeId : subject;
+/** Returns the name of the principal. A SPIFFE id comes first, because SPIRE gives all workloads one subject. */
+export function principalIn(certificate: PeerCertificate): string {
+  const { subject, spiffeId } = namesIn(certificate);
+  return spiffeId ?? subject;
 }
 
 /** Returns the reason why a client certificate cannot identify a principal, or undefined if it can. */
-export function principalProblem(certificate: PeerCertificate, spiffeIds: boolean): string | undefined {
+export function principalProblem(certificate: PeerCertificate): string | undefined {
   const { spiffeId, isSvid } = namesIn(certificate);
-  const byId = spiffeIds && spiffeId !== undefined;
+  const byId = spiffeId !== undefined;
   if (byId && !isSvid)
     return 'its certificate is not an X509-SVID, which is no CA and has one URI of the form spiffe://DOMAIN/PATH';
-  const bytes = Buffer.byteLength(principalIn(certificate, spiffeIds));
+  const bytes = Buffer.byteLength(principalIn(certificate));
   if (bytes > 0 && bytes <= MAX_SUBJECT_BYTES) return undefined;
-  const problem = `the ${byId ? 'SPIFFE id' : 'subject'} of its certificate has ${bytes} bytes; it identifies the client and must have 1 to ${MAX_SUBJECT_BYTES}`;
-  return isSvid && !byId ? `${problem}, unless the setting spiffeIds is true` : problem;
+  return `the ${byId ? 'SPIFFE id' : 'subject'} of its certificate has ${bytes} bytes; it identifies the client and must have 1 to ${MAX_SUBJECT_BYTES}`;
 }
 
 function parse(certificate: X509Certificate): CertificateNames {

@@ -56,10 +56,10 @@ export interface TokenRules {
  * Identifies `caller`. A bearer token takes precedence over a certificate, and a bad token never falls back
  * to the certificate: the client would silently act as another principal. Only a new JSON Web Token takes time.
  */
-export function identify(caller: Caller, rules: TokenRules, spiffeIds: boolean): Identity | Promise<Identity> {
+export function identify(caller: Caller, rules: TokenRules): Identity | Promise<Identity> {
   const { peer, authorization: header } = caller;
   const from = addressOf(peer);
-  if (header === undefined) return { principal: callerOf(caller, spiffeIds), from };
+  if (header === undefined) return { principal: callerOf(caller), from };
   const identityOf = (verdict: Proof | Failure): Identity =>
     'reason' in verdict ? { principal: principalOf(peer), from, lapse: () => verdict } : { ...verdict, from };
   const unproven = (problem: string): Identity => identityOf(failure('UNAUTHENTICATED', problem));
@@ -76,10 +76,10 @@ export function identify(caller: Caller, rules: TokenRules, spiffeIds: boolean):
 }
 
 /** Returns the principal of the caller's verified certificate, or the caller's address if it has no certificate. */
-export function callerOf(caller: Caller, spiffeIds: boolean): Principal {
+export function callerOf(caller: Caller): Principal {
   const { certificate } = caller;
   if (certificate === undefined) return principalOf(caller.peer);
-  return { name: principalIn(certificate, spiffeIds), authenticated: true };
+  return { name: principalIn(certificate), authenticated: true };
 }
 
 /** Returns the principal for a remote address. It is used for quotas and audit lines, but does not own request ids. */

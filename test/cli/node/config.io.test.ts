@@ -54,6 +54,13 @@ describe('fencepost config check', () => {
     expect(err).not.toContain('is valid');
   });
 
+  it('gives the remedy for a removed setting, in each source', async () => {
+    const { code, err } = await check(`${file} --spiffe-ids`, 'spiffeIds: true', { FENCEPOST_SPIFFE_IDS: 'true' });
+    expect(code).toBe(2);
+    for (const origin of [':5:1', 'FENCEPOST_SPIFFE_IDS', '--spiffe-ids'])
+      expect(err).toContain(`${origin}: spiffeIds is no longer a setting: a node now always`);
+  });
+
   it('shows neither a pasted key nor control characters', async () => {
     const lines = 'peerKeyFile: |\n  -----BEGIN PRIVATE KEY-----\n  c2VjcmV0\nlogLevel: "\\e[2J\\x9b"';
     const { code, out, err } = await check(file, lines);

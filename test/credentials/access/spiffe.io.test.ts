@@ -1,11 +1,13 @@
 /** SPIFFE ids as principals. */
 import { X509Certificate } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { PeerCertificate } from 'node:tls';
-import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { type CertificateSpec, issue } from '../../../src/cli/cert/authority.js';
 import { type Client, connect } from '../../../src/client/index.js';
-import { createLog } from '../../../src/log/log.js';
-import { clientCheck } from '../../../src/credentials/tls/client-check.js';
+import { checkNamedFiles } from '../../../src/credentials/named-files.js';
+import { principalProblem } from '../../../src/server/access/certificate.js';
 import { asClient, TEST_CA, writeCertificateFiles } from '../../support/certificates.js';
 import { type AccessCluster, startCluster } from './kit.js';
 
@@ -21,7 +23,7 @@ let cluster: AccessCluster;
 
 beforeAll(async () => {
   const principals = [BILLING, 'CN=shared'].map((subject) => ({ subject, holder: [''] }));
-  cluster = await startCluster(principals, principals, true, { spiffeIds: true });
+  cluster = await startCluster(principals, principals, true);
   return () => cluster.stop();
 });
 
@@ -32,7 +34,7 @@ async function clientOf(spec: CertificateSpec): Promise<Client> {
   return client;
 }
 
-it('with spiffeIds, an id replaces the subject, and a certificate without one keeps it', async () => {
+it('an id replaces the subject, and a certificate without one keeps it', async () => {
   await (await clientOf(workload('unlisted', BILLING))).acquire('by-id');
   await (await clientOf(workload('shared'))).acquire('by-subject');
   const reports = await clientOf(workload('shared', REPORTS));
@@ -44,18 +46,18 @@ it.each([
   [['spiffe://shop.test']],
   [[`${REPORTS}/../billing`]],
   [[`${REPORTS}, URI:${BILLING}`]],
-])('with spiffeIds, a certificate with the URIs %j is rejected', async (ids) => {
-  const check = clientCheck(true, createLog('error', {}));
-  expect(check(await presented(workload('shared', ...ids)))).toContain('is not an X509-SVID');
+])('a certificate with the URIs %j is rejected', async (ids) => {
+  expect(principalProblem(await presented(workload('shared', ...ids)))).toContain('is not an X509-SVID');
 });
 
-it('without spiffeIds, a node warns once when two ids share a subject', async () => {
-  const warn = vi.fn();
-  const check = clientCheck(false, { ...createLog('error', {}), warn });
-  expect(check(await presented(workload('own', REPORTS)))).toBeUndefined();
-  for (const id of [BILLING, BILLING, REPORTS, REPORTS])
-    expect(check(await presented(workload('shared', id)))).toBeUndefined();
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('set spiffeIds'), { subject: 'CN=shared', ids: `${BILLING}, ${REPORTS}` }],
-  ]);
+it('config check warns if the CA is that of a trust domain, but the access file lists only subjects', async () => {
+  const { cert } = await issue(TEST_CA, workload('spire', 'spiffe://shop.test'));
+  const [clientCaFile, accessFile] = [join(cluster.folder, 'bundle.pem'), join(cluster.folder, 'checked.json')];
+  writeFileSync(clientCaFile, TEST_CA.cert + cert);
+  const warningsFor = (subject: string): string[] => {
+    writeFileSync(accessFile, JSON.stringify({ principals: [{ subject }] }));
+    return checkNamedFiles({ ...cluster.leader.config, clientCaFile, accessFile }).warnings;
+  };
+  expect(warningsFor('O=SPIRE')).toEqual([expect.stringContaining('lists no SPIFFE id')]);
+  expect(warningsFor(BILLING)).toEqual([]);
 });
