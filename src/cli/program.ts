@@ -230,8 +230,9 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     if (entry !== chosen) continue;
     const { spec } = await entry.load();
     describe(command, spec, args);
+    const repeated = noteRepeatedFlags(command);
     command.action(() => {
-      run = () => spec.run(inputOf(command, args), io);
+      run = () => spec.run(inputOf(command, args, [...repeated]), io);
     });
   }
   // Declared here, `help` joins the last group.
@@ -291,7 +292,15 @@ function addOption(command: Command, option: OptionSpec): void {
   command.addOption(declared);
 }
 
-function inputOf(command: Command, args: readonly string[]): Input {
+/** Returns a set to which the parser will add each flag that it meets again. */
+function noteRepeatedFlags(command: Command): ReadonlySet<string> {
+  const [seen, repeated] = [new Set<string>(), new Set<string>()];
+  for (const name of command.options.map((option) => option.name()))
+    command.on(`option:${name}`, () => (seen.has(name) ? repeated : seen).add(name));
+  return repeated;
+}
+
+function inputOf(command: Command, args: readonly string[], repeated: readonly string[]): Input {
   const dashes = ownArgs(args).length < args.length;
   const literal = dashes ? args.length - ownArgs(args).length - 1 : 0;
   // Commander keeps the `--` itself in `args` only if an unknown flag precedes it.
@@ -299,5 +308,5 @@ function inputOf(command: Command, args: readonly string[]): Input {
   const rest = dashes && command.args[at] === '--' ? command.args.toSpliced(at, 1) : command.args;
   const values: Record<string, unknown> = {};
   for (const option of command.options) values[option.name()] = command.getOptionValue(option.attributeName());
-  return new Input(command.name(), { rest, dashes, literal, options: values });
+  return new Input(command.name(), { rest, dashes, literal, options: values, repeated });
 }

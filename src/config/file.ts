@@ -16,21 +16,21 @@ export interface FileEntry {
   readonly locate: (path: ValuePath) => string;
 }
 
-/** The entries of a file in their order, or the reason why the file is unusable. */
-export type ConfigFile = { readonly entries: readonly FileEntry[] } | { readonly problem: string };
+/** What could be read of a file. */
+interface FileContents {
+  /** The entries in their order. */
+  readonly entries: readonly FileEntry[];
+  /** One problem for each repeated key of a JSON object. Only its last value would count, so an edit of the first is lost. */
+  readonly repetitions: readonly string[];
+}
+
+/** The contents of a file, or the reason why the file is unusable. */
+export type ConfigFile = FileContents | { readonly problem: string };
 
 /** Formats an offset in the text as `file:line:column`. */
 type Position = (offset: number) => string;
 
-/** The rules that differ between the configuration and the access file. */
-export interface FileRules {
-  /** Completes "one JSON object or YAML mapping of". */
-  readonly contents: string;
-  /** Whether JSON may repeat a key. YAML never may. */
-  readonly repeatedKeys: boolean;
-}
-
-const CONFIGURATION: FileRules = { contents: 'settings, such as {"cluster": "orders"}', repeatedKeys: true };
+const SETTINGS = 'settings, such as {"cluster": "orders"}';
 const NOT_A_MAP = 'must contain one JSON object or YAML mapping of';
 /** A character that looks like a space or like nothing, but is text in YAML. Within the words of a name it may be meant. */
 const FALSE_SPACE = /(?!(?<=\p{L}).[\p{L}\d])(?:[^\S \t\r\n]|\u200b)/u;
@@ -39,17 +39,20 @@ const JSON_START = /^\s*[{[/]/;
 /** Reads and parses the configuration file at `path`. */
 export function readConfigFile(path: string): ConfigFile {
   try {
-    return parseFile(path, readFileSync(path), CONFIGURATION);
+    return parseFile(path, readFileSync(path), SETTINGS);
   } catch (error) {
     return { problem: `${path} cannot be read: ${errorMessage(error)}` };
   }
 }
 
-/** Parses a file. The extension of `path` selects the format; without a known one, the first character does. */
-export function parseFile(path: string, bytes: Buffer, rules: FileRules): ConfigFile {
+/**
+ * Parses a file. The extension of `path` selects the format; without a known one, the first character does. `expected`
+ * completes "one JSON object or YAML mapping of".
+ */
+export function parseFile(path: string, bytes: Buffer, expected: string): ConfigFile {
   // A bare carriage return ends a line in YAML 1.2, but not for the parser: a comment would swallow the next setting.
   const text = new TextDecoder().decode(bytes).replace(/\r(?!\n)/g, '\n');
-  if (text.trim() === '') return { problem: `${path} is empty; it ${NOT_A_MAP} ${rules.contents}` };
+  if (text.trim() === '') return { problem: `${path} is empty; it ${NOT_A_MAP} ${expected}` };
   const position: Position = (offset) => {
     const lines = text.slice(0, offset).split('\n');
     return `${path}:${lines.length}:${(lines.at(-1) ?? '').length + 1}`;
@@ -58,7 +61,7 @@ export function parseFile(path: string, bytes: Buffer, rules: FileRules): Config
     return { problem: `${position(text.indexOf('\0'))}: the file contains a NUL character; save it as UTF-8 text` };
   const json = /\.ya?ml$/i.test(path) ? isStrictJson(text) : /\.jsonc?$/i.test(path) || JSON_START.test(text);
   try {
-    return json ? parseJson(text, position, rules) : parseYaml(text, position, rules);
+    return json ? parseJson(text, position, expected) : parseYaml(text, position, expected);
   } catch (error) {
     // Both parsers recurse, and the YAML parser throws for an alias that is unknown or expands too often.
     const reason = error instanceof RangeError ? 'its values are nested too deeply' : errorMessage(error);
@@ -66,7 +69,7 @@ export function parseFile(path: string, bytes: Buffer, rules: FileRules): Config
   }
 }
 
-/** JSON is read as JSON under any file name. The YAML parser would reject a repeated key. */
+/** JSON is read as JSON under any file name. The YAML parser would stop at the first repeated key. */
 function isStrictJson(text: string): boolean {
   try {
     JSON.parse(text);
@@ -76,7 +79,7 @@ function isStrictJson(text: string): boolean {
   }
 }
 
-function parseJson(text: string, position: Position, rules: FileRules): ConfigFile {
+function parseJson(text: string, position: Position, expected: string): ConfigFile {
   const { findNodeAtLocation, getNodeValue, parseTree } = loadJsonc();
   const errors: ParseError[] = [];
   const root = parseTree(text, errors, { allowTrailingComma: true });
@@ -84,35 +87,34 @@ function parseJson(text: string, position: Position, rules: FileRules): ConfigFi
   const [error] = errors;
   if (error !== undefined)
     return { problem: `${position(error.offset)}: the file is not JSON: ${jsonProblem(text, error)}` };
-  if (root?.type !== 'object')
-    return { problem: `${position(root?.offset ?? 0)}: the file ${NOT_A_MAP} ${rules.contents}` };
-  const repeated = rules.repeatedKeys ? undefined : repeatedKeyAt(text);
-  if (repeated !== undefined) return { problem: `${position(repeated)}: this field is repeated; keep only one` };
+  if (root?.type !== 'object') return { problem: `${position(root?.offset ?? 0)}: the file ${NOT_A_MAP} ${expected}` };
+  const repetitions = repeatedKeysIn(text).map((at) => `${position(at)}: this field is repeated; keep only one`);
   const entries = (root.children ?? []).flatMap(({ children: [key, value] = [] }): FileEntry[] => {
     if (key === undefined || value === undefined) return [];
     const locate = (path: ValuePath): string =>
       position(((path.length > 0 ? findNodeAtLocation(value, [...path]) : undefined) ?? key).offset);
     return [{ key: String(key.value), value: getNodeValue(value), locate }];
   });
-  return { entries };
+  return { entries, repetitions };
 }
 
-function repeatedKeyAt(json: string): number | undefined {
+/** Returns the offset of each key that its object has had before. */
+function repeatedKeysIn(json: string): number[] {
   const objects: Set<string>[] = [];
-  let first: number | undefined;
+  const offsets: number[] = [];
   loadJsonc().visit(
     json,
     {
       onObjectBegin: () => void objects.push(new Set()),
       onObjectEnd: () => void objects.pop(),
       onObjectProperty: (key, offset) => {
-        if (objects.at(-1)?.has(key) === true) first ??= offset;
+        if (objects.at(-1)?.has(key) === true) offsets.push(offset);
         objects.at(-1)?.add(key);
       },
     },
     { allowTrailingComma: true },
   );
-  return first;
+  return offsets;
 }
 
 function unexpectedCharacter(text: string, offset: number): string {
@@ -133,7 +135,7 @@ function jsonProblem(text: string, { error, offset }: ParseError): string {
   return 'names and strings need double quotes, as in "30s", and true and false are lower case';
 }
 
-function parseYaml(text: string, position: Position, rules: FileRules): ConfigFile {
+function parseYaml(text: string, position: Position, expected: string): ConfigFile {
   const options = { schema: 'failsafe', stringKeys: true, prettyErrors: false } as const;
   const document = parseDocument(text, { ...options, customTags: ['null'] });
   const space = falseSpaceAt(text);
@@ -146,7 +148,7 @@ function parseYaml(text: string, position: Position, rules: FileRules): ConfigFi
     return { problem: `${position(error.pos[0])}: the file is not valid YAML: ${reason}` };
   }
   const root = document.contents;
-  if (!isMap(root)) return { problem: `${position(root?.range[0] ?? 0)}: the file ${NOT_A_MAP} ${rules.contents}` };
+  if (!isMap(root)) return { problem: `${position(root?.range[0] ?? 0)}: the file ${NOT_A_MAP} ${expected}` };
   const entries = root.items.map(({ key, value }): FileEntry => {
     const name = isScalar(key) ? String(key.value) : '';
     const locate = (path: ValuePath): string => {
@@ -155,7 +157,7 @@ function parseYaml(text: string, position: Position, rules: FileRules): ConfigFi
     };
     return { key: name, value: value?.toJS(document) ?? null, locate };
   });
-  return { entries };
+  return { entries, repetitions: [] };
 }
 
 /** Finds a {@link FALSE_SPACE} outside comments and quotes. Text that was copied from a web page often has one. */

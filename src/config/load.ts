@@ -23,6 +23,13 @@ export interface ExplainedConfig {
   readonly warnings: readonly string[];
 }
 
+/** A configuration that may have problems. */
+export interface ExaminedConfig extends Omit<ExplainedConfig, 'config'> {
+  /** Undefined if a setting is missing or has an invalid value. No node may use it while there are `problems`. */
+  readonly config: NodeConfig | undefined;
+  readonly problems: readonly string[];
+}
+
 /** Reads, merges and validates the sources. @throws {@link UsageError} that lists every problem. */
 export function loadConfig(sources: ConfigSources): NodeConfig {
   return explainConfig(sources).config;
@@ -30,9 +37,17 @@ export function loadConfig(sources: ConfigSources): NodeConfig {
 
 /** Like {@link loadConfig}, but also returns the sources of the settings and the warnings. */
 export function explainConfig(sources: ConfigSources): ExplainedConfig {
+  const { config, given, problems, warnings } = examineConfig(sources);
+  if (config === undefined || problems.length > 0) throw new UsageError('The configuration cannot be used', problems);
+  return { config, given, warnings };
+}
+
+/** Like {@link explainConfig}, but returns the problems, so that the caller can also check the files that the settings name. */
+export function examineConfig(sources: ConfigSources): ExaminedConfig {
   const findings: Findings = { problems: [...(sources.usageProblems ?? [])], warnings: [] };
   const { problems, warnings } = findings;
   const { given, complete } = mergeSources(sources, findings);
+  problems.push(...unknownVariables(sources.environment));
   const valid: Valid = {};
   for (const name of FIELD_NAMES) {
     const raw = given[name];
@@ -53,10 +68,12 @@ export function explainConfig(sources: ConfigSources): ExplainedConfig {
     const origins = settings.flatMap((name) => given[name]?.locate([]) ?? []);
     problems.push(`${origins.join(' and ')}: ${problem}`);
   });
-  if (problems.length > 0) throw new UsageError('The configuration cannot be used', problems);
-  const checked = valid as NodeConfig;
-  const config = deepFreeze({ ...checked, dataDir: resolve(checked.dataDir) });
-  return { config, given, warnings: [...warnings, ...unknownVariables(sources.environment, config)] };
+  const config = isComplete(valid) ? deepFreeze({ ...valid, dataDir: resolve(valid.dataDir) }) : undefined;
+  return { config, given, problems, warnings };
+}
+
+function isComplete(valid: Valid): valid is NodeConfig {
+  return FIELD_NAMES.every((name) => valid[name] !== undefined);
 }
 
 /** Returns the setting's value, or records its problems and returns undefined. */

@@ -3,11 +3,10 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { distance } from 'fastest-levenshtein';
-import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from './fields.js';
+import { environmentName, FIELDS, flagName, SPELLINGS } from './fields.js';
 import { readConfigFile, type ValuePath } from './file.js';
 import { REMOVED_SETTINGS } from './removed-settings.js';
 import type { NodeConfig } from './types.js';
-import { parseSetting } from './values.js';
 
 /** The names that a variable or a flag may have. Those of removed settings are read in order to reject them. */
 export const KNOWN_KEYS: readonly string[] = [...SPELLINGS.keys(), ...REMOVED_SETTINGS.keys()];
@@ -46,7 +45,7 @@ export interface Merged {
   readonly complete: boolean;
 }
 
-/** Reads all sources. Unknown variables are not an error, because Kubernetes generates some for each service. */
+/** Reads all sources. */
 export function mergeSources(sources: ConfigSources, findings: Findings): Merged {
   const file = fromFile(sources, findings);
   const named = (source: RawValue['source'], key: string, origin: string, value: unknown): RawValue[] =>
@@ -65,24 +64,19 @@ export function isBlank({ source, value }: RawValue): boolean {
   return value === null || (source === 'environment' && typeof value === 'string' && value.trim() === '');
 }
 
-function add(raw: RawValue, given: Merged['given'], { problems, warnings }: Findings): void {
+function add(raw: RawValue, given: Merged['given'], { problems }: Findings): void {
   const name = SPELLINGS.get(raw.key);
   if (name === undefined) {
     problems.push(`${raw.locate([])}: ${unknownSetting(raw.key)}`);
     return;
   }
-  const { kind, protective } = FIELDS[name];
-  if (isBlank(raw) && protective !== true) return;
+  if (isBlank(raw) && FIELDS[name].protective !== true) return;
   const earlier = given[name];
-  if (earlier?.source === raw.source) {
-    const twice = `${raw.locate([])}: ${name} is also set by ${earlier.locate([])}`;
-    // JSON allows a repeated key, and files in use may rely on that.
-    if (earlier.key === raw.key) warnings.push(`${twice}; the later value is used`);
-    else if (unitlessName(earlier.key) === unitlessName(raw.key)) problems.push(`${twice}; remove one of them`);
-    else if (parseSetting(kind, earlier.value) !== parseSetting(kind, raw.value)) {
-      problems.push(`${twice}, with another value; ${raw.key} and ${earlier.key} are one setting, so give one value`);
-    }
-  }
+  // The file's parser reports a key that is repeated in the same spelling.
+  if (earlier?.source === raw.source && earlier.key !== raw.key)
+    problems.push(
+      `${raw.locate([])}: ${name} is also set by ${earlier.locate([])}; ${raw.key} and ${earlier.key} are one setting, so remove one of them`,
+    );
   given[name] = raw;
 }
 
@@ -90,10 +84,12 @@ function fromFile({ file, environment }: ConfigSources, { problems }: Findings):
   if (file === undefined) return [];
   const expanded = expandHome(file, environment['HOME']);
   const content = 'path' in expanded ? readConfigFile(expanded.path) : { problem: `${file} ${expanded.problem}` };
-  if ('entries' in content)
-    return content.entries.filter(({ key }) => key !== '$schema').map((entry) => ({ ...entry, source: 'file' }));
-  problems.push(content.problem);
-  return undefined;
+  if ('problem' in content) {
+    problems.push(content.problem);
+    return undefined;
+  }
+  problems.push(...content.repetitions);
+  return content.entries.filter(({ key }) => key !== '$schema').map((entry) => ({ ...entry, source: 'file' }));
 }
 
 function unknownSetting(key: string): string {

@@ -1,7 +1,7 @@
-/** Finds `FENCEPOST_*` variables that a node ignores. A misspelt one can silently leave TLS or authentication off. */
+/** Finds `FENCEPOST_*` variables that nothing reads. A misspelt one would silently leave a protection off. */
 import { distance } from 'fastest-levenshtein';
 import { environmentName, SPELLINGS } from './fields.js';
-import type { NodeConfig } from './types.js';
+import { KNOWN_KEYS } from './sources.js';
 
 const PREFIX = 'FENCEPOST_';
 const SETTINGS = [...SPELLINGS.keys()].map(environmentName);
@@ -10,31 +10,28 @@ const SETTINGS = [...SPELLINGS.keys()].map(environmentName);
 const KUBERNETES_NAME = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?$/;
 const KUBERNETES_PORT = /^(tcp|udp|sctp):\/\//;
 
-/** Variables of the CLI's client commands. Each is harmless if the node's corresponding setting has a value. */
-const CLIENT_VARIABLES: Readonly<Record<string, keyof NodeConfig>> = {
-  FENCEPOST_CLIENT_DIR: 'clientAddress',
-  FENCEPOST_ENDPOINTS: 'clientAddress',
-  FENCEPOST_API_ENDPOINTS: 'apiAddress',
-  FENCEPOST_CA_FILE: 'clientCaFile',
-  FENCEPOST_CERT_FILE: 'clientCertFile',
-  FENCEPOST_KEY_FILE: 'clientKeyFile',
-  FENCEPOST_BEARER_TOKEN: 'accessFile',
-  FENCEPOST_BEARER_TOKEN_COMMAND: 'accessFile',
-  FENCEPOST_BEARER_TOKEN_FILE: 'accessFile',
+/** The variables of the programs that may share a shell or a container with a node, without the prefix. */
+const OF_OTHER_PROGRAMS = {
+  clients: ['CLIENT_DIR', 'ENDPOINTS', 'API_ENDPOINTS', 'CA_FILE', 'CERT_FILE', 'KEY_FILE'],
+  bearerTokens: ['BEARER_TOKEN', 'BEARER_TOKEN_COMMAND', 'BEARER_TOKEN_FILE'],
+  outbox: ['WEBHOOK_URL', 'WEBHOOK_SECRET', 'WEBHOOK_AUTHORIZATION', 'WEBHOOK_PROXY'],
+  spring: ['HOLDER', 'SSL_BUNDLE', 'CALL_TIMEOUT'],
+  shedLock: ['PREFIX', 'TTL', 'COOL_DOWN', 'CRASH_GRACE', 'PROGRESS_TIMEOUT'].map((name) => `SHEDLOCK_${name}`),
+  testing: ['TEST_COMMAND'],
+  compose: ['IMAGE'],
 };
 
-/** Returns a warning for each ignored variable. It suggests the nearest setting and omits the possibly secret value. */
-export function unknownVariables(
-  environment: Readonly<Record<string, string | undefined>>,
-  config: NodeConfig,
-): string[] {
-  return Object.entries(environment).flatMap(([name, value = '']) => {
-    if (!name.startsWith(PREFIX) || SETTINGS.includes(name)) return [];
+const KNOWN = new Set([
+  ...KNOWN_KEYS.map(environmentName),
+  ...Object.values(OF_OTHER_PROGRAMS).flatMap((names) => names.map((name) => PREFIX + name)),
+]);
+
+/** Returns a problem for each unknown variable. It suggests the nearest setting and omits the possibly secret value. */
+export function unknownVariables(environment: Readonly<Record<string, string | undefined>>): string[] {
+  return Object.entries(environment).flatMap(([name, value]) => {
+    if (value === undefined || !name.startsWith(PREFIX) || KNOWN.has(name)) return [];
     if (KUBERNETES_NAME.test(name) || (name.endsWith('_PORT') && KUBERNETES_PORT.test(value))) return [];
-    const counterpart = CLIENT_VARIABLES[name];
-    if (counterpart !== undefined && config[counterpart] !== '') return [];
-    const meant = counterpart === undefined ? nearest(name) : environmentName(counterpart);
-    return [`${name} is not a setting of a node and is ignored; did you mean ${meant}?`];
+    return [`${name} is not a setting; did you mean ${nearest(name)}? Otherwise unset the variable`];
   });
 }
 

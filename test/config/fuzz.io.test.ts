@@ -148,7 +148,7 @@ describe('a configuration', () => {
     const count = { faults: 0, good: 0 };
     await fc.assert(
       fc.property(fc.array(fc.tuple(name, value), { minLength: 1, maxLength: 2 }), (changes) => {
-        const path = file(json([...Object.entries(GOOD), ...changes]));
+        const path = file(json([...new Map([...Object.entries(GOOD), ...changes])]));
         count[judge({ file: path, environment: {}, flags: {} })]++;
       }),
       // One input in forty is valid. With fewer runs, the count would sometimes fail by chance.

@@ -114,17 +114,19 @@ describe('a file', () => {
     ['a.yaml', `${YAML_TEXT}hold: 30`, 'a.yaml:17:1: hold must be a number with a unit (ms, s, m, h or d)'],
     ['a.yaml', `${YAML_TEXT}memoryQuota: 64M`, 'a.yaml:17:1: memoryQuota must be a number with a unit (B,'],
     ['a.yaml', `${YAML_TEXT}hold: 2d`, 'holdMs must be an integer from 0 to 86400000, not 172800000 ("2d")'],
-    ['a.yaml', `${YAML_TEXT}defaultTtlMs: 9000`, 'a.yaml:17:1: defaultTtlMs is also set by a.yaml:11:1; remove'],
+    ['a.yaml', `${YAML_TEXT}defaultTtlMs: 9000`, 'a.yaml:17:1: defaultTtlMs is also set by a.yaml:11:1; '],
     ['a.yaml', `${YAML_TEXT}electionMax: 20s`, 'a.yaml:11:1 and a.yaml:17:1: defaultTtlMs (30000) must be'],
     ['a.yaml', `${YAML_TEXT}accessFile:`, 'a.yaml:17:1: accessFile must not be empty'],
   ])('%s (%#) has one problem, with its position and cause', (name, content, problem) => {
     expect(problemsOf(name, content)).toEqual([expect.stringContaining(problem)]);
   });
 
-  it('in JSON may repeat a key, with a warning', () => {
-    const { config, warnings } = explain('a.json', JSON_TEXT.replace('{', '{"form": false,'));
-    expect(config.form).toBe(true);
-    expect(warnings).toEqual([expect.stringMatching(/:12:3: form is also set by .*:1:2; the later value is used/)]);
+  it('in JSON may not repeat a key, at any depth', () => {
+    const text = JSON_TEXT.replace('{', '{"form": true,').replace('"leases"', '"leases": 1, "leases"');
+    expect(problemsOf('a.json', text)).toEqual([
+      expect.stringContaining(':12:3: this field is repeated'),
+      expect.stringMatching(/:\d+:20: this field is repeated/),
+    ]);
   });
 });
 
@@ -143,11 +145,6 @@ describe('an alias', () => {
     ['the file', `metricsAddress: ${address}\ngrantFreezeMs: 2000`, {}],
     ['variables', '', { environment: { FENCEPOST_METRICS_ADDRESS: address, FENCEPOST_GRANT_FREEZE: '2s' } }],
     ['flags', 'httpAddress: none\nhold: 1s', { flags: { metricsAddress: address, grantFreezeMs: '2000' } }],
-    [
-      'agreement with the first name',
-      `metricsAddress: ${address}\nhttpAddress: ${address}\ngrantFreeze: 2s\nholdMs: 2000`,
-      {},
-    ],
   ])('works in %s', (_, lines, sources) => {
     expect(explain('a.yaml', text + lines, sources)).toMatchObject({
       config: { httpAddress: address, holdMs: 2_000 },
@@ -155,14 +152,14 @@ describe('an alias', () => {
     });
   });
 
-  it('is rejected beside the first name with another value', () => {
-    const environment = { FENCEPOST_HOLD: '1s', FENCEPOST_GRANT_FREEZE: '1m' };
+  it('is rejected beside the first name', () => {
+    const environment = { FENCEPOST_HOLD: '1s', FENCEPOST_GRANT_FREEZE: '1s' };
     expect(() => explain('a.yaml', text, { environment })).toThrow('are one setting');
   });
 
   it.each([
-    [`metricsAddress: ${address}`, 'with another value; metricsAddress and httpAddress are one setting'],
-    ['grantFreeze: 1s\nhold: 2s', 'with another value; hold and grantFreeze are one setting'],
+    [`metricsAddress: ${address}`, 'metricsAddress and httpAddress are one setting'],
+    ['grantFreeze: 1s\nhold: 2s', 'hold and grantFreeze are one setting'],
     ['grantFreeze: 30', 'grantFreeze must be a number with a unit'],
     ['grantFreeze:', 'grantFreeze must not be empty'],
   ])('is rejected in %j', (lines, problem) => {

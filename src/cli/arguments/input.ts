@@ -18,6 +18,8 @@ export interface RawArgs {
   readonly literal: number;
   /** The flag values, keyed by name without dashes. A flag that was given without a value is `true`. */
   readonly options: Readonly<Record<string, unknown>>;
+  /** The flags that were given more than once, without dashes. */
+  readonly repeated: readonly string[];
 }
 
 /** The short flags of flock and etcdctl, each with our flag for the same purpose and a hint. */
@@ -38,6 +40,8 @@ export class Input {
   readonly hasDashes: boolean;
   /** All operands, as they were typed. */
   readonly typedOperands: readonly string[];
+  /** The flags that were given more than once, without dashes. Unless a flag is repeatable, its last value counts. */
+  readonly repeatedFlags: readonly string[];
   readonly #command: string;
   readonly #operands: string[] = [];
   /** How many of the last operands follow `--`. */
@@ -49,6 +53,7 @@ export class Input {
     this.#command = command;
     this.#options = inMilliseconds(words.options, this.#problems);
     this.hasDashes = words.dashes;
+    this.repeatedFlags = words.repeated;
     this.#literal = words.literal;
     const flags = words.rest.length - words.literal;
     words.rest.forEach((word, at) => {

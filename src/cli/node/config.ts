@@ -8,7 +8,7 @@ import type { Input } from '../arguments/input.js';
 import { EXIT, type Io } from '../io.js';
 import { printable, printableJson } from '../output/printable.js';
 import { type Cell, table } from '../output/table.js';
-import { configurationError, readSettings, SETTING_NOTES, SETTING_OPTIONS } from './settings.js';
+import { configurationError, examineSettings, SETTING_NOTES, SETTING_OPTIONS } from './settings.js';
 
 /** `fencepost config check [file]`. */
 export const spec: CommandSpec = {
@@ -23,15 +23,18 @@ ${SETTING_NOTES}`,
   exitCodes:
     'Exit codes: 0 the configuration is valid, possibly with warnings; 2 usage error or invalid configuration.',
   run(input, io) {
-    const explained = readSettings(readFile(input), input, io);
-    const files = checkNamedFiles(explained.config);
-    const warnings = [...explained.warnings, ...files.warnings];
+    const { config, given, ...settings } = examineSettings(readFile(input), input, io);
+    if (config === undefined) throw configurationError(settings.problems);
+    const files = checkNamedFiles(config);
+    const problems = [...settings.problems, ...files.problems];
+    const warnings = [...settings.warnings, ...files.warnings];
+    const explained = { config, given, warnings };
     const json = input.has('json');
     if (!json) {
-      printSettings(explained, io);
+      if (settings.problems.length === 0) printSettings(explained, io);
       for (const warning of warnings) io.err(`warning: ${printable(warning)}`);
     }
-    if (files.problems.length > 0) throw configurationError(files.problems);
+    if (problems.length > 0) throw configurationError(problems);
     if (json) io.out(hidden(printableJson({ settings: jsonSettings(explained), warnings }), io));
     else io.err('The configuration is valid.');
     return Promise.resolve(EXIT.ok);

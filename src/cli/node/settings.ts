@@ -1,6 +1,6 @@
 /** The flags for a node's settings, which `start` and `config check` share. */
 import { environmentName, FIELDS, flagName, SPELLINGS, unitlessName } from '../../config/fields.js';
-import { explainConfig, type ExplainedConfig } from '../../config/load.js';
+import { examineConfig, type ExaminedConfig } from '../../config/load.js';
 import { REMOVED_SETTINGS } from '../../config/removed-settings.js';
 import { KNOWN_KEYS } from '../../config/sources.js';
 import { UsageError } from '../../config/usage-error.js';
@@ -45,15 +45,17 @@ export const SETTING_OPTIONS: readonly OptionSpec[] = [
 export const SETTING_NOTES = `Flags override environment variables (${environmentName('cluster')} and so on), which override the file.
 A SIZE has a unit, as in 512MiB or 2GB.`;
 
-/** Loads the configuration. Call this after reading all operands. @throws {@link UsageError} with every problem. */
-export function readSettings(file: string | undefined, input: Input, io: Io): ExplainedConfig {
+/** Reads the configuration, with its problems and those of the command line. Call this after reading all operands. */
+export function examineSettings(file: string | undefined, input: Input, io: Io): ExaminedConfig {
   const flags = Object.fromEntries(KNOWN_KEYS.map((key) => [key, givenValue(input, flagName(key).slice(2))]));
   input.rejectExtraOperands();
-  try {
-    return explainConfig({ file, environment: io.environment, flags, usageProblems: input.problems });
-  } catch (error) {
-    throw error instanceof UsageError ? configurationError(error.problems) : error;
-  }
+  const repetitions = input.repeatedFlags.map((flag) => `--${flag} is repeated; give it only once`);
+  return examineConfig({
+    file,
+    environment: io.environment,
+    flags,
+    usageProblems: [...input.problems, ...repetitions],
+  });
 }
 
 /** `Input` copies a flag such as `--drain` to `--drain-ms`. The configuration would reject that copy as a repetition. */

@@ -1,7 +1,10 @@
 import { statSync } from 'node:fs';
+import type { ExplainedConfig } from '../../config/load.js';
 import { runNode } from '../../node/process/main.js';
 import type { CommandSpec } from '../arguments/command.js';
-import { readSettings, SETTING_NOTES, SETTING_OPTIONS } from './settings.js';
+import type { Input } from '../arguments/input.js';
+import type { Io } from '../io.js';
+import { configurationError, examineSettings, SETTING_NOTES, SETTING_OPTIONS } from './settings.js';
 
 /** `fencepost start`. */
 export const spec: CommandSpec = {
@@ -21,3 +24,9 @@ export const spec: CommandSpec = {
     );
   },
 };
+
+function readSettings(file: string | undefined, input: Input, io: Io): ExplainedConfig {
+  const { config, given, problems, warnings } = examineSettings(file, input, io);
+  if (config === undefined || problems.length > 0) throw configurationError(problems);
+  return { config, given, warnings };
+}

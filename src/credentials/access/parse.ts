@@ -12,7 +12,7 @@ import {
   type Roles,
   tokenPrincipal,
 } from '../../server/access/policy.js';
-import { type FileRules, parseFile } from '../../config/file.js';
+import { parseFile } from '../../config/file.js';
 import { parseSetting } from '../../config/values.js';
 
 /** Each check scans the prefixes of a role, and one Renew needs up to 1 000 checks. */
@@ -23,8 +23,6 @@ const ENDS_INSIDE_NAME = /[-_.:]$/;
 const MAX_PROBLEMS = 20;
 /** The common attributes of a subject, as OpenSSL spells them. */
 const ATTRIBUTES = ['CN', 'O', 'OU', 'C', 'ST', 'L', 'DC', 'street', 'serialNumber', 'emailAddress'];
-/** Only the last value of a repeated key would count, so an edit of the first one would have no effect. */
-const RULES: FileRules = { contents: 'the form {"principals": []}', repeatedKeys: false };
 
 /** A policy with the likely mistakes in its file, or the problems of an invalid file. */
 export type ParsedPolicy =
@@ -149,9 +147,9 @@ type Contents = z.infer<typeof file>;
 
 /** Parses the access file with the name `name`. Each problem and warning begins with its position. */
 export function parsePolicy(name: string, bytes: Buffer): ParsedPolicy {
-  const parsed = parseFile(name, bytes, RULES);
+  const parsed = parseFile(name, bytes, 'the form {"principals": []}');
   if ('problem' in parsed) return { problems: shown([parsed.problem]) };
-  const problems: string[] = [];
+  const problems = [...parsed.repetitions];
   const warnings: string[] = [];
   const into =
     (findings: string[]): Report =>

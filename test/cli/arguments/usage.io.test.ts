@@ -214,8 +214,7 @@ describe('usage', () => {
   it('rejects two different grant freezes', async () => {
     const { code, err } = await run('config check --grant-freeze 2s --hold-ms 1000');
     expect(code).toBe(2);
-    expect(err).toContain('are one setting, so give one value');
-    expect((await run('config check --grant-freeze 1s --hold-ms 1000 --xyz')).err).not.toContain('--grant-freeze');
+    expect(err).toContain('are one setting, so remove one of them');
   });
 });
 

@@ -15,7 +15,7 @@ function check(args: string, lines = '', environment: Record<string, string> = {
 
 describe('fencepost config check', () => {
   it('prints each effective setting with its source, and creates nothing', async () => {
-    const environment = { FENCEPOST_DRAIN: '2s', FENCEPOST_LOGLEVEL: 'warn' };
+    const environment = { FENCEPOST_DRAIN: '2s' };
     const { code, out, err } = await check(`${file} --disk-floor 1KiB`, 'drain: 1s', environment);
     expect(code).toBe(0);
     const rows = out.split('\n').map((line) => line.split(/ +/));
@@ -23,7 +23,7 @@ describe('fencepost config check', () => {
     expect(rows).toContainEqual(['drainMs', 'FENCEPOST_DRAIN', '2000']);
     expect(rows).toContainEqual(['diskFloorBytes', '--disk-floor', '1024']);
     expect(rows).toContainEqual(['floor', 'default', 'none']);
-    expect(err).toMatch(/^warning: FENCEPOST_LOGLEVEL .*\nThe configuration is valid\.$/);
+    expect(err).toBe('The configuration is valid.');
     expect(existsSync(dataDir)).toBe(false);
   });
 
@@ -52,6 +52,17 @@ describe('fencepost config check', () => {
     expect(code).toBe(2);
     expect(err).toMatch(/clientCertFile \(.*clientKeyFile \(.*accessFile \(/s);
     expect(err).not.toContain('is valid');
+  });
+
+  it('reports misspelt and repeated settings together with the problems of the access file', async () => {
+    const accessFile = join(directory, 'access.yaml');
+    writeFileSync(accessFile, 'principals: [{ subject: CN=a, holder: [jobs-] }]');
+    const flags = `--log-level warn --log-level=info --access-file ${accessFile}`;
+    const { code, err } = await check(`${file} ${flags}`, 'autoRepiar: true', { FENCEPOST_AUDIT_GRANT: 'true' });
+    expect(code).toBe(2);
+    expect(err).toMatch(
+      /4 problems.*--log-level is repeated.*setting autoRepiar.*FENCEPOST_AUDIT_GRANT is not a setting.*ends inside a name/s,
+    );
   });
 
   it('gives the remedy for a removed setting, in each source', async () => {

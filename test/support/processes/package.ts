@@ -8,7 +8,7 @@ import { Child, type ChildOptions } from './child.js';
 /** The root of the repository. A bundled program lies at the same depth as this file. */
 export const ROOT = resolve(import.meta.dirname, '../../..');
 
-/** The test's environment without its own variables, which could name another cluster or make a node warn. */
+/** The test's environment without its own variables, which could name another cluster or stop a node. */
 export const ENVIRONMENT = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^FENC(EPOST|ING)_/.test(name)),
 );

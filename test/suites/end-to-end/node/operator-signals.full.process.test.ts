@@ -31,11 +31,6 @@ it('the nodes of `fencepost dev` end when it is killed', async () => {
   expect(endpoints).toHaveLength(3);
 });
 
-it('a node warns about a variable that it ignores', async () => {
-  await using cluster = await ProcessCluster.started({ nodes: 1, environment: { n1: { FENCEPOST_CA_FILE: 'ca' } } });
-  expect(cluster.nodes[0]?.log).toMatch(/"warn".*FENCEPOST_CA_FILE .*did you mean FENCEPOST_CLIENT_CA_FILE/);
-});
-
 it('a data directory without permissions gets a plain message', async () => {
   const home = await configured(1);
   await mkdir(join(home, 'n1'));
