@@ -18,7 +18,7 @@ COPY --from=assembly /assembled/bin /usr/local/bin
 # A new volume takes its owner from this directory.
 COPY --from=assembly --chown=65532:65532 /assembled/data /var/lib/fencepost
 
-# These addresses are reachable from outside, so the node needs certificates or FENCEPOST_INSECURE=true.
+# These addresses are reachable from outside, so the node needs certificates and an access file, or FENCEPOST_INSECURE=true.
 ENV FENCEPOST_DATA_DIR=/var/lib/fencepost \
     FENCEPOST_CLIENT_ADDRESS=0.0.0.0:7101 \
     FENCEPOST_PEER_ADDRESS=0.0.0.0:7201 \

@@ -1,8 +1,9 @@
-# Overlay for compose.yaml: mutual TLS for clients and between members. See docs/operations/containers.md.
+# Overlay for compose.yaml: mutual TLS for clients and between members, and access rules. See docs/operations/containers.md.
 
 x-tls: &tls
   environment:
     FENCEPOST_INSECURE: 'false'
+    FENCEPOST_ACCESS_FILE: /etc/fencepost/access/access.json
     FENCEPOST_CLIENT_CERT_FILE: /etc/fencepost/tls/server.pem
     FENCEPOST_CLIENT_KEY_FILE: /etc/fencepost/tls/server-key.pem
     FENCEPOST_CLIENT_CA_FILE: /etc/fencepost/tls/ca.pem
@@ -19,11 +20,14 @@ services:
     <<: *tls
     volumes:
       - ${CERT_DIR:-../.fencepost/certs}/n1:/etc/fencepost/tls:ro
+      - &access ${ACCESS_DIR:?set it to the full path of a folder that has the file access.json}:/etc/fencepost/access:ro
   n2:
     <<: *tls
     volumes:
       - ${CERT_DIR:-../.fencepost/certs}/n2:/etc/fencepost/tls:ro
+      - *access
   n3:
     <<: *tls
     volumes:
       - ${CERT_DIR:-../.fencepost/certs}/n3:/etc/fencepost/tls:ro
+      - *access

@@ -75,8 +75,10 @@ tls:
   # The DNS domain of the Kubernetes cluster, for the full names in the issuers' certificates.
   clusterDomain: cluster.local
 
-# The name of a secret whose key access.json is the access file. Without it, every client may call everything.
+# The name of a secret whose key access.json is the access file. Required, unless `insecure` is true.
 accessSecret: ''
+# Allows a cluster without an access file, in which every client that can connect may end any lease and remove members.
+insecure: false
 
 monitoring:
   # Creates a PodMonitor for the Prometheus operator.

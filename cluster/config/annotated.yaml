@@ -16,7 +16,7 @@ autoRepair: true
 
 clientAddress: 0.0.0.0:7101
 peerAddress: 0.0.0.0:7201
-# Without TLS, every machine that reaches these ports is trusted.
+# Without TLS and an access file, every machine that reaches these ports is trusted.
 insecure: true
 
 defaultTtl: 15s

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: fencepost
     app.kubernetes.io/name: fencepost
   annotations:
-    checksum/members: 113d62863321946eb239134fbcb591ed69765df3b104fd6616e5f70af4e39462
+    checksum/members: ec7aa4cd228e9d7d65ccba96a5ffc9d92bb4dc6d5fd3db17afa9eb8c7fa3bc00
 spec:
   serviceName: fencepost
   # Changing this number does not change the membership. See docs/operations/by-hand.md.
@@ -90,6 +90,7 @@ spec:
             - { name: FENCEPOST_PEER_CA_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-ca.pem }
             - { name: FENCEPOST_PEER_CERT_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer.pem }
             - { name: FENCEPOST_PEER_KEY_FILE, value: /etc/fencepost/$(FENCEPOST_NODE_ID)/peer-key.pem }
+            - { name: FENCEPOST_ACCESS_FILE, value: /etc/fencepost/access/access.json }
             # The rest of the memory limit is for LevelDB, buffers and V8's young generation.
             - { name: NODE_OPTIONS, value: "--max-old-space-size=1433" }
           ports:
@@ -122,6 +123,7 @@ spec:
             - { name: tls-0, mountPath: /etc/fencepost/fencepost-0, readOnly: true }
             - { name: tls-1, mountPath: /etc/fencepost/fencepost-1, readOnly: true }
             - { name: tls-2, mountPath: /etc/fencepost/fencepost-2, readOnly: true }
+            - { name: access, mountPath: /etc/fencepost/access, readOnly: true }
       volumes:
         - name: tls-0
           secret:
@@ -132,6 +134,7 @@ spec:
         - name: tls-2
           secret:
             secretName: fencepost-2
+        - { name: access, secret: { secretName: "fencepost-access" } }
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

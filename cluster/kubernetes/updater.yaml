@@ -118,7 +118,7 @@ spec:
                   https.get(call, async (response) => {
                     const { metadata, spec, status, message } = await require('stream/consumers').json(response);
                     const done =
-                      metadata.annotations?.['checksum/members'] === '113d62863321946eb239134fbcb591ed69765df3b104fd6616e5f70af4e39462' &&
+                      metadata.annotations?.['checksum/members'] === 'ec7aa4cd228e9d7d65ccba96a5ffc9d92bb4dc6d5fd3db17afa9eb8c7fa3bc00' &&
                       status.observedGeneration === metadata.generation &&
                       status.updatedReplicas === spec.replicas &&
                       status.availableReplicas === spec.replicas;

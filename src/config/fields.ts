@@ -248,7 +248,7 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     kind: 'boolean',
     schema: boolean,
     fallback: false,
-    about: 'allow listening without TLS on addresses that other machines can reach',
+    about: 'allow listening without TLS or without an access file on addresses that other machines can reach',
   },
   diskFloorBytes: {
     kind: 'size',

@@ -35,6 +35,7 @@ export function checkRelations(valid: Valid, report: Report): void {
     );
   checkMembers(valid, report);
   checkListeners(valid, report);
+  checkReachablePorts(valid, report);
   checkTls(valid, report);
   for (const prefix of repeatedPrefixes(valid.prefixQuotas ?? []))
     report(['prefixQuotas'], `prefixQuotas names ${prefix} twice`);
@@ -63,20 +64,27 @@ function checkListeners(valid: Valid, report: Report): void {
       if (valid[other] === address)
         report([name, other], `${name} and ${other} are both ${address}: give each its own port`);
   }
+}
+
+/** TLS alone keeps nobody out, and with client certificates alone, every client is an operator. */
+function checkReachablePorts(valid: Valid, report: Report): void {
   if (valid.insecure !== false) return;
-  const certificates = {
-    clientAddress: 'clientCertFile',
-    peerAddress: 'peerCertFile',
-    apiAddress: 'clientCertFile',
-  } as const;
-  for (const name of ['clientAddress', 'peerAddress', 'apiAddress'] as const) {
+  const forClients = ['clientCertFile', 'accessFile'] as const;
+  const ports = [
+    ['clientAddress', forClients],
+    ['peerAddress', ['peerCertFile']],
+    ['apiAddress', forClients],
+  ] as const;
+  for (const [name, needed] of ports) {
     const text = valid[name] ?? '';
     const address = parseAddress(text);
-    if (address !== undefined && !isLoopback(address) && valid[certificates[name]] === '')
-      report(
-        [name],
-        `${name} (${text}) can be reached from other machines without TLS: set ${certificates[name]}, set insecure to true if the network is trusted, or listen on 127.0.0.1`,
-      );
+    const missing = needed.filter((setting) => valid[setting] === '');
+    if (address === undefined || isLoopback(address) || missing.length === 0) continue;
+    const protections = missing.map((setting) => (setting === 'accessFile' ? 'access rules' : 'TLS'));
+    report(
+      [name],
+      `${name} (${text}) can be reached from other machines without ${protections.join(' or ')}: set ${missing.join(' and ')}, listen on 127.0.0.1, or set insecure to true if everyone who can connect may end any lease and remove members`,
+    );
   }
 }
 

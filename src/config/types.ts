@@ -69,7 +69,7 @@ export interface NodeConfig {
   readonly peerCaFile: string;
   /** The file with the roles of clients, reloaded when it changes. Default '', none: every client may do anything. */
   readonly accessFile: string;
-  /** Allows listening without TLS on addresses that other machines can reach. Default false. */
+  /** Allows listening without TLS or without an access file on addresses that other machines can reach. Default false. */
   readonly insecure: boolean;
   /** Bytes that must be free for new leases to be granted. Default 536 870 912 (512 MiB). */
   readonly diskFloorBytes: number;

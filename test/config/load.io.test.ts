@@ -255,7 +255,30 @@ describe('configuration problems', () => {
     ['itself among the members', { nodeId: 'n9' }, ['members must contain this node, n9']],
     ['the HTTP listener', { httpAddress: '127.0.0.1:7101' }, ['clientAddress and httpAddress are both']],
     ['the API listener', { apiAddress: '127.0.0.1:7301' }, ['httpAddress and apiAddress are both']],
-    ['a reachable API listener', { apiAddress: '0.0.0.0:7401' }, ['without TLS: set clientCertFile']],
+    [
+      'a reachable API listener',
+      { apiAddress: '0.0.0.0:7401' },
+      ['without TLS or access rules: set clientCertFile and accessFile'],
+    ],
+    [
+      'reachable listeners with TLS and client certificates, but no access file',
+      {
+        clientAddress: '[::]:7101',
+        apiAddress: '[::]:7401',
+        clientCertFile: 'c',
+        clientKeyFile: 'k',
+        clientCaFile: 'a',
+        peerCertFile: 'c',
+        peerKeyFile: 'k',
+        peerCaFile: 'a',
+      },
+      ['7101) can be reached from other machines without access rules: set accessFile', '7401) can be reached'],
+    ],
+    [
+      'a reachable listener with TLS and an access file',
+      { clientAddress: '[::]:7101', clientCertFile: 'c', clientKeyFile: 'k', accessFile: 'a' },
+      [],
+    ],
     [
       'mistakes in the monitored domains',
       { monitoredDomains: 'jobs/, a every=25, b evry=1h, c, hold=1h, c vacancy=1m' },
@@ -281,7 +304,7 @@ describe('configuration problems', () => {
     [
       'TLS on one of two reachable listeners',
       { clientAddress: '[::]:7101', peerAddress: '[::]:7201', clientCertFile: 'c', clientKeyFile: 'k' },
-      ['peerAddress ([::]:7201) can be reached'],
+      ['without access rules', 'peerAddress ([::]:7201) can be reached from other machines without TLS'],
     ],
     [
       'TLS on a reachable peer listener',

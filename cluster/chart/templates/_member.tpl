@@ -179,4 +179,7 @@ spec:
 {{- if .Values.accessSecret }}
 - { name: FENCEPOST_ACCESS_FILE, value: /etc/fencepost/access/access.json }
 {{- end }}
+{{- if .Values.insecure }}
+- { name: FENCEPOST_INSECURE, value: 'true' }
+{{- end }}
 {{- end }}

@@ -4,6 +4,9 @@
 {{- if and (ne $name .Release.Name) (gt (len $name) 45) }}
 {{- fail (printf "the name %s has more than 45 characters: set a shorter fullnameOverride" $name) }}
 {{- end }}
+{{- if not (or .Values.accessSecret .Values.insecure (.Values.env).FENCEPOST_ACCESS_FILE) }}
+{{- fail "the members need access rules: set accessSecret to a secret with the key access.json (docs/operations/kubernetes.md#roles), or set insecure=true if every client that can connect may end any lease and remove members" }}
+{{- end }}
 {{- if and .Values.tls.clientIssuerRef (not .Values.tls.issuerRef) }}
 {{- fail "tls.clientIssuerRef needs tls.issuerRef, the issuer for the peer port" }}
 {{- end }}

@@ -1,6 +1,5 @@
 /** Sets up the access control of a node. */
 import type { Registry } from '@prometheus-io/client';
-import { isLoopback, parseAddress } from '../../base/address.js';
 import { AccessControl } from '../../server/access/access-control.js';
 import { keepPolling } from '../../config/polled-files.js';
 import type { NodeConfig } from '../../config/types.js';
@@ -22,7 +21,6 @@ export interface NodeAccess {
 /** Reads the access file, if `config` names one. @throws `UsageError` that lists the problems of the file. */
 export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
   if (config.accessFile === '') {
-    warnIfReachable(config, log);
     return {
       control: new AccessControl(),
       start(registry) {
@@ -51,17 +49,6 @@ export function loadAccess(config: NodeConfig, log: Log): NodeAccess {
       };
     },
   };
-}
-
-function warnIfReachable({ clientAddress, apiAddress }: NodeConfig, log: Log): void {
-  const reachable = Object.entries({ clientAddress, apiAddress }).filter(([, text]) => {
-    const address = parseAddress(text);
-    return address !== undefined && !isLoopback(address);
-  });
-  if (reachable.length === 0) return;
-  log.warn('every client that can connect may end any lease and remove members; set accessFile to assign roles', {
-    ...Object.fromEntries(reachable),
-  });
 }
 
 function addMetrics(registry: Registry, file: AccessFile | undefined): void {

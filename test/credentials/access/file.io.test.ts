@@ -193,17 +193,6 @@ describe('an access file', () => {
     expect(load('0.0.0.0:7201')).toThrow(/accessFile needs peerCertFile/);
     expect(load('127.0.0.1:7201')).not.toThrow();
   });
-
-  it('is recommended to a node that other machines can reach', () => {
-    const { lines, log } = capturedLog();
-    loadAccess(CONFIG, log);
-    loadAccess({ ...CONFIG, clientAddress: '0.0.0.0:7101' }, log);
-    loadAccess({ ...CONFIG, apiAddress: '0.0.0.0:7401' }, log);
-    expect(lines).toMatchObject([
-      { level: 'warn', clientAddress: '0.0.0.0:7101' },
-      { level: 'warn', apiAddress: '0.0.0.0:7401' },
-    ]);
-  });
 });
 
 describe('a bearer token', () => {

@@ -25,11 +25,13 @@ interface Template {
 type Rendered = Manifest & { metadata: { name: string }; spec: Template & { jobTemplate: { spec: Template } } };
 
 const AS_ADMIN = '--cert-file admin/client.pem --key-file admin/client-key.pem';
+const REQUIRED = { accessSecret: 'access' };
+const NO_ACCESS_RULES = { accessSecret: '', insecure: true };
 const BACKUP = { schedule: '17 * * * *', claim: 'backups', keep: 2 };
 
 function render(values: object, ...flags: string[]) {
   const file = join(temporaryFolder(), 'values.json');
-  writeFileSync(file, JSON.stringify(values));
+  writeFileSync(file, JSON.stringify({ ...REQUIRED, ...values }));
   const all = parseManifests(
     helm('template', 'locks', 'cluster/chart', '-n', 'shop', '-f', file, ...flags),
   ) as Rendered[];
@@ -95,7 +97,7 @@ beforeEach((context) => {
 });
 
 it('passes helm lint', () => {
-  helm('lint', '--strict', 'cluster/chart');
+  helm('lint', '--strict', 'cluster/chart', '--set=accessSecret=access');
 });
 
 it('gives a node settings that it accepts, and a heap within the memory limit', () => {
@@ -130,6 +132,11 @@ it('gives a node settings that it accepts, and a heap within the memory limit', 
   expect(one('StatefulSet')).toHaveProperty('spec.template.spec.containers.0.resources.limits.memory', '8192Mi');
 });
 
+it('gives a node settings that it accepts without access rules, if insecure is set', () => {
+  const environment = environmentOf(render({ ...NO_ACCESS_RULES, replicas: 5 }).one('StatefulSet'));
+  expect(loadConfig({ file: undefined, environment, flags: {} })).toMatchObject({ accessFile: '', insecure: true });
+});
+
 it('sets a variable once if both the chart and env name it', () => {
   const env = {
     NODE_OPTIONS: '--title=a,b',
@@ -150,7 +157,11 @@ it('can turn the API port off', () => {
 });
 
 it('asks cert-manager for a certificate for each secret that a pod mounts', () => {
-  const { all, one } = render({ tls: { issuerRef: { name: 'ca', kind: 'Issuer' } }, backup: BACKUP });
+  const { all, one } = render({
+    ...NO_ACCESS_RULES,
+    tls: { issuerRef: { name: 'ca', kind: 'Issuer' } },
+    backup: BACKUP,
+  });
   const certificates = all.filter(({ kind }) => kind === 'Certificate');
   const secrets = (of: unknown) => [...new Set(JSON.stringify(of).match(/"secretName":"[^"]+"/g))].sort();
   expect(secrets(certificates)).toEqual(secrets([one('StatefulSet'), one('CronJob'), one('Pod')]));
@@ -206,7 +217,7 @@ it('gives the backup a bearer token only if the nodes cannot identify it by its 
   const job = (values: object) => JSON.stringify(render({ backup: BACKUP, ...values }).one('CronJob'));
   const tls = { requireClientCertificates: false };
   expect(job({ accessSecret: 'roles', tls })).toContain('"secretKeyRef":{"name":"locks-backup-token","key":"token"}');
-  expect(job({ accessSecret: 'roles' }) + job({ tls })).not.toContain('token');
+  expect(job({ accessSecret: 'roles' }) + job({ ...NO_ACCESS_RULES, tls })).not.toContain('token');
 });
 
 it('keeps the issuer of clients away from the peer port', () => {
@@ -242,6 +253,7 @@ it.each([
   const values = [
     override,
     'enabled=true',
+    'accessSecret=access',
     'backup.schedule=@daily',
     'backup.claim=b',
     'tls.issuerRef.name=ca',
@@ -298,8 +310,8 @@ it("applies Helm's conventional values", () => {
       containers: [{ resources: { requests: { cpu: '1', memory: '1.5Gi' } } }],
     },
   });
-  expect(member).toHaveProperty('spec.volumes.3.name', 'extra');
-  expect(member).toHaveProperty('spec.containers.0.volumeMounts.4.mountPath', '/extra');
+  expect(member).toHaveProperty('spec.volumes.4.name', 'extra');
+  expect(member).toHaveProperty('spec.containers.0.volumeMounts.5.mountPath', '/extra');
   expect(environmentOf(one('StatefulSet'))['NODE_OPTIONS']).toBe('--max-old-space-size=1075');
 });
 
@@ -328,6 +340,7 @@ it.each([
   [{ nameOverride: 'a'.repeat(40) }, /more than 45 characters/],
   [{ resources: { limits: { memory: '256Mi' } } }, /at least 512Mi/],
   [{ tls: { clientIssuerRef: { name: 'ca' } } }, /needs tls.issuerRef/],
+  [{ accessSecret: '' }, /need access rules/],
   [{ replica: 5 }, /replica/],
   [{ replicas: 2 }, /replicas/],
   [{ memoryMiB: '2Gi' }, /memoryMiB/],
@@ -339,12 +352,12 @@ it.each([
 it('lets empty members bootstrap again only until the grant freeze is set to 0s', { tags: [FULL_TAG] }, async () => {
   const { cluster, run, upgrade, untilReady, startEmpty, update } = await members();
   const floor = Date.now() * 1_000;
-  upgrade({ form: true, env: { FENCEPOST_GRANT_FREEZE: '1s', FENCEPOST_FLOOR: String(floor) } });
+  upgrade({ ...NO_ACCESS_RULES, form: true, env: { FENCEPOST_GRANT_FREEZE: '1s', FENCEPOST_FLOOR: String(floor) } });
   await startEmpty();
   await untilReady();
   const { stdout: token } = await run(`acquire job --ttl 1h --wait 1m --token-only ${AS_ADMIN}`);
 
-  upgrade({ form: true, env: { FENCEPOST_GRANT_FREEZE: '0s', FENCEPOST_FLOOR: String(floor) } });
+  upgrade({ ...NO_ACCESS_RULES, form: true, env: { FENCEPOST_GRANT_FREEZE: '0s', FENCEPOST_FLOOR: String(floor) } });
   await update();
   expect(await run(`verify job ${token.trim()} ${AS_ADMIN}`)).toMatchObject({ code: 0 });
 

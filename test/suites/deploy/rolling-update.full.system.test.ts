@@ -223,7 +223,7 @@ test(
     for (const pod of parseManifests(readFileSync(join(cwd, 'pods.yaml'), 'utf8'))) await admit(pod);
 
     const release = ['locks', 'cluster/chart', '--kubeconfig', plane.kubeconfig];
-    helm('install', ...release, '--set', 'image=one,form=false');
+    helm('install', ...release, '--set', 'image=one,accessSecret=access,form=false');
     await plane.call('PATCH', `${SET}/scale?fieldManager=kubectl`, { spec: { replicas: 0 } });
     const flags = /`helm upgrade fencepost cluster\/chart (.*?)`/.exec(runbook)?.[1] ?? '';
     helm('upgrade', ...release, ...flags.split(' '));

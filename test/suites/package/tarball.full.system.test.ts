@@ -183,7 +183,9 @@ describe('npm run release', () => {
 
     const chart = (await output(HELM, 'show', 'chart', CHART)).split('\n');
     expect(chart).toEqual(expect.arrayContaining([`version: ${VERSION}`, `appVersion: ${VERSION}`]));
-    expect(await output(HELM, 'template', 'fencepost', CHART)).toContain(`/fencepost:${VERSION}"`);
+    expect(await output(HELM, 'template', 'fencepost', CHART, '--set=accessSecret=access')).toContain(
+      `/fencepost:${VERSION}"`,
+    );
   });
 
   it('names its commit in `fencepost version`', async () => {

@@ -7,6 +7,8 @@ import type { Draft, Finding } from './record.js';
 const FILES = ['disruption-budget.yaml', 'service.yaml', 'stateful-set.yaml', 'updater.yaml'];
 const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 const HELM_LINES = /^ *(# Source|helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm;
+/** The values that have no default. */
+const REQUIRED = '--set=accessSecret=fencepost-access';
 const NO_HELM = 'no Helm: put helm on the path, or name its folder in FENCEPOST_KUBERNETES_BIN';
 
 const headerOf = (source: string): string => `# Generated from ${source} by \`npm run fix\`.\n`;
@@ -19,7 +21,7 @@ export function draftManifests(): Finding[] {
 }
 
 function render(name: string): Draft {
-  const args = ['template', 'fencepost', 'cluster/chart', '--show-only', `templates/${name}`];
+  const args = ['template', 'fencepost', 'cluster/chart', REQUIRED, '--show-only', `templates/${name}`];
   const manifest = execFileSync(HELM, args, { encoding: 'utf8' })
     .replace(HELM_LINES, '')
     .replace(/^---\n/, '');

@@ -217,8 +217,14 @@ it('compose.tls.yaml serves only clients with a certificate', async (context) =>
     'worker',
     ...NODES.flatMap((node) => ['--node', `${node}=${node},localhost,127.0.0.1`]),
   );
-  await output('chmod', ['-R', 'g+rX', ...NODES.map((node) => join(certs, node))]);
+  const access = temporaryFolder();
+  writeFileSync(
+    join(access, 'access.json'),
+    JSON.stringify({ principals: [{ subject: 'CN=worker', operator: true }] }),
+  );
+  await output('chmod', ['-R', 'g+rX', access, ...NODES.map((node) => join(certs, node))]);
   const { up, clients } = await project(tool, ['cluster/compose.tls.yaml'], {
+    ACCESS_DIR: access,
     CERT_DIR: certs,
     CERT_GROUP: String(userInfo().gid),
   });
