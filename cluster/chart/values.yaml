@@ -12,8 +12,8 @@ image: YOUR-REGISTRY/YOUR-PROJECT/fencepost:0.9.0
 imagePullPolicy: ''
 imagePullSecrets: []
 
-# The cluster's name. Guards store it with their fences, so it must never change.
-cluster: production
+# Required: a name that none of your other clusters has. Guards store it with their fences, so it must never change.
+cluster: ''
 # The number of pods. Changing it does not change the membership; see docs/operations/by-hand.md.
 replicas: 3
 # Lets empty members bootstrap a cluster. Once it has existed, they also need a restored backup or a grant freeze.
@@ -67,10 +67,10 @@ serviceAccount:
 tls:
   # With false, clients need no certificate and can authenticate with bearer tokens.
   requireClientCertificates: true
-  # A cert-manager issuer that provides its CA, such as { name: fencepost-ca, kind: Issuer }. Without one, each member
-  # needs a secret of its own name with the files that `fencepost cert` creates.
+  # The cert-manager issuer for the peer port, such as { name: fencepost-members, kind: Issuer }. It must provide its CA.
+  # Without issuers, each member needs a secret of its own name with the files that `fencepost cert` creates.
   issuerRef: {}
-  # A second issuer, for the client port and its clients. Its certificates cannot act as members.
+  # The issuer for the client port and its clients. Required with issuerRef, and must have another CA.
   clientIssuerRef: {}
   # The DNS domain of the Kubernetes cluster, for the full names in the issuers' certificates.
   clusterDomain: cluster.local

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: fencepost
     app.kubernetes.io/name: fencepost
   annotations:
-    checksum/members: ec7aa4cd228e9d7d65ccba96a5ffc9d92bb4dc6d5fd3db17afa9eb8c7fa3bc00
+    checksum/members: 60de09fefd595fa591beba5b2932e2cd5952f7393956bb03cd0022f82503bbd7
 spec:
   serviceName: fencepost
   # Changing this number does not change the membership. See docs/operations/by-hand.md.
@@ -65,7 +65,7 @@ spec:
             - name: FENCEPOST_NODE_ID
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
-            - { name: FENCEPOST_CLUSTER, value: "production" }
+            - { name: FENCEPOST_CLUSTER, value: "<YOUR CLUSTER NAME>" }
             - name: FENCEPOST_MEMBERS
               value: >-
                 fencepost-0=fencepost-0.fencepost:7201,

@@ -118,7 +118,7 @@ spec:
                   https.get(call, async (response) => {
                     const { metadata, spec, status, message } = await require('stream/consumers').json(response);
                     const done =
-                      metadata.annotations?.['checksum/members'] === 'ec7aa4cd228e9d7d65ccba96a5ffc9d92bb4dc6d5fd3db17afa9eb8c7fa3bc00' &&
+                      metadata.annotations?.['checksum/members'] === '60de09fefd595fa591beba5b2932e2cd5952f7393956bb03cd0022f82503bbd7' &&
                       status.observedGeneration === metadata.generation &&
                       status.updatedReplicas === spec.replicas &&
                       status.availableReplicas === spec.replicas;

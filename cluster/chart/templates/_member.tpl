@@ -114,15 +114,6 @@ spec:
       {{- else }}
       secret:
         secretName: {{ $name }}-{{ . }}
-        {{- if $.Values.tls.issuerRef }}
-        items:
-          - { key: ca.crt, path: ca.pem }
-          - { key: tls.crt, path: server.pem }
-          - { key: tls.key, path: server-key.pem }
-          - { key: ca.crt, path: peer-ca.pem }
-          - { key: tls.crt, path: peer.pem }
-          - { key: tls.key, path: peer-key.pem }
-        {{- end }}
       {{- end }}
     {{- end }}
     {{- with .Values.accessSecret }}

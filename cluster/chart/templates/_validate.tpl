@@ -4,17 +4,32 @@
 {{- if and (ne $name .Release.Name) (gt (len $name) 45) }}
 {{- fail (printf "the name %s has more than 45 characters: set a shorter fullnameOverride" $name) }}
 {{- end }}
+{{- if not .Values.cluster }}
+{{- fail "set cluster to a name that none of your other clusters has, because guards tell clusters apart by it. A release that was installed without this value must keep cluster=production" }}
+{{- end }}
 {{- if not (or .Values.accessSecret .Values.insecure (.Values.env).FENCEPOST_ACCESS_FILE) }}
 {{- fail "the members need access rules: set accessSecret to a secret with the key access.json (docs/operations/kubernetes.md#roles), or set insecure=true if every client that can connect may end any lease and remove members" }}
 {{- end }}
 {{- if and .Values.tls.clientIssuerRef (not .Values.tls.issuerRef) }}
 {{- fail "tls.clientIssuerRef needs tls.issuerRef, the issuer for the peer port" }}
 {{- end }}
+{{- with .Values.tls.issuerRef }}
+{{- $defaults := dict "kind" "Issuer" "group" "cert-manager.io" }}
+{{- if or (not $.Values.tls.clientIssuerRef) (deepEqual (merge dict . $defaults) (merge dict $.Values.tls.clientIssuerRef $defaults)) }}
+{{- fail "tls.issuerRef needs tls.clientIssuerRef, an issuer with another CA: anyone who can get a certificate from the members' issuer can act as a member" }}
+{{- end }}
+{{- end }}
 {{- if lt (int (include "fencepost.memoryMiB" .)) 512 }}
 {{- fail "a member needs at least 512Mi of memory: raise resources.limits.memory" }}
 {{- end }}
 {{- if .Release.IsUpgrade }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $cluster := default $.Values.cluster ($.Values.env).FENCEPOST_CLUSTER | toString }}
+{{- range (first .spec.template.spec.containers).env }}
+{{- if and (eq .name "FENCEPOST_CLUSTER") (ne (toString .value) $cluster) }}
+{{- fail (printf "the cluster's name cannot change from %s to %s, because the volumes and the guards' fences store it: set cluster=%s" .value $cluster .value) }}
+{{- end }}
+{{- end }}
 {{- $old := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
 {{- $new := $.Values.storage.size }}
 {{- /* Sizes in different units may be equal, so the API server compares those. */}}

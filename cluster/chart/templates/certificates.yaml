@@ -2,9 +2,7 @@
 {{- with .Values.tls.issuerRef }}
 {{- range $at := until (int $.Values.replicas) }}
 {{- $pod := printf "%s-%d" $name $at }}
-{{- /* Without an issuer for clients, one certificate serves both ports. */}}
-{{- $issuers := dict $pod $.Values.tls.issuerRef }}
-{{- with $.Values.tls.clientIssuerRef }}{{ $_ := set $issuers (print $pod "-server") . }}{{ end }}
+{{- $issuers := dict $pod $.Values.tls.issuerRef (print $pod "-server") $.Values.tls.clientIssuerRef }}
 {{- range $secret, $issuer := $issuers }}
 ---
 apiVersion: cert-manager.io/v1
@@ -43,7 +41,7 @@ metadata:
   {{- include "fencepost.labels" (list $) | nindent 2 }}
 spec:
   secretName: {{ $name }}-{{ . }}
-  issuerRef: {{ default $.Values.tls.issuerRef $.Values.tls.clientIssuerRef | toJson }}
+  issuerRef: {{ toJson $.Values.tls.clientIssuerRef }}
   commonName: {{ $name }}-{{ . }}
   usages: [digital signature, client auth]
   privateKey: { algorithm: ECDSA, rotationPolicy: Always }

@@ -25,8 +25,9 @@ interface Template {
 type Rendered = Manifest & { metadata: { name: string }; spec: Template & { jobTemplate: { spec: Template } } };
 
 const AS_ADMIN = '--cert-file admin/client.pem --key-file admin/client-key.pem';
-const REQUIRED = { accessSecret: 'access' };
+const REQUIRED = { cluster: 'orders', accessSecret: 'access' };
 const NO_ACCESS_RULES = { accessSecret: '', insecure: true };
+const ISSUERS = { issuerRef: { name: 'peers' }, clientIssuerRef: { name: 'clients' } };
 const BACKUP = { schedule: '17 * * * *', claim: 'backups', keep: 2 };
 
 function render(values: object, ...flags: string[]) {
@@ -97,7 +98,7 @@ beforeEach((context) => {
 });
 
 it('passes helm lint', () => {
-  helm('lint', '--strict', 'cluster/chart', '--set=accessSecret=access');
+  helm('lint', '--strict', 'cluster/chart', '--set=cluster=orders,accessSecret=access');
 });
 
 it('gives a node settings that it accepts, and a heap within the memory limit', () => {
@@ -159,12 +160,15 @@ it('can turn the API port off', () => {
 it('asks cert-manager for a certificate for each secret that a pod mounts', () => {
   const { all, one } = render({
     ...NO_ACCESS_RULES,
-    tls: { issuerRef: { name: 'ca', kind: 'Issuer' } },
+    tls: ISSUERS,
     backup: BACKUP,
   });
   const certificates = all.filter(({ kind }) => kind === 'Certificate');
-  const secrets = (of: unknown) => [...new Set(JSON.stringify(of).match(/"secretName":"[^"]+"/g))].sort();
-  expect(secrets(certificates)).toEqual(secrets([one('StatefulSet'), one('CronJob'), one('Pod')]));
+  const secrets = (of: unknown) =>
+    [...new Set(JSON.stringify(of).match(/(?<="secretName":"|"name":")locks-(\d|backup|test)[^"]*/g))].sort();
+  expect(secrets(certificates.map(({ spec }) => spec))).toEqual(
+    secrets([one('StatefulSet'), one('CronJob'), one('Pod')].map(({ spec }) => spec)),
+  );
   expect(certificates.find(({ metadata }) => metadata.name === 'locks-1')?.spec).toMatchObject({
     dnsNames: ['locks-1.locks', 'locks'].flatMap((host) =>
       ['', '.shop', '.shop.svc', '.shop.svc.cluster.local'].map((suffix) => host + suffix),
@@ -221,10 +225,7 @@ it('gives the backup a bearer token only if the nodes cannot identify it by its 
 });
 
 it('keeps the issuer of clients away from the peer port', () => {
-  const { all, one } = render({
-    tls: { issuerRef: { name: 'peers' }, clientIssuerRef: { name: 'clients' } },
-    backup: BACKUP,
-  });
+  const { all, one } = render({ tls: ISSUERS, backup: BACKUP });
   const certificate = (name: string) =>
     all.find(({ kind, metadata }) => kind === 'Certificate' && metadata.name === name);
   expect(certificate('locks-0')).toHaveProperty('spec.issuerRef.name', 'peers');
@@ -253,10 +254,12 @@ it.each([
   const values = [
     override,
     'enabled=true',
+    'cluster=orders',
     'accessSecret=access',
     'backup.schedule=@daily',
     'backup.claim=b',
-    'tls.issuerRef.name=ca',
+    'tls.issuerRef.name=peers',
+    'tls.clientIssuerRef.name=clients',
     'monitoring.podMonitor=true',
   ];
   const text = helm('template', 'shop', parent, ...values.map((value) => `--set=fencepost.${value}`));
@@ -340,6 +343,9 @@ it.each([
   [{ nameOverride: 'a'.repeat(40) }, /more than 45 characters/],
   [{ resources: { limits: { memory: '256Mi' } } }, /at least 512Mi/],
   [{ tls: { clientIssuerRef: { name: 'ca' } } }, /needs tls.issuerRef/],
+  [{ tls: { issuerRef: { name: 'ca' } } }, /needs tls.clientIssuerRef/],
+  [{ tls: { issuerRef: { name: 'ca' }, clientIssuerRef: { name: 'ca', kind: 'Issuer' } } }, /with another CA/],
+  [{ cluster: '' }, /set cluster to a name/],
   [{ accessSecret: '' }, /need access rules/],
   [{ replica: 5 }, /replica/],
   [{ replicas: 2 }, /replicas/],

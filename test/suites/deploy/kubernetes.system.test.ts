@@ -35,7 +35,7 @@ function statefulSet() {
   return { name: metadata.name, spec, pod, container: pod.containers[0] };
 }
 
-/** Builds a pod's environment as the kubelet does, but with the certificates in `secrets`. */
+/** Builds a pod's environment as the kubelet does, but with a cluster name, and with the certificates in `secrets`. */
 function environmentOf(pod: string, secrets = '/etc/fencepost'): Record<string, string> {
   const environment: Record<string, string> = {};
   for (const { name, value = '', valueFrom } of statefulSet().container.env) {
@@ -45,7 +45,7 @@ function environmentOf(pod: string, secrets = '/etc/fencepost'): Record<string, 
     const isName = valueFrom?.fieldRef?.fieldPath === 'metadata.name';
     environment[name] = isName ? pod : expanded.replace('/etc/fencepost', secrets);
   }
-  return environment;
+  return { ...environment, FENCEPOST_CLUSTER: 'shop' };
 }
 
 beforeEach((context) => {
@@ -83,6 +83,12 @@ describe('the manifests', () => {
     );
     expect(readManifest('service.yaml')).toHaveProperty('spec.selector', labels);
     expect(readManifest('disruption-budget.yaml')).toHaveProperty('spec.selector', selector);
+  });
+
+  it('start no node until the operator has named the cluster', () => {
+    const placeholder = statefulSet().container.env.find(({ name }) => name === 'FENCEPOST_CLUSTER')?.value;
+    const environment = { ...environmentOf('fencepost-0'), FENCEPOST_CLUSTER: placeholder };
+    expect(() => loadConfig({ file: undefined, environment, flags: {} })).toThrow('not "<YOUR CLUSTER NAME>"');
   });
 
   it('let members start and find each other before any is ready, and restart no pod that lacks a quorum', () => {

@@ -59,7 +59,7 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
     return plane.call('PATCH', `${PODS}/locks-${at}/status`, { status: { phase: 'Running', conditions } });
   };
   const install = (image: string) => {
-    const values = `image=${image},ipv6=true,accessSecret=access,backup.schedule=@hourly,backup.claim=backups`;
+    const values = `image=${image},cluster=shop,ipv6=true,accessSecret=access,backup.schedule=@hourly,backup.claim=backups`;
     helm('upgrade', '--install', 'locks', 'cluster/chart', '--kubeconfig', plane.kubeconfig, '--set', values);
   };
 
@@ -148,7 +148,7 @@ test('releases of earlier charts upgrade with their names and volumes', { timeou
   for (const commit of [FIRST_CHART, LAST_RELEASE.commit]) {
     const old = temporaryFolder();
     execFileSync('tar', ['-xC', old], { input: execFileSync('git', ['archive', `${commit}:cluster/chart`]) });
-    for (const [at, flag] of [values, '--reuse-values'].entries()) {
+    for (const [at, flag] of [`${values},cluster=production`, '--reuse-values'].entries()) {
       const name = `locks-${commit.slice(0, 7)}-${at}`;
       const upgrade = (chart: string, ...flags: string[]) =>
         helm('upgrade', '--install', name, chart, '--kubeconfig', plane.kubeconfig, ...flags);
@@ -163,6 +163,7 @@ test('releases of earlier charts upgrade with their names and volumes', { timeou
         `set fullnameOverride=${name}`,
       );
       expect(() => upgrade('cluster/chart', flag, '--set=storage.size=20Gi')).toThrow('--cascade=orphan');
+      expect(() => upgrade('cluster/chart', flag, '--set=cluster=other')).toThrow('set cluster=production');
       upgrade('cluster/chart', flag);
       const upgraded = await read();
       expect(upgraded).toMatchObject({
@@ -223,7 +224,7 @@ test(
     for (const pod of parseManifests(readFileSync(join(cwd, 'pods.yaml'), 'utf8'))) await admit(pod);
 
     const release = ['locks', 'cluster/chart', '--kubeconfig', plane.kubeconfig];
-    helm('install', ...release, '--set', 'image=one,accessSecret=access,form=false');
+    helm('install', ...release, '--set', 'image=one,cluster=shop,accessSecret=access,form=false');
     await plane.call('PATCH', `${SET}/scale?fieldManager=kubectl`, { spec: { replicas: 0 } });
     const flags = /`helm upgrade fencepost cluster\/chart (.*?)`/.exec(runbook)?.[1] ?? '';
     helm('upgrade', ...release, ...flags.split(' '));

@@ -183,7 +183,7 @@ describe('npm run release', () => {
 
     const chart = (await output(HELM, 'show', 'chart', CHART)).split('\n');
     expect(chart).toEqual(expect.arrayContaining([`version: ${VERSION}`, `appVersion: ${VERSION}`]));
-    expect(await output(HELM, 'template', 'fencepost', CHART, '--set=accessSecret=access')).toContain(
+    expect(await output(HELM, 'template', 'fencepost', CHART, '--set=cluster=shop,accessSecret=access')).toContain(
       `/fencepost:${VERSION}"`,
     );
   });

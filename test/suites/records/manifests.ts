@@ -8,7 +8,9 @@ const FILES = ['disruption-budget.yaml', 'service.yaml', 'stateful-set.yaml', 'u
 const HELM = join(process.env['FENCEPOST_KUBERNETES_BIN'] ?? '', 'helm');
 const HELM_LINES = /^ *(# Source|helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm;
 /** The values that have no default. */
-const REQUIRED = '--set=accessSecret=fencepost-access';
+const REQUIRED = '--set=cluster=CLUSTER-NAME,accessSecret=fencepost-access';
+/** A node rejects this name, so no two clusters can get it. */
+const NAME_PLACEHOLDER = '<YOUR CLUSTER NAME>';
 const NO_HELM = 'no Helm: put helm on the path, or name its folder in FENCEPOST_KUBERNETES_BIN';
 
 const headerOf = (source: string): string => `# Generated from ${source} by \`npm run fix\`.\n`;
@@ -24,6 +26,7 @@ function render(name: string): Draft {
   const args = ['template', 'fencepost', 'cluster/chart', REQUIRED, '--show-only', `templates/${name}`];
   const manifest = execFileSync(HELM, args, { encoding: 'utf8' })
     .replace(HELM_LINES, '')
+    .replace('CLUSTER-NAME', NAME_PLACEHOLDER)
     .replace(/^---\n/, '');
   return { file: `cluster/kubernetes/${name}`, text: `${headerOf('cluster/chart')}${manifest.trim()}\n` };
 }

@@ -125,7 +125,7 @@ it('installs under the restricted security level and a quota', async () => {
   const file = process.env['KUBE_TEST_VALUES'];
   const values = [
     `--set=image=${image},cpu=100m,memoryMiB=512,storage.size=1Gi`,
-    '--set=accessSecret=access,serviceAccount.create=true,serviceAccount.automount=true',
+    '--set=cluster=shop,accessSecret=access,serviceAccount.create=true,serviceAccount.automount=true',
     ...(file === undefined ? [] : ['--values', file]),
   ];
   await space.helm('install', 'locks', 'cluster/chart', ...values, '--wait', TIMEOUT);
