@@ -1,7 +1,7 @@
 /** Tests what the tasks of `deploy` write and reject. `test/suites/deploy/year` follows their steps. */
 import { createHash, X509Certificate } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { checkNamedFiles } from '../../../src/credentials/named-files.js';
 import { configAt, deployed, NODES } from './kit.js';
 
@@ -34,7 +34,14 @@ describe('bootstrap settings', () => {
     const { deploy, edit, path } = await deployed();
     const edited = Date.now() * 1_000 + 30 * DAY_US;
     edit('n2/node.yaml', 'form: true', `form: false\nfloor: "${edited}"`);
-    for (const days of [2, 4]) {
+    onTestFinished(() => void vi.useRealTimers());
+    const start = Date.now();
+    // The tokens of the first attempt keep their lead through the ten days.
+    for (const [elapsedDays, days] of [
+      [0, 2],
+      [10, 14],
+    ] as const) {
+      vi.setSystemTime(start + (elapsedDays * DAY_US) / 1_000);
       await deploy('bootstrap --grant-freeze 1m');
       for (const node of NODES)
         expect(configAt(path(node))).toMatchObject({ form: true, floor: edited + days * DAY_US, holdMs: 60_000 });
