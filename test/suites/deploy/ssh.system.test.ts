@@ -218,7 +218,9 @@ test('a host that responds is never taken for dead, and a later release is never
   const rebuild = 'bootstrap --grant-freeze 1s --node n3=d.test --yes --skip-checks';
   for (const refusal of [
     'Host key verification failed.',
-    'ssh: connect to host jump.test port 22: No route to host\nConnection closed by UNKNOWN port 65535',
+    'ssh: connect to host c.test port 22: Connection refused',
+    'ssh: connect to host c.test port 22: Network is unreachable',
+    'ssh: Could not resolve hostname c.test: Name or service not known',
   ]) {
     writeFileSync(hosts.c.path('refusal'), `${refusal}\n`);
     const { code, err } = await deploy(rebuild);
@@ -228,13 +230,9 @@ test('a host that responds is never taken for dead, and a later release is never
       [1, 1, 1, 0],
     ]);
   }
-  const behindJumpHost =
-    'channel 0: open failed: connect failed: No route to host\nConnection closed by UNKNOWN port 65535\n';
   const hung = 'Connection timed out during banner exchange\nConnection to c.test port 22 timed out\n';
-  for (const failure of [behindJumpHost, hung]) {
-    writeFileSync(hosts.c.path('refusal'), failure);
-    expect((await deploy(rebuild.replace(' --yes', ''))).out).toContain('c.test counts as down');
-  }
+  writeFileSync(hosts.c.path('refusal'), hung);
+  expect((await deploy(rebuild.replace(' --yes', ''))).out).toContain('c.test counts as down');
 
   rmSync(hosts.c.path('refusal'));
   rmSync(hosts.b.path('usr/local/bin/fencepost'));

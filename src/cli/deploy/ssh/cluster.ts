@@ -10,7 +10,8 @@ import { CONFIG, PROGRAM } from '../steps/on-host.js';
 import type { Command } from '../steps/step.js';
 import { operatorOf } from '../steps/steps.js';
 import { askHost } from './facts.js';
-import { NO_CONNECTION, type Remote } from './remote.js';
+import { NO_CONNECTION } from './program.js';
+import type { Remote } from './remote.js';
 import type { Survey } from './survey.js';
 import { fetch } from './transfer.js';
 

@@ -3,7 +3,7 @@ import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
 import { certificatesIn } from '../../cert/folder.js';
 import { CONFIG, DATA, PROGRAM } from '../steps/on-host.js';
 import { parseYaml } from '../updates.js';
-import { couldNotConnect, type Remote } from './remote.js';
+import type { Remote } from './remote.js';
 
 export interface Facts {
   readonly type: 'known';
@@ -26,7 +26,7 @@ export interface Facts {
 
 export interface Unknown {
   readonly type: 'unknown';
-  /** Whether no connection could be made. After any other failure, the host's node may well be running. */
+  /** Whether the path to the host shows that it is down. After any other failure, the host's node may well be running. */
   readonly isDown: boolean;
   /** What ssh or sudo printed. */
   readonly errors: string;
@@ -58,7 +58,8 @@ export async function askHost(remote: Remote, host: string): Promise<Facts | Unk
     answers.set(name, Buffer.from(encoded.join(''), 'base64').toString().trim());
   };
   const outcome = await remote.run(host, SCRIPT, { onOutput });
-  if (outcome.code !== 0) return { type: 'unknown', isDown: couldNotConnect(outcome), errors: outcome.errors };
+  if (outcome.code !== 0)
+    return { type: 'unknown', isDown: await remote.isDown(host, outcome), errors: outcome.errors };
 
   const answer = (name: keyof typeof QUESTIONS): string => answers.get(name) ?? '';
   const settings = parseYaml(answer('settings'));

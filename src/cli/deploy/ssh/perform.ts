@@ -13,7 +13,8 @@ import { type Action, type Command, type CopyData, type Install, type LaterRun, 
 import { findArchive } from './archive.js';
 import type { ClusterCall } from './cluster.js';
 import { askHost, describeHost, type Facts, hasNode } from './facts.js';
-import { NO_CONNECTION, type Outcome, type Remote } from './remote.js';
+import { NO_CONNECTION, type Outcome } from './program.js';
+import type { Remote } from './remote.js';
 import type { Survey } from './survey.js';
 import { fetch, pipePrograms, send } from './transfer.js';
 

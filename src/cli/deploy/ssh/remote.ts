@@ -1,5 +1,4 @@
 /** Runs scripts as root on the hosts. The system's ssh brings the user's keys, known hosts and jump hosts. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -8,30 +7,22 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { shellWord } from '../../../base/shell-word.js';
 import type { Io } from '../../io.js';
-
-/** ssh exits with this code if it cannot log in, or loses its connection. */
-export const NO_CONNECTION = 255;
+import { isDown, SILENCE_S } from './down.js';
+import { type Outcome, type Running, startProgram } from './program.js';
+import { asOptions, overridesOf, readSettings, type SshSettings } from './settings.js';
 
 /** A terminal would corrupt the files that pass through. The time limits keep a dead host from hanging the task. */
-const OPTIONS = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=5', '-o', 'ServerAliveCountMax=4'];
+const OPTIONS = [
+  '-T',
+  '-o',
+  `ConnectTimeout=${SILENCE_S}`,
+  '-o',
+  'ServerAliveInterval=5',
+  '-o',
+  'ServerAliveCountMax=4',
+];
 /** Runs its argument as root. Without `-n`, sudo would take the files on standard input for a password. */
 const AS_ROOT = 'if [ "$(id -u)" = 0 ]; then exec sh -c "$1"; else exec sudo -n sh -c "$1"; fi';
-/** Explains a failure. Earlier lines are usually a banner. */
-const KEPT_LINES = 4;
-
-export interface Outcome {
-  readonly code: number;
-  /** The last lines of standard error, without a final full stop. */
-  readonly errors: string;
-}
-
-/** A running program. The caller must end its standard input, and read `output`. */
-export interface Running {
-  readonly child: ChildProcessWithoutNullStreams;
-  /** The standard output. For a script on a host, it lacks whatever the login has printed. */
-  readonly output: Readable;
-  readonly outcome: Promise<Outcome>;
-}
 
 /** The standard input of a script, and the receivers of its lines. */
 interface Streams {
@@ -48,6 +39,7 @@ export class Remote {
   /** Holds the sockets through which later calls of ssh share the first one's connection. Their paths must be short. */
   readonly #sockets = makeSocketFolder();
   readonly #logins = new Map<string, { readonly socket: string; readonly session: Running }>();
+  readonly #settings = new Map<string, SshSettings>();
   #loginCount = 0;
 
   constructor(io: Io, user: string | undefined) {
@@ -57,6 +49,7 @@ export class Remote {
 
   /** Opens the connection to `host`, unless it is open. Resolves with the outcome of a failed attempt. */
   async logIn(host: string): Promise<Outcome | undefined> {
+    if (!this.#settings.has(host)) this.#settings.set(host, await readSettings(this.#io, [...this.#login, '--', host]));
     if (this.#sockets === undefined || this.#logins.has(host) || (await this.#hasUsersConnection(host)))
       return undefined;
     const socket = join(this.#sockets, `${this.#loginCount++}`);
@@ -100,6 +93,11 @@ export class Remote {
     return await outcome;
   }
 
+  /** Whether the host is down, given the outcome of a failed {@link run}. */
+  async isDown(host: string, failure: Outcome): Promise<boolean> {
+    return await isDown(this.#io, this.#settingsOf(host), failure);
+  }
+
   /** Ends all connections. */
   close(): void {
     for (const { session } of this.#logins.values()) {
@@ -118,8 +116,13 @@ export class Remote {
     return (await outcome).code === 0;
   }
 
+  #settingsOf(host: string): SshSettings {
+    return this.#settings.get(host) ?? new Map();
+  }
+
   #ssh(host: string, script: string, settings: readonly string[]): Running {
-    const options = [...OPTIONS, ...settings.flatMap((setting) => ['-o', setting]), ...this.#login];
+    const overrides = overridesOf(this.#settingsOf(host));
+    const options = [...OPTIONS, ...asOptions([...settings, ...overrides]), ...this.#login];
     const marker = `fencepost-${randomUUID()}`;
     const marked = `printf ${marker}; (cd ~root && { ${script}; }); code=$?; printf ${marker}; exit $code`;
     // ssh joins its arguments, and the user's shell on the host splits them again.
@@ -141,21 +144,6 @@ function makeSocketFolder(): string | undefined {
   }
 }
 
-/**
- * Whether ssh could not connect to the host, which may therefore be down. ssh has one exit code for all its failures, so only
- * its text tells. A hung host counts too, although its kernel still accepts the TCP connection. Any other failure, such as an
- * unknown host key or a dead jump host, says nothing about the host's node.
- */
-export function couldNotConnect({ code, errors }: Outcome): boolean {
-  if (code !== NO_CONNECTION) return false;
-  // ssh calls the far end of a jump host or a proxy command UNKNOWN.
-  const isIndirect = /UNKNOWN port|kex_exchange_identification/.test(errors);
-  const failure = isIndirect
-    ? /open failed: connect failed|Connection to UNKNOWN port \d+ timed out/
-    : /ssh: (connect to host \S+ port \d+|Could not resolve hostname \S+):|timed out during banner exchange/;
-  return failure.test(errors);
-}
-
 /** Yields the bytes between the first two markers. A shell's start-up files may print before and after them. */
 async function* betweenMarkers(source: AsyncIterable<Buffer>, marker: Buffer): AsyncGenerator<Buffer> {
   let markers = 0;
@@ -172,26 +160,4 @@ async function* betweenMarkers(source: AsyncIterable<Buffer>, marker: Buffer): A
     if (markers === 1 && certain > 0) yield rest.subarray(0, certain);
     rest = rest.subarray(certain);
   }
-}
-
-/** Starts a program on this machine. Its outcome never rejects: a missing program has the exit code of a shell. */
-export function startProgram(name: string, args: readonly string[], cwd: string, env: Io['environment']): Running {
-  const child = spawn(name, args, { cwd, env });
-  // The exit code tells why a program stopped reading.
-  child.stdin.on('error', () => undefined);
-  const lines: string[] = [];
-  createInterface({ input: child.stderr }).on('line', (line) => {
-    if (line.trim() !== '') lines.push(line.trim());
-    if (lines.length > KEPT_LINES) lines.shift();
-  });
-  const outcome = new Promise<Outcome>((resolve) => {
-    child.on('error', (error) => {
-      resolve({ code: 127, errors: `${name} cannot be started on this machine (${error.message}): install it` });
-    });
-    child.on('close', (code, signal) => {
-      const errors = lines.join(' ').replace(/\.$/, '') || (signal ?? `exit code ${code ?? 0}`);
-      resolve({ code: code ?? NO_CONNECTION, errors });
-    });
-  });
-  return { child, output: child.stdout, outcome };
 }

@@ -32,7 +32,8 @@ export interface Findings {
 const LOGIN_ADVICE =
   'Check that ssh logs in there without a question, as root or as a user who may use sudo without a password; --ssh-user names the user';
 const HIDDEN_DEATH_ADVICE =
-  'If you know that the host is dead, which a proxy command can hide, run the task with deploy --print-steps';
+  'That failure does not show that the host is down. If you know that it is, run the task with deploy --print-steps';
+const ADDRESS_ADVICE = 'If ssh needs another address or an alias, give it in --ssh-host';
 
 export function onHosts(actions: readonly Action[]): HostAction[] {
   return actions.filter((action) => 'target' in action);
@@ -151,14 +152,12 @@ function unknownProblem(action: HostAction, { isDown }: Unknown, findings: Findi
   const cannotAsk = `${host}, the host of ${name}, cannot be asked what it runs`;
   // No membership change retires the old nodes of a rebuilt cluster, so a host that is up must really stop its node.
   const mustStop = (action.type === 'stop' || action.type === 'uninstall') && plan.task !== undefined;
-  if (!isDown && mustStop) return `${cannotAsk}. ${LOGIN_ADVICE}. ${HIDDEN_DEATH_ADVICE}`;
-  if (!isDown) return isOptional(action) ? undefined : `${cannotAsk}. ${LOGIN_ADVICE}`;
-  if (isOptional(action) || mayWait(action, findings)) return undefined;
+  if (isOptional(action) && (isDown || !mustStop)) return undefined;
+  if (isDown && mayWait(action, findings)) return undefined;
   const isOldHost = plan.before?.nodes.some((node) => node.name === name && sshHostOf(node) === host) === true;
-  const next = isOldHost
-    ? `This task needs every node. If the host is lost, first run deploy replace-host ${name}=HOST`
-    : 'Check the address, and that ssh can log in there. If ssh needs another address or an alias, give it in --ssh-host';
-  return `${cannotAsk}. ${next}`;
+  if (!isOldHost && !mustStop) return `${cannotAsk}. Check the address. ${ADDRESS_ADVICE}. ${LOGIN_ADVICE}`;
+  if (!isDown) return `${cannotAsk}. ${LOGIN_ADVICE}. ${HIDDEN_DEATH_ADVICE}`;
+  return `${cannotAsk}. This task needs every node. If the host is lost, first run deploy replace-host ${name}=HOST`;
 }
 
 function problemOf(action: HostAction, facts: Facts, findings: Findings): string | undefined {

@@ -8,7 +8,8 @@ import { createGzip } from 'node:zlib';
 import { shellWord } from '../../../base/shell-word.js';
 import { SECRET } from '../../cert/changes.js';
 import type { Io } from '../../io.js';
-import { type Outcome, type Remote, type Running, startProgram } from './remote.js';
+import { type Outcome, type Running, startProgram } from './program.js';
+import type { Remote } from './remote.js';
 
 /**
  * Pipes the output of one program into another. With `asGzip`, the receiver gets that format, without compression. Returns the

@@ -32,7 +32,7 @@ Host *
     mkdirSync(REAL_SSH);
     // ssh ignores $HOME, so only a flag keeps it from the configuration of the user who runs the tests.
     const launcher = `#!/bin/bash
-[ "$1" = -O ] || echo "$$ $PPID \${*: -2:1}" >>'${resolve(CONNECTIONS)}'
+[[ $1 = -[OG] ]] || echo "$$ $PPID \${*: -2:1}" >>'${resolve(CONNECTIONS)}'
 exec '${openssh}/bin/ssh' -F '${resolve('ssh-config')}' "$@"
 `;
     writeFileSync(join(REAL_SSH, 'ssh'), launcher, { mode: 0o755 });
