@@ -1,21 +1,30 @@
 /** Changes the clients in the nodes' access files, and keeps the operator's entries and comments. */
 import { isDeepStrictEqual } from 'node:util';
 import { isMap, isSeq, YAMLSeq } from 'yaml';
-import { listsTokenName, type ParsedPolicy, parsePolicy } from '../../credentials/access/parse.js';
+import {
+  holderPrefixesOf,
+  listsTokenName,
+  MAX_PREFIXES,
+  type ParsedPolicy,
+  parsePolicy,
+} from '../../credentials/access/parse.js';
 import type { Changes } from '../cert/changes.js';
 import type { ClientChanges } from './clients.js';
 import { type Client, isOperator } from './deployment.js';
+import { outboxPrefixes } from './outboxes.js';
 import type { Plan } from './plan.js';
 import { parseYaml } from './updates.js';
 
 const EMPTY =
   '# The roles of the clients. Every node needs the same rules, and loads a change within a second.\nprincipals:\n';
+const LAYOUT = { lineWidth: 0, flowCollectionPadding: false };
 
 /** Returns the problems. Without `edits`, it only checks the files. A new node gets the file of the first old one. */
 export function writeAccess(changes: Changes, { before, after, clients }: Plan, edits: boolean): string[] {
   const problems: string[] = [];
   const read = ({ name }: { name: string }): string | undefined => changes.read(`${name}/access.yaml`);
   const model = before === undefined ? EMPTY : before.nodes.map(read).find((text) => text !== undefined);
+  const gainOutboxes = after.outboxes === true && before?.outboxes !== true ? (before?.clients ?? []) : [];
   let first: { readonly path: string; readonly policy: object } | undefined;
   for (const node of after.nodes) {
     const file = `${node.name}/access.yaml`;
@@ -24,7 +33,7 @@ export function writeAccess(changes: Changes, { before, after, clients }: Plan, 
     if (stored === undefined) continue;
     const current = parsePolicy(path, Buffer.from(stored));
     const editable = edits && 'policy' in current;
-    const text = editable ? edited(stored, clients) : stored;
+    const text = editable ? edited(withOutboxes(stored, current, gainOutboxes), clients) : stored;
     const parsed = parsePolicy(path, Buffer.from(text));
     const conflict = editable ? conflictIn(current, clients) : undefined;
     if (conflict !== undefined) problems.push(`${path} ${conflict}`);
@@ -68,7 +77,26 @@ function edited(text: string, { added, revoked, tokens, kept }: ClientChanges): 
     hashes.add(hash);
     entry.set('tokenHashes', hashes);
   }
-  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+  return document.toString(LAYOUT);
+}
+
+/** Goes by the prefixes that the file grants, because an edit may have taken some away. */
+function withOutboxes(text: string, current: ParsedPolicy, clients: readonly Client[]): string {
+  const document = parseYaml(text);
+  let isChanged = false;
+  for (const entry of listOf(document.get('principals')).items.filter(isMap)) {
+    const name = nameOf(entry);
+    if (!clients.some((client) => client.name === name)) continue;
+    const held = holderPrefixesOf(current, name);
+    const lacking = outboxPrefixes(held);
+    const holder = entry.get('holder');
+    // An addition to a list with an anchor would reach other principals too.
+    const isOwnList = isSeq(holder) && holder.anchor === undefined;
+    if (!isOwnList || held.length + lacking.length > MAX_PREFIXES) continue;
+    for (const prefix of lacking) holder.add(prefix);
+    isChanged ||= lacking.length > 0;
+  }
+  return isChanged ? document.toString(LAYOUT) : text;
 }
 
 /** A YAML list becomes null when its last item is deleted. */
@@ -83,5 +111,6 @@ function nameOf(entry: unknown): string {
 
 function rolesOf(client: Client): object {
   if (isOperator(client)) return { operator: true };
-  return client.role === 'backup' ? { backup: true } : { holder: client.prefixes };
+  if (client.role === 'backup') return { backup: true };
+  return { holder: [...client.prefixes, ...outboxPrefixes(client.prefixes)] };
 }

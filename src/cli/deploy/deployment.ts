@@ -46,6 +46,8 @@ const deployment = z.object({
   started: z.boolean().optional(),
   /** Whether new nodes get the setting autoRepair. A deployment from before 0.8.0 has it only through an edit. */
   repairs: z.boolean().optional(),
+  /** Whether all clients have got the prefixes of their outboxes. They get them once, so that an edit can take them away. */
+  outboxes: z.boolean().optional(),
   /** The floor of the latest restore or bootstrap. */
   floor: z.int().positive().optional(),
   /** When that floor was chosen, in Unix milliseconds. A rebuild before 0.9.0 has no such time, and keeps no lead. */

@@ -118,7 +118,7 @@ export const SUBCOMMANDS: readonly Subcommand[] = [
   {
     name: 'add-client',
     operands: '<name=prefix,…>…',
-    about: 'add a client that may hold the leases under these domain prefixes',
+    about: 'add a client that may hold the leases under these domain prefixes, and run the outbox queues under them',
     plan: (input) => ({
       clients: operands(input, 'the client, as NAME=PREFIX,').map((text) => readClient(input, text)),
     }),

@@ -38,6 +38,8 @@ const STALE_PAUSE_MS = 1_000;
 /** The time for the requests in flight after a signal. Docker sends SIGKILL after ten seconds. */
 const STOP_GRACE_MS = 5_000;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+const DENIAL_ADVICE =
+  'a client of fencepost deploy may run only the queues under its own prefixes, such as billing/mail for the prefix billing/';
 
 export const RUN_OPTIONS: readonly OptionSpec[] = [
   ...WEBHOOK_OPTIONS,
@@ -197,6 +199,9 @@ async function campaign(sender: Sender, where: ConnectionSettings): Promise<void
       await client.elect(outboxDomain(queue), options, (lease, stop) => lead(sender, lease, stop));
     const error = await rivalError;
     if (error !== undefined) throw error;
+  } catch (error) {
+    if (error instanceof FencepostError && error.code === 'PERMISSION_DENIED') log.say('denied', DENIAL_ADVICE);
+    throw error;
   } finally {
     quit.abort();
     await client.close();

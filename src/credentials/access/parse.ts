@@ -16,7 +16,7 @@ import { parseFile } from '../../config/file.js';
 import { parseSetting } from '../../config/values.js';
 
 /** Each check scans the prefixes of a role, and one Renew needs up to 1 000 checks. */
-const MAX_PREFIXES = 100;
+export const MAX_PREFIXES = 100;
 /** A prefix such as `jobs-` is meant for `jobs-a`, which it does not grant. */
 const ENDS_INSIDE_NAME = /[-_.:]$/;
 /** A file with more problems than this is reported only in part. */
@@ -172,6 +172,11 @@ export function parsePolicy(name: string, bytes: Buffer): ParsedPolicy {
 /** Whether a valid file has an entry with `name`. */
 export function listsTokenName(parsed: ParsedPolicy, name: string): boolean {
   return 'policy' in parsed && parsed.policy.roles.has(tokenPrincipal(name));
+}
+
+/** Returns the prefixes of the holder role that a valid file gives the entry with `name`. */
+export function holderPrefixesOf(parsed: ParsedPolicy, name: string): readonly string[] {
+  return ('policy' in parsed ? parsed.policy.roles.get(tokenPrincipal(name))?.holder : undefined) ?? [];
 }
 
 function shown(findings: readonly string[]): string[] {

@@ -1,7 +1,10 @@
 /** The subcommands of `deploy`. The other files test the tasks themselves. */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { parsePolicy } from '../../../src/credentials/access/parse.js';
+import { outboxDomain } from '../../../src/guard/postgres/outbox.js';
+import { type Action, missingRole } from '../../../src/server/access/policy.js';
 import { NOTHING, run } from '../kit.js';
-import { deployed, FIRST } from './kit.js';
+import { deployed, FIRST, NODES } from './kit.js';
 
 const titleIn = (out: string): string => out.split('\n')[0] ?? '';
 
@@ -76,4 +79,32 @@ it('the nodes learn the interval of the backups, and its end', async () => {
   expect(read('n2/backup-interval-ms')).toBe('300000\n');
   await deploy('revoke backup');
   expect(read('n2/backup-interval-ms')).toBe('0\n');
+});
+
+describe('the outbox', () => {
+  const mayRun = (access: string, queue: string): boolean => {
+    const parsed = parsePolicy('access.yaml', Buffer.from(access));
+    const roles = 'policy' in parsed ? parsed.policy.roles.get('token:billing') : undefined;
+    const acquire = { type: 'acquire', domain: outboxDomain(queue) } as Action;
+    return roles !== undefined && missingRole(roles, acquire) === undefined;
+  };
+
+  it("of a client has the queues under that client's prefixes, and no others", async () => {
+    const access = (await deployed()).read('n1/access.yaml');
+    const queues = ['billing/mail', 'mail', 'orders/mail', 'billing-secret/mail'];
+    expect(queues.filter((queue) => mayRun(access, queue))).toEqual(['billing/mail']);
+  });
+
+  it('is granted once by an upgrade from 0.8.0, for the prefixes that an edit has left', async () => {
+    const { deploy, edit, read } = await deployed();
+    const queues = (): string[] =>
+      ['billing/eu/mail', 'billing/mail'].filter((queue) => mayRun(read('n3/access.yaml'), queue));
+    edit('cluster.json', '"outboxes": true,', '');
+    for (const node of NODES) edit(`${node}/access.yaml`, /- billing\/\n.*/, '- billing/eu/');
+    expect([(await deploy('upgrade')).err, queues()]).toEqual(['', ['billing/eu/mail']]);
+
+    for (const node of NODES) edit(`${node}/access.yaml`, /.*outbox.*\n/, '');
+    await deploy('upgrade');
+    expect(queues()).toEqual([]);
+  });
 });
