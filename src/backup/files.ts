@@ -2,7 +2,13 @@
 import { BackupRefused } from '../storage/backup/file.js';
 import { DirectoryRefused } from '../storage/refused.js';
 
-export { followLinks, type VerifiedBackup, writeBackup } from '../storage/backup/file.js';
+export {
+  followLinks,
+  headerOf,
+  keepOtherIncarnation,
+  type VerifiedBackup,
+  writeBackup,
+} from '../storage/backup/file.js';
 export { moveMember } from '../storage/move.js';
 
 /** An expected failure of a command that works on files. */

@@ -98,6 +98,10 @@ interface Machine {
   readonly former: readonly Peer[];
   /** The members to which this node offers its record. */
   listed: readonly Member[];
+  /** The latest Raft configuration since this process started. */
+  configured: readonly ListedMember[];
+  /** The directories that were listed together with a new address of their node. */
+  relocated: readonly Member[];
   /** A request from a member of an existing cluster with the same name, which this node's settings do not list. */
   unlistedMember: FormRequest | undefined;
   /** Such a member that has only dialled this node. It sends no request to a node that once held the record. */
@@ -126,6 +130,8 @@ export function createBootstrap(options: BootstrapOptions): Bootstrap {
     peers: peersAt(options, options.members),
     former: formerPeers(options),
     listed: genesis?.members ?? [],
+    configured: [],
+    relocated: [],
     unlistedMember: undefined,
     caller: undefined,
     heardStranger: false,
@@ -208,10 +214,19 @@ function handleEvent(machine: Machine, event: BootstrapEvent): void {
       return;
     }
     case 'configured':
+      machine.relocated = event.members.filter((member) => isRelocated(machine, member));
+      machine.configured = event.members;
       machine.listed = event.members;
       // A peer that held the record may have a new directory or address now, so every peer is asked again.
       machine.peers = peersAt(machine.options, event.members);
   }
+}
+
+/** A leader repairs a node only at its recorded address, so a new directory at another one is an operator's replacement. */
+function isRelocated({ configured, relocated }: Machine, member: ListedMember): boolean {
+  const earlier = configured.filter(({ node }) => node === member.node);
+  if (earlier.some((each) => sameMember(each, member))) return relocated.some((each) => sameMember(each, member));
+  return earlier.some(({ peerAddress }) => peerAddress !== member.peerAddress);
 }
 
 /**
@@ -308,6 +323,7 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
   const listed = machine.listed.filter((member) => member.node === node).map((member) => member.directory);
   const listedDirectory = listed.find((each) => each === directory) ?? listed[0] ?? '';
   const isTentative = listedDirectory !== '' && options.isCommitted?.({ node, directory: listedDirectory }) === false;
+  const isRepair = listed.length > 1 && !machine.relocated.some((member) => member.directory === listedDirectory);
   return {
     hello: {
       cluster: options.cluster,
@@ -320,7 +336,7 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
     ...termsOf(options, time),
     genesis,
     listedDirectory,
-    ...(listed.length > 1 && { listsAnother: true }),
+    ...(isRepair && { listsAnother: true }),
     ...(isTentative && { listingIsTentative: true }),
   };
 }
@@ -381,7 +397,7 @@ function responsesOf({ peers }: Machine): readonly FormResponse[] {
   return peers.flatMap(({ response }) => (response === undefined ? [] : [response]));
 }
 
-/** An empty directory that joins as an initial member or as a new node needs no repair. */
+/** An empty directory that joins as an initial member, as a new node or at a new address needs no repair. */
 function store(machine: Machine, genesis: Genesis, offer?: FormRequest): void {
   const { self, replacement } = machine.options;
   const isInitial = genesis.members.some((each) => sameMember(each, self));

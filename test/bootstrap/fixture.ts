@@ -21,6 +21,8 @@ export interface Member {
   formed: Genesis | undefined;
   refused: string | undefined;
   superseded: string | undefined;
+  /** Whether it has recorded a repair. */
+  repaired?: boolean;
   wallAheadMs: number;
   readonly logs: string[];
 }
@@ -154,6 +156,7 @@ export class BootstrapFixture {
       case 'store':
         if (!this.storing(member.name)) return;
         member.genesis = effect.genesis;
+        member.repaired = effect.replaces === true;
         this.step(member, { type: 'stored' });
         return;
       case 'formed':

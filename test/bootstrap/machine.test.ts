@@ -396,3 +396,25 @@ describe('bootstrap', () => {
     expect(fixture.member('n1').refused).toContain('12 s apart');
   });
 });
+
+it.each([
+  ['n3:1', true],
+  ['elsewhere:1', false],
+])('an empty directory that replaces n3 at %s records a repair: %s', (peerAddress, repaired) => {
+  const fixture = new BootstrapFixture();
+  fixture.run(5_000);
+  const { members } = fixture.agreedGenesis();
+  fixture.configure(['n1', 'n2'], members);
+  const successor = fixture.add('n3', ['n3'], {
+    form: false,
+    replacement: { cause: 'empty', detail: '', hasOldFiles: false },
+  });
+  const listed = [...members, successor.options.self].map((member) => ({
+    ...member,
+    peerAddress: member.node === 'n3' ? peerAddress : `${member.node}:1`,
+  }));
+  for (const name of ['n1', 'n2', 'n1', 'n2'])
+    fixture.step(fixture.member(name), { type: 'configured', members: listed });
+  fixture.run(1_000);
+  expect(successor.repaired).toBe(repaired);
+});

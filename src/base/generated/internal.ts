@@ -525,7 +525,7 @@ export interface FormRequest {
   readonly freezeMs?: number | undefined;
   /** Set while the sender does not know the entry that lists `listed_directory` to be committed. */
   readonly listingIsTentative?: boolean | undefined;
-  /** Set if the sender's configuration lists a second directory for the receiving node, which is thus being replaced. */
+  /** Set if the sender's configuration lists a second directory for the receiving node at its old address, which is a repair. */
   readonly listsAnother?: boolean | undefined;
 }
 
@@ -554,7 +554,7 @@ export interface FormResponse {
   readonly freezeMs?: number | undefined;
   /** Set while the sender does not know the entry that lists `listed_directory` to be committed. */
   readonly listingIsTentative?: boolean | undefined;
-  /** Set if the sender's configuration lists a second directory for the receiving node, which is thus being replaced. */
+  /** Set if the sender's configuration lists a second directory for the receiving node at its old address, which is a repair. */
   readonly listsAnother?: boolean | undefined;
   /** "empty", "damaged", "rolled_back" or "diverged" while the sender asks to replace the member with its node id. */
   readonly repairCause?: string | undefined;

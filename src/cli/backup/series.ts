@@ -1,6 +1,7 @@
 /** The series of backups that `snapshot save --keep` writes. Each name is the given one with the time in it. */
 import { readdir, rm } from 'node:fs/promises';
 import { join, parse } from 'node:path';
+import { headerOf } from '../../backup/files.js';
 
 export const MAX_KEPT = 100_000;
 
@@ -14,7 +15,10 @@ export function pathInSeries(series: string, stamp = timeStamp()): string {
   return join(dir, `${name}-${stamp}${ext}`);
 }
 
-/** Deletes all but `keep` files of the series. The file `saved` stays, even if the clock was set back. */
+/**
+ * Deletes all but `keep` files of the series. The file `saved` stays, even if the clock was set back. So does the newest file of
+ * each other incarnation, or the backups of a cluster that has lost its data would displace all that have the data.
+ */
 export async function pruneSeries(series: string, saved: string, keep: number): Promise<void> {
   const { dir } = parse(series);
   const others = (await readdir(dir))
@@ -24,5 +28,13 @@ export async function pruneSeries(series: string, saved: string, keep: number): 
       return stamp !== undefined && path === pathInSeries(series, stamp) && path !== saved;
     });
   const newestFirst = others.sort().reverse();
-  for (const path of newestFirst.slice(keep - 1)) await rm(path, { force: true });
+  const incarnations = new Set([(await headerOf(saved))?.incarnation]);
+  for (const [at, path] of newestFirst.entries()) {
+    const header = await headerOf(path).catch(() => 'unreadable' as const);
+    // A file of a newer release, or of another user, may be the last of its incarnation.
+    if (header === 'unreadable') continue;
+    const isLastOfIncarnation = header !== undefined && !incarnations.has(header.incarnation);
+    incarnations.add(header?.incarnation);
+    if (at >= keep - 1 && !isLastOfIncarnation) await rm(path, { force: true });
+  }
 }

@@ -22,7 +22,8 @@ const SAVE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'keep',
     value: 'N',
-    about: "with save: add the time to the file's name, and keep only the latest N such files",
+    about:
+      "with save: add the time to the file's name, and keep only the latest N such files and the last of each earlier incarnation",
   },
   ...CLUSTER_OPTIONS.filter(({ flag }) => flag !== 'timeout-ms' && flag !== JSON_OPTION.flag),
   { flag: 'timeout-ms', value: 'MS', about: 'give up on a node that sends nothing for this long (default 10s)' },
@@ -39,7 +40,8 @@ export const spec: CommandSpec = {
       name: 'save',
       operands: '<file>',
       about: `save a backup of a running cluster from any of its nodes. The backup has every change that was
-  acknowledged before the command began. An existing file is replaced only by a complete, verified backup.`,
+  acknowledged before the command began. An existing file is replaced only by a complete, verified backup
+  of the same incarnation.`,
       takes: takenBy('save'),
     },
     { name: 'inspect', operands: '<file>', about: 'verify a backup and show its contents.', takes: takenBy('inspect') },

@@ -63,7 +63,7 @@ export async function readBackup(path: string, visit?: RecordVisitor): Promise<V
 /**
  * Writes `pieces` to a temporary file, syncs and verifies it, and renames it to `path`. A failure or a crash leaves an
  * earlier file at `path` unchanged. Throws {@link BackupRefused} if the pieces are not an intact backup, or if
- * `path` is another kind of file.
+ * `path` is another kind of file or a backup of another incarnation.
  */
 export async function writeBackup(
   path: string,
@@ -80,11 +80,39 @@ export async function writeBackup(
       await file.close();
     }
     const verified = await withBackupErrors(path, () => readFile(temporary, undefined), SAVE_AGAIN);
+    await keepOtherIncarnation(path, temporary);
     await rename(temporary, target);
     await nodeFiles.syncDirectory(dirname(target));
     return verified;
   } finally {
     await rm(temporary, { force: true });
+  }
+}
+
+/**
+ * Throws {@link BackupRefused} unless the backup `successor` may replace the file at `path`. A cluster that has lost its data
+ * starts a new incarnation, whose empty backup must not replace the one that has the data.
+ */
+export async function keepOtherIncarnation(path: string, successor: string): Promise<void> {
+  const next = 'It was kept. Give another name, or move that file away';
+  const earlier = await withBackupErrors(path, () => headerOf(path));
+  if (earlier === undefined || earlier.incarnation === (await headerOf(successor))?.incarnation) return;
+  const saved = new Date(earlier.savedAtUnixMs).toISOString();
+  const origin = `the cluster ${earlier.cluster}, incarnation ${earlier.incarnation}, saved at ${saved}`;
+  throw new BackupRefused(path, `is a backup of another incarnation (${origin})`, next);
+}
+
+/** Returns undefined if the file is missing or its header is damaged. Throws `NewerFormat`, which may be an intact backup. */
+export async function headerOf(path: string): Promise<BackupHeader | undefined> {
+  const file = await open(path, 'r').catch(undefinedIfMissing);
+  if (file === undefined) return undefined;
+  try {
+    return await readHeader(new HashingReader(file));
+  } catch (error) {
+    if (error instanceof CorruptBytes && !(error instanceof NewerFormat)) return undefined;
+    throw error;
+  } finally {
+    await file.close();
   }
 }
 
@@ -161,10 +189,14 @@ async function readFile(path: string, visit: RecordVisitor | undefined): Promise
   }
 }
 
-async function readFrames(reader: HashingReader, visit: RecordVisitor | undefined): Promise<VerifiedBackup> {
+async function readHeader(reader: HashingReader): Promise<BackupHeader> {
   const start = await reader.upTo(BACKUP_MAGIC.length);
   if (!isMagic(start)) throw notABackup(start);
-  const header = decodeBackupHeader(await reader.frame());
+  return decodeBackupHeader(await reader.frame());
+}
+
+async function readFrames(reader: HashingReader, visit: RecordVisitor | undefined): Promise<VerifiedBackup> {
+  const header = await readHeader(reader);
   for (let records = 0; ;) {
     const [what, before] = [`the frame at byte ${reader.bytes}`, reader.sha256()];
     const frame = decodeBackupFrame(await reader.frame(), what);

@@ -4,6 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { crc32c } from '../../../src/base/digest.js';
+import type { Incarnation } from '../../../src/base/ids.js';
 import { inspectBackup } from '../../../src/backup/restore.js';
 import { BackupRefused, readBackup, writeBackup } from '../../../src/storage/backup/file.js';
 import { nodeFiles } from '../../../src/storage/files.js';
@@ -139,6 +140,13 @@ describe('writing a backup', () => {
     await symlink(relative(dirname(link), file), link);
     await writeBackup(link, PIECES);
     expect(await readFile(file)).toEqual(WHOLE);
+  });
+
+  it('keeps the backup of another incarnation', async () => {
+    const file = await backupOf(RECORDS, { incarnation: 'c'.repeat(32) as Incarnation });
+    const before = await readFile(file);
+    await expect(writeBackup(file, PIECES)).rejects.toThrow(/another incarnation.*Give another name/);
+    expect([await readFile(file), await readdir(dirname(file))]).toEqual([before, ['test.backup']]);
   });
 
   it('replaces an empty file, but no file of another kind', async () => {

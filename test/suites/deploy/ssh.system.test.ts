@@ -282,6 +282,14 @@ test("a restore leaves no backup on a host, and keeps a host's own file of that 
   const { code, out, err } = await deploy('restore shop.backup --grant-freeze 62s --yes --skip-checks');
   expect(code, out + err).toBe(0);
   expect([read('a.test/root/shop.backup'), readdirSync(hosts.b.path('root'))]).toEqual(['mine', []]);
+
+  const backup = read('shop.backup');
+  const saved = await deploy('exec -- snapshot save shop.backup');
+  expect([saved.code, saved.err, read('shop.backup')]).toEqual([
+    1,
+    expect.stringContaining('another incarnation'),
+    backup,
+  ]);
 });
 
 test('nodes before 0.8.0 are upgraded only if all are stopped', async (context) => {

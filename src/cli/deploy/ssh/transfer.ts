@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { fileFailure, keepOtherIncarnation } from '../../../backup/files.js';
 import { shellWord } from '../../../base/shell-word.js';
 import { SECRET } from '../../cert/changes.js';
-import type { Io } from '../../io.js';
+import { EXIT, type Io } from '../../io.js';
 import { type Outcome, type Running, startProgram } from './program.js';
 import type { Remote } from './remote.js';
 
@@ -51,15 +52,22 @@ export async function send(
   }
 }
 
-/** Copies a file from root's home directory on the host to `path`, which is never left incomplete. */
+/** Copies a backup from root's home directory on the host to `path`, which is never left incomplete. */
 export async function fetch(remote: Remote, host: string, file: string, path: string): Promise<Outcome> {
   const draft = `${path}.${randomUUID()}`;
   const { child, output, outcome } = remote.start(host, `cat ${shellWord(`./${file}`)}`);
   child.stdin.end();
   try {
     await pipeline(output, createWriteStream(draft, { mode: SECRET, flush: true }));
-    if ((await outcome).code === 0) renameSync(draft, path);
+    if ((await outcome).code === 0) {
+      await keepOtherIncarnation(path, draft);
+      renameSync(draft, path);
+    }
     return await outcome;
+  } catch (error) {
+    const failure = fileFailure(error);
+    if (failure === undefined) throw error;
+    return { code: EXIT.no, errors: failure.message };
   } finally {
     child.kill();
     rmSync(draft, { force: true });

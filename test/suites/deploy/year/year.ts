@@ -43,6 +43,7 @@ export class Year implements Site {
   readonly #checker = new Checker(this);
   readonly #programs: Programs;
   readonly #oldHosts: OldHosts[] = [];
+  readonly #lastBackupsOfLostClusters: string[] = [];
   #sizeBeforeEvent = 0;
   #backups: { readonly machine: Machine; readonly files: string[] } | undefined;
 
@@ -258,7 +259,11 @@ export class Year implements Site {
     const added = present.filter((file) => !files.includes(file));
     assert.ok(added.length > 0, 'the scheduled backup wrote no file');
     files.push(...added);
-    assert.deepEqual(present, files.slice(-BACKUPS_KEPT));
+    const latest = files.slice(-BACKUPS_KEPT);
+    assert.deepEqual(
+      present,
+      files.filter((file) => latest.includes(file) || this.#lastBackupsOfLostClusters.includes(file)),
+    );
     await this.operator.run(`scp root@${machine.address}:/${BACKUPS}/${added.at(-1) ?? ''} ${BACKUP}`);
   }
 
@@ -274,6 +279,7 @@ export class Year implements Site {
     // An operator who distrusts the old clocks gives a floor. Later tasks must stay above it without being told.
     const floors = floorAhead ? [`--floor ${this.application.fence + MONTH_US}`] : [];
     this.#checker.dropLeases();
+    this.#lastBackupsOfLostClusters.push(...(this.#backups?.files.slice(-1) ?? []));
     await this.operator.task(task, `--grant-freeze ${GRANT_FREEZE}`, ...floors, ...asFlags(this.#onNewHosts(lost)));
   }
 
