@@ -38,6 +38,14 @@ const client = z.object({
   /** The hash of the newest token, while older ones still work. */
   rotatedTo: z.string().optional(),
 });
+/** A host that the node `name` has left. ssh reaches it as `host`. */
+const oldHost = z.object({
+  name,
+  host,
+  peerHost: host,
+  /** Whether a task has seen that nothing is left to erase. Nobody reports back whether printed steps were followed. */
+  erased: z.boolean().optional(),
+});
 const deployment = z.object({
   cluster: name,
   nodes: z.array(node).min(1),
@@ -62,6 +70,7 @@ const deployment = z.object({
    * be corrected, or repeated with another task.
    */
   former: z.array(node).optional(),
+  oldHosts: z.array(oldHost).optional(),
   /** The nodes that the latest run added. */
   unconfirmed: z.array(name).optional(),
   /** The hash of each file as it was last written, which tells an outdated file from an edited one. */
@@ -103,6 +112,7 @@ const record = deployment.extend({
 export type Recorded = z.infer<typeof record>;
 export type Progress = z.infer<typeof progress>;
 export type Node = z.infer<typeof node>;
+export type OldHost = z.infer<typeof oldHost>;
 export type Client = z.infer<typeof client>;
 export type Deployment = z.infer<typeof deployment>;
 export type Schedule = NonNullable<Deployment['backup']>;

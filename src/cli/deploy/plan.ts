@@ -5,6 +5,7 @@ import { nextStage } from './ca-change.js';
 import { type ClientChanges, planClients } from './clients.js';
 import { ADMIN, type Deployment, type Node, RECORD } from './deployment.js';
 import { type NodeChanges, planNodes } from './nodes.js';
+import { type OldHostChanges, planOldHosts } from './old-hosts.js';
 import { type Problems, type Request, stopsCluster } from './request.js';
 import { type Directory, isRebuild, planTask, type Task } from './task.js';
 
@@ -17,6 +18,7 @@ export interface Plan {
   readonly after: Deployment;
   readonly nodes: NodeChanges;
   readonly clients: ClientChanges;
+  readonly oldHosts: OldHostChanges;
   readonly task: Task | undefined;
   /** Whether the run only renews the certificates. */
   readonly renews: boolean;
@@ -38,6 +40,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
   const clients = planClients(request, problems, before);
   checkGivenNames(problems, [...nodes.given, ...clients.given]);
   const task = directory && (await planTask(request, problems, directory, nodes));
+  const oldHosts = planOldHosts(before, nodes, task);
   const isStarted = request.started === true;
   const pendingFreezeMs = isStarted || isRebuild(task) ? undefined : before?.freezeMs;
   const after: Deployment = {
@@ -53,6 +56,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
     caChange: nextStage(problems, before?.caChange, task),
     backup: clients.backup,
     former: [...nodes.former, ...nodes.earlier],
+    oldHosts: oldHosts.all,
     unconfirmed: task === undefined ? [...nodes.unconfirmed, ...nodes.added].map(({ name }) => name) : [],
   };
   const renews = request.renews === true;
@@ -63,7 +67,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
     ...(isRebuild(task) || isStarted || restartsAll ? ['requireHold', 'holdMs', 'grantFreezeMs'] : []),
   ];
   const schedules = request.backup !== undefined;
-  return { request, before, after, nodes, clients, task, renews, certified, overruled, schedules };
+  return { request, before, after, nodes, clients, oldHosts, task, renews, certified, overruled, schedules };
 }
 
 /** Only these requests show that the cluster has run. A script may make the others before the first start. */

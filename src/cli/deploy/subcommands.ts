@@ -89,7 +89,7 @@ export const SUBCOMMANDS: readonly Subcommand[] = [
   {
     name: 'remove-node',
     operands: '<id>…',
-    about: 'remove nodes, and delete their keys',
+    about: 'remove nodes, and erase their keys and data',
     plan: (input) => ({ removed: operands(input, 'the node') }),
   },
   {

@@ -36,7 +36,7 @@ it('the help of a task has only its own flags', async () => {
 
 it('the steps of a removal do not advise keeping the directory', async () => {
   const { out } = await (await deployed()).deploy('destroy');
-  expect(out).toContain('Delete ');
+  expect(out).toMatch(/delete .*keys of the CAs/);
   expect(out).not.toMatch(/back it up|renew/);
 });
 

@@ -61,7 +61,7 @@ describe('bootstrap settings', () => {
 
 describe('a mistyped address', () => {
   const stopsIn = (out: string): string[] =>
-    [...out.matchAll(/root@(\S+) .*nodeId:\\W\+(\w+).*systemctl disable/g)].map(
+    [...out.matchAll(/root@(\S+) .*nodeId:\\W\+(\w+).*systemctl disable --now fencepost'/g)].map(
       ([, host, node]) => `${node} on ${host}`,
     );
 
@@ -270,9 +270,20 @@ it.each([
   ['remove-node n2', 'remove'],
 ])('%s stops the node only if the cluster can spare it', async (flags, check) => {
   const { deploy } = await deployed();
-  expect((await deploy(flags)).out.match(/\S.*systemctl disable/g)).toEqual([
+  expect((await deploy(flags)).out.match(/\S.*systemctl disable --now fencepost'/g)).toEqual([
     expect.stringMatching(
       `^fencepost member ${check} n2 && ssh -n root@b.test 'grep .*nodeId:.*n2.* && systemctl disable`,
     ),
   ]);
+});
+
+it('prints the erasure of an old host behind a check of the cluster, and again for destroy', async () => {
+  const { deploy } = await deployed();
+  const erasedIn = async (words: string): Promise<string[]> =>
+    (await deploy(words)).out.match(/\S.*root@\S+(?= 'if ! )/g) ?? [];
+  await deploy('mark-started');
+  expect(await erasedIn('move n1=d.test n2=a.test')).toEqual(['fencepost health --wait 2m && ssh -n root@b.test']);
+  expect(await erasedIn('renew')).toEqual([]);
+  expect(await erasedIn('readdress n3=e.test')).toEqual([]);
+  expect(await erasedIn('destroy')).toEqual(['ssh -n root@b.test']);
 });

@@ -74,6 +74,11 @@ async function emptySite(context: TestContext) {
   return { folder, environment, hosts, read, deploy, starts, running };
 }
 
+function tracesOn(host: Host): string[] {
+  const traces = ['etc/fencepost', 'var/lib/fencepost', 'etc/systemd/system/fencepost.service'];
+  return [...traces.filter((path) => existsSync(host.path(path))), ...readdirSync(host.path('opt'))];
+}
+
 async function site(context: TestContext) {
   const empty = await emptySite(context);
   const deployment = await empty.deploy(`${CREATE} --skip-checks`);
@@ -109,11 +114,10 @@ test('deploy checks all hosts first, keeps three addresses apart, and removes wh
   expect(read('calls')).toMatch(/^n1.test:7101,.* get a\n$/);
 
   expect(await deploy('remove-node n3 --yes')).toMatchObject({ code: 0 });
-  expect(readdirSync(hosts.c.path('etc/fencepost')).filter((name) => name.includes('key'))).toEqual([]);
+  expect(tracesOn(hosts.c)).toEqual([]);
   expect([(await deploy('destroy')).code, running()]).toEqual([1, [true, true, false, false]]);
   expect([(await deploy('destroy --yes')).code, running()]).toEqual([0, [false, false, false, false]]);
-  const traces = ['etc/fencepost', 'var/lib/fencepost', 'etc/systemd/system/fencepost.service'];
-  expect([...traces.filter((path) => existsSync(hosts.a.path(path))), ...readdirSync(hosts.a.path('opt'))]).toEqual([]);
+  expect(tracesOn(hosts.a)).toEqual([]);
 });
 
 test('one command deploys and records the start, and a task that cannot work changes nothing', async (context) => {
@@ -176,6 +180,25 @@ test('a node stops only with consent and after its guard, and a repeated command
   expect(running()).toEqual([true, true, false, true]);
 });
 
+test('a replacement erases the old host but never the same machine, and destroy erases one that was down', async (context) => {
+  const { folder, hosts, deploy, running } = await site(context);
+  symlinkSync('a.test', join(folder, 'alias.test'));
+  expect(await deploy('replace-host n1=alias.test --yes --skip-checks')).toMatchObject({ code: 0 });
+  expect(running()).toEqual([true, true, true, false]);
+
+  expect((await deploy('replace-host n3=d.test --yes --skip-checks')).out).not.toContain('was not erased');
+  expect(tracesOn(hosts.c)).toEqual([]);
+  expect((await deploy('bootstrap --grant-freeze 1s --dry-run --skip-checks')).out).not.toContain('c.test');
+
+  hosts.b.powerOff();
+  const left = /Left for you:.*b\.test was not erased, and may still have the keys/s;
+  expect((await deploy('replace-host n2=c.test --yes --skip-checks')).out).toMatch(left);
+  expect((await deploy('destroy --yes')).out).toMatch(left);
+  mkdirSync(hosts.b.path('run'));
+  expect((await deploy('destroy --yes')).out).not.toContain('was not erased');
+  expect(Object.values(hosts).flatMap(tracesOn)).toEqual([]);
+});
+
 test('a continued rebuild keeps its token floor, and a finished one gets a higher floor', async (context) => {
   const { read, deploy, starts } = await site(context);
   const rebuild = 'bootstrap --grant-freeze 1s --yes --skip-checks';
@@ -207,7 +230,7 @@ test('the printed steps after a corrected address stop the node on its real host
   const { folder, environment, deploy, running } = await site(context);
   await deploy('replace-host n3=b.test --print-steps');
   const { out } = await deploy('replace-host n3=d.test --print-steps');
-  const stops = out.match(/ssh .*systemctl disable.*/g) ?? [];
+  const stops = out.match(/ssh .*systemctl disable --now fencepost'/g) ?? [];
   expect(stops).toHaveLength(2);
   await new Child('sh', ['-c', stops.join('\n')], { cwd: folder, env: environment }).result();
   expect(running()).toEqual([true, true, false, false]);
@@ -271,6 +294,7 @@ test('what a login prints reaches no data, and a failed guard leaves no keys beh
   expect(await deploy('move n3=d.test --yes --skip-checks')).toMatchObject({ code: 0 });
   const [copy = ''] = readdirSync(hosts.d.path('root'));
   expect(read(`d.test/root/${copy}/proof`)).toBe('the data');
+  expect([tracesOn(hosts.c), (await deploy('move n3=d.test --dry-run --skip-checks')).code]).toEqual([[], 0]);
 });
 
 test("a restore leaves no backup on a host, and keeps a host's own file of that name", async (context) => {

@@ -3,13 +3,23 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { shellWord } from '../../../base/shell-word.js';
+import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
 import type { Changes } from '../../cert/changes.js';
 import { EXIT, type Io } from '../../io.js';
 import { printable } from '../../output/printable.js';
 import { BACKUP } from '../deployment.js';
+import { recordErased } from '../old-hosts.js';
 import * as onHost from '../steps/on-host.js';
 import { commandLine } from '../steps/shell.js';
-import { type Action, type Command, type CopyData, type Install, type LaterRun, type Stop } from '../steps/step.js';
+import {
+  type Action,
+  type Command,
+  type CopyData,
+  type Erase,
+  type Install,
+  type LaterRun,
+  type Stop,
+} from '../steps/step.js';
 import { findArchive } from './archive.js';
 import type { ClusterCall } from './cluster.js';
 import { askHost, describeHost, type Facts, hasNode } from './facts.js';
@@ -66,6 +76,8 @@ export function describeAction(action: Exclude<Action, LaterRun>): string {
       return `copy the data of ${name} from ${host} to ${action.to}`;
     case 'uninstall':
       return `remove ${action.what === 'node' ? `${name} and its data` : 'the schedule of the backups'} from ${host}`;
+    case 'erase':
+      return `erase ${name} from ${host}`;
     case 'stop backups':
       return `stop the backups on ${host}`;
     case 'fetch':
@@ -96,6 +108,9 @@ export async function perform(action: Exclude<Action, LaterRun>, stage: Stage): 
     case 'uninstall':
       if ((await factsUnlessDown(host, stage)) !== undefined)
         await runLocked(host, onHost.uninstall(stage.cluster, action), stage);
+      return;
+    case 'erase':
+      await erase(action, stage);
       return;
     case 'stop backups':
       if ((await factsUnlessDown(host, stage)) !== undefined)
@@ -182,6 +197,25 @@ async function stop(action: Stop, stage: Stage): Promise<void> {
     await requireSuccess(guard, stage, `${name} keeps running`);
   await runLocked(host, onHost.stopNode(stage.cluster, action), stage);
   report(stage, 'The node has stopped.');
+}
+
+/** A host that cannot be asked stays in the record, for `destroy`. It does not fail a task that has done its work. */
+async function erase(action: Erase, stage: Stage): Promise<void> {
+  const { changes, cluster, remote } = stage;
+  const { name, host } = action.target;
+  const facts = await askHost(remote, host);
+  if (facts.type === 'unknown') {
+    report(stage, `Skipped, because ${host} ${describeHost(facts)}.`);
+    return;
+  }
+  // Only the node's present machine has got the latest run.
+  const latestRun = runsIn(changes.read(RUNS_FILE) ?? '').at(-1);
+  const hasOldNode = (now: Facts): boolean => hasNode(now, cluster, name) && now.runs.at(-1) !== latestRun;
+  if (hasOldNode(facts)) {
+    await runLocked(host, onHost.erase(cluster, action), stage);
+    if (hasOldNode(await factsOf(host, stage))) return;
+  } else report(stage, `Nothing to erase: ${host} ${describeHost(facts)}.`);
+  recordErased(changes, action.target);
 }
 
 async function copyData(action: CopyData, stage: Stage): Promise<void> {

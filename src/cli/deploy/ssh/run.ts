@@ -22,11 +22,11 @@ import {
   describePostponed,
   type Findings,
   hostProblems,
+  leftBehind,
   onHosts,
   planProblems,
   postponed,
   surveyHosts,
-  unstopped,
 } from './survey.js';
 
 export interface Context {
@@ -126,7 +126,8 @@ export async function carryOutRun(attempt: Attempt, context: Context): Promise<E
 
   const chores = steps.flatMap((step) => (step.type === 'chore' ? withLines(step.title, step.lines) : []));
   const welcome = dashboard(plan, path).flatMap((text) => [text, keeping(path)]);
-  const left = [...new Set([...attempt.progress.chores, ...reminders, ...unstopped(findings), ...chores, ...welcome])];
+  const unerased = leftBehind(onHosts(actions), findings);
+  const left = [...new Set([...attempt.progress.chores, ...reminders, ...unerased, ...chores, ...welcome])];
   return { type: 'done', chores: left, next };
 }
 

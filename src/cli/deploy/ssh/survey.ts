@@ -4,12 +4,13 @@ import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
 import { ownVersion } from '../../../node/version.js';
 import type { Changes } from '../../cert/changes.js';
 import { BACKUP, sshHostOf } from '../deployment.js';
+import { isErased } from '../old-hosts.js';
 import { stopsCluster } from '../request.js';
 import type { Plan } from '../plan.js';
 import { quorumAdvice } from '../steps/nodes.js';
 import { archiveName, CONFIG, DATA } from '../steps/on-host.js';
 import { deployLine } from '../steps/shell.js';
-import type { Action, HostAction, Install, Stop } from '../steps/step.js';
+import type { Action, CopyData, HostAction, Install, Stop } from '../steps/step.js';
 import type { Path } from '../steps/text.js';
 import { findArchive } from './archive.js';
 import { askHost, describeHost, type Facts, hasNode, rootsIn, type Unknown } from './facts.js';
@@ -78,6 +79,7 @@ function isOptional(action: HostAction): boolean {
     action.type === 'stop' ||
     action.type === 'stop backups' ||
     action.type === 'uninstall' ||
+    action.type === 'erase' ||
     (action.type === 'install' && action.effect === 'check')
   );
 }
@@ -124,13 +126,19 @@ export function describePostponed(action: Install, { plan }: Findings, path: Pat
   ].join(' ');
 }
 
-/** Returns a reminder for each node that the task could not stop. No later task knows its host. */
-export function unstopped({ actions, survey }: Findings): string[] {
+/** Returns a reminder for each host that the finished `actions` could not erase. */
+export function leftBehind(actions: readonly HostAction[], { survey, changes, plan }: Findings): string[] {
+  const isLeft = ({ type, target }: HostAction): boolean =>
+    type === 'erase' ? !isErased(changes, target) : type === 'uninstall' && survey.get(target.host)?.type === 'unknown';
+  const next =
+    plan.task?.type === 'destroy'
+      ? 'If it returns, repeat this command.'
+      : `The directory remembers it for deploy destroy. If it returns sooner with that old node, run there as root: systemctl disable --now fencepost && rm -rf ${CONFIG} ${DATA}/*`;
   return actions
-    .filter(({ type, target }) => type === 'stop' && survey.get(target.host)?.type === 'unknown')
+    .filter(isLeft)
     .map(
       ({ target: { name, host } }) =>
-        `${host} was down, and may still have ${name} with its keys. If it returns, run there as root: systemctl disable --now fencepost && rm -r ${CONFIG}`,
+        `${host} was not erased, and may still have the keys and the data of ${name}. ${next}`,
     );
 }
 
@@ -170,13 +178,21 @@ function problemOf(action: HostAction, facts: Facts, findings: Findings): string
     case 'uninstall':
       return isThere ? directoryProblem(host, facts, findings) : undefined;
     case 'copy data':
+      if (hasArrived(action, findings)) return undefined;
       // A repeated move may have put another node on this host, after it had copied the data.
       if (isThere || findings.actions.some((other) => isNewHostOf(other, host, facts))) return undefined;
       return `${host} ${describeHost(facts)}, so the data of ${name} cannot be copied from there. If that address was mistyped, add --mistyped ${host}`;
+    case 'erase':
     case 'stop backups':
     case 'fetch':
       return undefined;
   }
+}
+
+/** A finished move has erased the old host. */
+function hasArrived({ target, to }: CopyData, { survey, plan }: Findings): boolean {
+  const facts = survey.get(to);
+  return facts?.type === 'known' && hasNode(facts, plan.after.cluster, target.name) && facts.hasJoined;
 }
 
 function isNewHostOf(action: HostAction, host: string, { node }: Facts): boolean {
@@ -273,8 +289,12 @@ function consequenceOf(action: HostAction, facts: Facts, { after }: Plan): strin
   if (action.type === 'stop' && isRunning) return `${name} on ${host} will stop.`;
   if (action.type === 'uninstall')
     return action.what === 'node'
-      ? `${name} on ${host} will be removed, and its data will be deleted.`
+      ? `${name} on ${host} will be removed, and its keys and data will be deleted.`
       : `The backups on ${host} will end.`;
+  if (action.type === 'erase' && hasNode(facts, after.cluster, name)) {
+    const exception = action.sparesLiveNode ? `, unless ${name} still runs there at the end` : '';
+    return `The keys and the data of ${name} will be erased from ${host}${exception}.`;
+  }
   if (action.type !== 'install') return undefined;
   if (action.effect === 'new data' && facts.hasJoined)
     return `The data directory on ${host} will be set aside, and ${name} will get a new one.`;

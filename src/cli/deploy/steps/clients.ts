@@ -48,7 +48,7 @@ export function clientSteps(plan: Plan, path: Path): Step[] {
 /** Returns the steps that follow the removal of all nodes. */
 export function removalSteps({ backup }: Deployment, path: Path): Step[] {
   const last = chore(
-    `Delete ${path('.')} and the clients' folders. A host whose node was replaced or removed earlier still has the program and its old data.`,
+    `Once no host is left to erase, delete ${path('.')}, which has the keys of the CAs and of the nodes. Also delete the clients' folders, which have their bearer tokens.`,
   );
   if (backup === undefined) return [last];
   if (isHere(backup)) return [...stopBackups(backup), last];

@@ -19,7 +19,7 @@ export interface Hosts {
   start(nodes: readonly Node[]): Step[];
   startFrom(sources: readonly (readonly [Node, Source])[]): Step[];
   /** `title` starts with "Stop", and lacks its last full stop. */
-  stop(title: string, nodes: readonly Node[], conditions?: Pick<Stop, 'guard' | 'after' | 'deletesKeys'>): Step[];
+  stop(title: string, nodes: readonly Node[], conditions?: Pick<Stop, 'guard' | 'after'>): Step[];
   /** Finds an outdated directory before a task stops the cluster. A new host would accept any folder. */
   check(nodes: readonly Node[]): Step[];
   /** Restarts one node at a time with its new files, and with this version of the program if `upgrades`. */

@@ -17,7 +17,7 @@ export function nodeSteps(run: Run, hosts: Hosts): Step[] {
   if (isRebuild(task)) return rebuild(task, run, hosts);
   const type = task?.type;
   if (type === 'destroy') return hosts.uninstall(nodes.all);
-  if (type === 'move' || type === 'readdress') return move(type === 'move', nodes, hosts);
+  if (type === 'move' || type === 'readdress') return move(type === 'move', run.plan, hosts);
   // Only a restart ends the connections that a stolen key of the old CA has opened.
   if (type === 'upgrade' || type === 'apply' || type === 'drop-old-ca')
     return hosts.restart(nodes.all, type === 'upgrade');
@@ -43,10 +43,7 @@ function changeMembers(nodes: NodeChanges, hosts: Hosts, renews: boolean): Step[
     ]),
     // The cluster rejects a removal that would cost its majority, and the node must then keep running.
     ...removed.flatMap((node) =>
-      hosts.stop(`Stop ${node.name} for good, once it is removed`, [node], {
-        after: ['member', 'remove', node.name],
-        deletesKeys: true,
-      }),
+      hosts.stop(`Stop ${node.name} for good, once it is removed`, [node], { after: ['member', 'remove', node.name] }),
     ),
   ];
 }
@@ -93,7 +90,8 @@ function promote({ name }: Node): Action {
   return fencepost('member', 'promote', name);
 }
 
-function rebuild(task: Rebuild, { plan: { nodes }, stamp, repeats }: Run, hosts: Hosts): Step[] {
+function rebuild(task: Rebuild, { plan, stamp, repeats }: Run, hosts: Hosts): Step[] {
+  const { nodes } = plan;
   const flags = ['--floor', `${task.floor}`, '--grant-freeze-ms', `${task.freezeMs}`];
   const file = task.type === 'restore' ? task.file : `recovered-${stamp}.backup`;
   const first: Node[] = task.type === 'recover' ? [task.survivor] : [];
@@ -109,7 +107,7 @@ function rebuild(task: Rebuild, { plan: { nodes }, stamp, repeats }: Run, hosts:
       `New tokens will be above ${task.floor}. ${floorAsDate(task.floor)} If "fencepost fence doctor" prints a higher token floor for a resource, repeat this command with that --floor.`,
     ),
     ...hosts.check(staying),
-    ...stopAll(hosts, [...started]),
+    ...stopAll(plan, hosts, [...started]),
     ...hosts.startFrom([...new Set([...first, ...nodes.all])].map((node) => [node, sourceOf(node)])),
   ];
 }
@@ -122,7 +120,8 @@ function floorAsDate(floor: number): string {
   return `As a time, that token floor is ${date}, which is ${days === 1 ? '1 day' : `${days} days`} from now.`;
 }
 
-function move(copies: boolean, nodes: NodeChanges, hosts: Hosts): Step[] {
+function move(copies: boolean, plan: Plan, hosts: Hosts): Step[] {
+  const { nodes } = plan;
   const flags = ['--members', membersOf(nodes.all)];
   // If a node leaves an address of the previous move that is not declared mistyped, that move has taken place. The other
   // nodes' data is then where that move has put it, and their old hosts have only retired copies.
@@ -131,18 +130,18 @@ function move(copies: boolean, nodes: NodeChanges, hosts: Hosts): Step[] {
   const withData = (node: Node): Node => (copies && !hasArrived(node) ? formerly(nodes, node) : node);
   return [
     ...hosts.check(nodes.all.map(withData)),
-    ...stopAll(hosts, nodes.all.map(withData)),
+    ...stopAll(plan, hosts, nodes.all.map(withData)),
     ...hosts.startFrom(nodes.all.map((node) => [node, { type: 'move', from: withData(node), flags }])),
   ];
 }
 
-function stopAll(hosts: Hosts, nodes: readonly Node[]): Step[] {
+function stopAll({ oldHosts }: Plan, hosts: Hosts, nodes: readonly Node[]): Step[] {
   const why = 'A host that you cannot reach must never start its node again, or two clusters may grant the same lease';
   // Those hosts get no command, because they may have run another cluster for months.
   const stopped = nodes.map(({ hosts: [host] }) => host);
-  const earlier = new Set(
-    nodes.flatMap((node) => node.hosts.filter((host) => !stopped.includes(host) && host !== node.clientHost)),
-  );
+  const erased = oldHosts.all.filter((old) => old.erased === true).map(({ peerHost }) => peerHost);
+  const named = nodes.flatMap((node) => node.hosts.filter((host) => host !== node.clientHost));
+  const earlier = new Set(named.filter((host) => !stopped.includes(host) && !erased.includes(host)));
   const advice = `Earlier runs also named ${[...earlier].join(', ')}. If this cluster still has a node there, stop that one too.`;
   return [...hosts.stop(`Stop ${namesOf(nodes)}. ${why}`, nodes), ...(earlier.size > 0 ? [notice(advice)] : [])];
 }

@@ -1,6 +1,7 @@
 /** The paths and the shell commands on a host. Relative paths start at root's home directory. */
+import { RUNS_FILE } from '../../../config/init-runs.js';
 import { ownVersion } from '../../../node/version.js';
-import type { CopyData, HostAction, Stop } from './step.js';
+import type { CopyData, Erase, HostAction, Stop } from './step.js';
 
 export const DATA = '/var/lib/fencepost';
 export const CONFIG = '/etc/fencepost';
@@ -24,13 +25,27 @@ export function hasNode(cluster: string, node: string): string {
   return `${hasSetting('nodeId', node)} && ${hasSetting('cluster', cluster)}`;
 }
 
-export function stopNode(cluster: string, { target, deletesKeys }: Stop): string {
-  const keys = deletesKeys === true ? ` && rm -f ${CONFIG}/peer-key.pem ${CONFIG}/server-key.pem` : '';
-  return `${hasNode(cluster, target.name)} && systemctl disable --now fencepost${keys}`;
+export function stopNode(cluster: string, { target }: Stop): string {
+  return `${hasNode(cluster, target.name)} && systemctl disable --now fencepost`;
+}
+
+export function uninstall(cluster: string, { target, what }: Extract<HostAction, { type: 'uninstall' }>): string {
+  const isOurs =
+    what === 'node' ? hasNode(cluster, target.name) : `grep -qsF /${cluster}.backup ${UNITS}/fencepost-backup.service`;
+  return `if ${isOurs}; then ${removal(what)}; else echo This host has no ${what} of ${cluster}.; fi`;
+}
+
+export function erase(cluster: string, { target, firstRun, sparesLiveNode }: Erase): string {
+  const isOurs = `${hasNode(cluster, target.name)} && grep -qs ^${firstRun} ${CONFIG}/${RUNS_FILE}`;
+  const isLive = `systemctl is-active --quiet fencepost || ls ${UNITS}/*.wants/fencepost.service >/dev/null 2>&1`;
+  const spare = sparesLiveNode
+    ? `elif ${isLive}; then echo ${target.name} is in service here, and was not erased.; `
+    : '';
+  return `if ! { ${isOurs}; }; then echo This host has no ${target.name} of this deployment.; ${spare}else ${removal('node')}; fi`;
 }
 
 /** Removes what the installer has put on a host, apart from any backups. The settings go last, so that it can be repeated. */
-export function uninstall(cluster: string, { target, what }: Extract<HostAction, { type: 'uninstall' }>): string {
+function removal(what: 'node' | 'backups'): string {
   const name = what === 'node' ? 'fencepost' : 'fencepost-backup';
   const unit = what === 'node' ? 'fencepost.service' : 'fencepost-backup.timer';
   // The data directory may be a mount point, or a link to one.
@@ -47,11 +62,11 @@ export function uninstall(cluster: string, { target, what }: Extract<HostAction,
     // A node and the backups may share a host, and thus a release.
     `for release in /opt/fencepost-*-linux-*; do readlink ${PROGRAM} ${PROGRAM}-backup | grep -qF "$release/" || rm -rf "$release"; done`,
     `{ ! id ${name} >/dev/null 2>&1 || PATH=$PATH:/usr/sbin userdel --force ${name}; }`,
+    // Not every distribution deletes a user's group, which would then fail the next installation.
+    `{ PATH=$PATH:/usr/sbin groupdel ${name} 2>/dev/null || :; }`,
     `rm -rf /etc/${name}`,
   ];
-  const isOurs =
-    what === 'node' ? hasNode(cluster, target.name) : `grep -qsF /${cluster}.backup ${UNITS}/${name}.service`;
-  return `if ${isOurs}; then ${steps.join(' && ')}; else echo This host has no ${what} of ${cluster}.; fi`;
+  return steps.join(' && ');
 }
 
 export function unpackData({ copy }: CopyData): string {

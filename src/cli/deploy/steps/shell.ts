@@ -4,6 +4,7 @@ import type { Caller } from '../caller.js';
 import type { Request } from '../request.js';
 import {
   archiveName,
+  erase,
   hasNode,
   isCopied,
   PACK_DATA,
@@ -13,7 +14,7 @@ import {
   uninstall,
   unpackData,
 } from './on-host.js';
-import type { Action, Command, CopyData, Install, Step } from './step.js';
+import { type Action, type Command, type CopyData, type Install, type Step, WAIT } from './step.js';
 import { chain, type Path, pathIn, pathWord } from './text.js';
 
 /** The deployment that the steps belong to. */
@@ -63,6 +64,12 @@ function lineOf(action: Action, scene: Scene): string {
       );
     case 'uninstall':
       return script(action.target.host, uninstall(cluster, action), scene);
+    case 'erase':
+      // In a pasted task, an earlier step may have failed, and the old host then has the only data.
+      return chain(
+        action.sparesLiveNode ? commandLine(WAIT) : undefined,
+        script(action.target.host, erase(cluster, action), scene),
+      );
     case 'copy data':
       return copyData(action, scene);
     case 'stop backups':

@@ -35,8 +35,16 @@ export interface Stop {
   readonly guard?: Command;
   /** Must succeed first, even if there is nothing to stop. */
   readonly after?: Command;
-  /** Whether the node's private keys are deleted, because it has left the cluster. */
-  readonly deletesKeys?: boolean;
+}
+
+/** Removes a node with its keys and data from a host that it has left. */
+export interface Erase {
+  readonly type: 'erase';
+  readonly target: Target;
+  /** The id of the directory's first run. The host may since have gone to another deployment with the same names. */
+  readonly firstRun: string;
+  /** Whether a node that runs, or starts at boot, stays. Its new address may lead to the same machine. */
+  readonly sparesLiveNode: boolean;
 }
 
 /** Copies the data of a stopped node into the folder `copy` on another host, and retires the original. */
@@ -59,6 +67,7 @@ export type HostAction =
   | Install
   | Stop
   | CopyData
+  | Erase
   /** Removes a node with its data, or the schedule of the backups. */
   | { readonly type: 'uninstall'; readonly target: Target; readonly what: 'node' | 'backups' }
   | { readonly type: 'stop backups'; readonly target: Target }

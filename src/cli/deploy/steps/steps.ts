@@ -1,4 +1,6 @@
 /** Lists the steps that apply a run to the hosts and the clients. */
+import assert from 'node:assert/strict';
+import { RUNS_FILE, runsIn } from '../../../config/init-runs.js';
 import type { Changes } from '../../cert/changes.js';
 import { stageAfter } from '../ca-change.js';
 import type { Caller } from '../caller.js';
@@ -24,12 +26,14 @@ export function listSteps(changes: Changes, caller: Caller, run: Run, { throughS
   // `fencepost cert` may have added client certificates, which the new CA has now issued again.
   const reissues = task?.type === 'switch-ca' && changes.foldersWith('client.pem').length > 0;
   const ofNodes = nodeSteps(run, shared ? processHosts(path, stamp) : systemdHosts(stamp));
-  if (task?.type === 'destroy') return [...ofNodes, ...removalSteps(after, path)];
+  const ofOldHosts = shared ? [] : eraseOldHosts(changes, plan);
+  if (task?.type === 'destroy') return [...ofNodes, ...ofOldHosts, ...removalSteps(after, path)];
   return [
     ...ofNodes,
     ...(isRebuild(task)
       ? afterRebuild(task, `${after.cluster}-${stamp}.backup`)
       : step('Wait until the cluster is healthy', [fencepost(...WAIT)])),
+    ...ofOldHosts,
     ...clientSteps(plan, path),
     ...laterRuns(plan, caller, reissues),
   ];
@@ -39,6 +43,18 @@ export function listSteps(changes: Changes, caller: Caller, run: Run, { throughS
 export function operatorOf(changes: Changes, { clients }: Deployment): string {
   const operators = clients.filter(isOperator).map(({ name }) => name);
   return operators.find((name) => changes.read(`${name}/token`) !== undefined) ?? operators[0] ?? ADMIN;
+}
+
+function eraseOldHosts(changes: Changes, { oldHosts, task }: Plan): Step[] {
+  if (oldHosts.toErase.length === 0) return [];
+  const [firstRun] = runsIn(changes.read(RUNS_FILE) ?? '');
+  assert(firstRun !== undefined, 'a run is listed before its steps');
+  const sparesLiveNode = task?.type !== 'destroy';
+  return step(
+    'Erase the keys and the data from the old hosts',
+    oldHosts.toErase.map(({ name, host }) => ({ type: 'erase', target: { name, host }, firstRun, sparesLiveNode })),
+    'Skip a host that is down',
+  );
 }
 
 /** A cluster is healthy only after its grant freeze. */

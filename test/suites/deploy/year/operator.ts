@@ -218,7 +218,7 @@ export class Operator {
 }
 
 function mayFail(title: string, code: Result['code']): boolean {
-  return title.startsWith('Stop') || (title.startsWith('Check') && code === HOST_IS_DOWN);
+  return title.startsWith('Stop') || (/^(Check|Erase)/.test(title) && code === HOST_IS_DOWN);
 }
 
 /** One command of a step. It is empty for a step that gives the clients their folders. */
