@@ -9,8 +9,6 @@ import { type OldHostChanges, planOldHosts } from './old-hosts.js';
 import { type Problems, type Request, stopsCluster } from './request.js';
 import { type Directory, isRebuild, planTask, type Task } from './task.js';
 
-export const DEFAULT_CLUSTER = 'fencepost';
-
 /** What one run does. */
 export interface Plan {
   readonly request: Request;
@@ -84,7 +82,14 @@ function canBeFirst(request: Request): boolean {
 }
 
 function clusterOf(request: Request, problems: Problems, before: Deployment | undefined): string {
-  const cluster = request.cluster ?? before?.cluster ?? DEFAULT_CLUSTER;
+  const cluster = request.cluster ?? before?.cluster;
+  if (cluster === undefined) {
+    if (canBeFirst(request))
+      problems.addProblem(
+        '--cluster is missing: give a name that none of your other clusters has, such as shop-staging, because guards tell clusters apart by name',
+      );
+    return '';
+  }
   if (!isFolderName(cluster))
     problems.addProblem(`--cluster must be 1–63 characters of [A-Za-z0-9._-] and not start with a dot`);
   else if (before !== undefined && cluster !== before.cluster)

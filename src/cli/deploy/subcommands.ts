@@ -3,7 +3,6 @@ import type { OptionSpec } from '../arguments/command.js';
 import type { Input } from '../arguments/input.js';
 import { readNode } from '../cert/names.js';
 import { DEFAULT_SCHEDULE } from './clients.js';
-import { DEFAULT_CLUSTER } from './plan.js';
 import { readClient, readHostOfEach, readRebuildTerms, readSchedule } from './read.js';
 import type { Request } from './request.js';
 
@@ -23,11 +22,7 @@ function repeatable(flag: string, value: string, about: string): OptionSpec {
 
 /** The flags that only some tasks have. */
 export const TASK_OPTIONS: readonly OptionSpec[] = [
-  {
-    flag: 'cluster',
-    value: 'NAME',
-    about: `the name by which guards tell your clusters apart (default ${DEFAULT_CLUSTER})`,
-  },
+  { flag: 'cluster', value: 'NAME', about: 'the name by which guards tell your clusters apart (required)' },
   repeatable(
     'node',
     'ID=HOST,…',

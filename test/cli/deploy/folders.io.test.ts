@@ -64,7 +64,9 @@ describe('the first run', () => {
     const folder = temporaryFolder();
     const flags = '--node n1 --node n2=0.0.0.0 --node n3=localhost --client b= --client c=c/* --client admin=a/';
     const { code, err } = await run(`deploy create --print-steps --dir a/b ${flags}`, NOTHING, { folder });
-    expect(err).toMatch(/6 problems.*ID=HOST.*NAME=PREFIX.*"c\/\*".*cannot dial.*cannot reach.*creates admin/s);
+    expect(err).toMatch(
+      /7 problems.*ID=HOST.*NAME=PREFIX.*"c\/\*".*--cluster is missing.*cannot dial.*cannot reach.*creates admin/s,
+    );
     expect([code, readdirSync(folder)]).toEqual([2, []]);
   });
 });

@@ -5,7 +5,7 @@ import { loadConfig } from '../../../src/config/load.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { NOTHING, run } from '../kit.js';
 
-export const FIRST = '--node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
+export const FIRST = '--cluster shop --node n1=a.test --node n2=b.test --node n3=c.test --client billing=billing/';
 export const NODES = ['n1', 'n2', 'n3'];
 
 /** Every successful run may change these files. */
@@ -36,7 +36,7 @@ export async function deployed(flags = FIRST) {
     expect(read(name)).toMatch(from);
     writeFileSync(path(name), read(name).replace(from, to));
   };
-  const first = await deploy(`create ${flags}`);
+  const first = await deploy(`create ${flags.includes('--cluster') ? '' : '--cluster shop '}${flags}`);
   expect(first.code, first.err).toBe(0);
   return { folder, path, read, names, deploy, edit, first };
 }

@@ -29,7 +29,7 @@ test('one node is marked as started, backed up, moved, restored and recovered by
   const acquire = async (): Promise<number> =>
     Number(await sh('fencepost acquire job --ttl 1h --wait 1m --token-only'));
 
-  await follow(`create --node n1=${network}1`);
+  await follow(`create --cluster shop --node n1=${network}1`);
   expect(await sh('fencepost health')).toContain('deploy mark-started');
   await follow('mark-started');
   await follow(`schedule-backups ${network}1`);
@@ -49,9 +49,8 @@ test('one node is marked as started, backed up, moved, restored and recovered by
 
 test('a node that boots before its clock is set waits, and then serves', async () => {
   const cwd = temporaryFolder();
-  await fencepost(['deploy', 'create', '--print-steps', '--dir', 'shop', '--node', `n1=${loopbackNetwork()}1`], {
-    cwd,
-  }).success();
+  const create = `deploy create --print-steps --dir shop --cluster shop --node n1=${loopbackNetwork()}1`;
+  await fencepost(create.split(' '), { cwd }).success();
   const clock = `const now = Date.now; Date.now = () => (require('fs').existsSync('clock-is-set') ? now() : 1e12);`;
   writeFileSync(join(cwd, 'clock.cjs'), clock);
   const env = { NODE_OPTIONS: '--require ./clock.cjs', FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };

@@ -77,7 +77,7 @@ test('the deployment page leads from three empty hosts to a fenced write and a b
   const install = (folder: string): Promise<string> =>
     sh(`scp -r ${folder} root@${NETWORK}1:; ssh root@${NETWORK}1 sh ${basename(folder)}/install.sh`);
   await expect(install('shop/n2')).rejects.toThrow('This host runs another node');
-  await sh(`fencepost deploy create --print-steps --dir again --node n1=${NETWORK}1`);
+  await sh(`fencepost deploy create --print-steps --dir again --cluster again --node n1=${NETWORK}1`);
   await expect(install('again/n1')).rejects.toThrow('with another CA');
   appendFileSync(join(cwd, `${NETWORK}1/etc/fencepost/access.yaml`), '# edited\n');
   await expect(install('shop/n1')).rejects.toThrow('access.yaml was edited on this host');
