@@ -7,12 +7,13 @@ import { type Authorities, certifyNode, loadAuthorities } from '../cert/folder.j
 import { isFolderName } from '../cert/names.js';
 import { writeAccess } from './access.js';
 import { enterStage } from './ca-change.js';
+import { commonSettingsOf, disagreements } from './common-settings.js';
 import { writeDeployment } from './deployment.js';
 import type { Plan } from './plan.js';
 import type { Problems } from './request.js';
 import { listRun, type Run } from './run.js';
 import { clientEnvironment, clientFiles, nodeFiles, nodeSettings } from './templates.js';
-import { storedSetting, updateFile, updateLines, updateSettings } from './updates.js';
+import { updateFile, updateLines, updateSettings } from './updates.js';
 
 const ROOTS = ['ca.pem', 'peer-ca.pem'];
 const OF_NODE = [
@@ -68,10 +69,8 @@ async function fillNodes(
     if (authorities !== undefined && certified.includes(node)) await certifyNode(changes, authorities, node);
     const earlier = before?.nodes.find(({ name }) => name === node.name);
     const old = before && earlier ? nodeSettings(before, earlier) : {};
-    // Repairs need the setting on every node, and the operator may have edited it.
     const [model] = before?.nodes ?? [];
-    const inherited =
-      model && !earlier ? { autoRepair: storedSetting(changes, model, 'autoRepair') === true || undefined } : {};
+    const inherited = model && !earlier ? commonSettingsOf(changes, model) : {};
     updateSettings(changes, node, { before: old, after: { ...nodeSettings(after, node), ...inherited }, overruled });
     for (const [name, text] of Object.entries(nodeFiles())) updateFile(changes, written, `${node.name}/${name}`, text);
     writeBackupInterval(changes, `${node.name}/${BACKUP_INTERVAL_FILE}`, after.backup?.everyMs);
@@ -116,7 +115,7 @@ function removeFolders(changes: Changes, { before, nodes, clients }: Plan): void
       changes.remove(`${client.name}/${file}`);
 }
 
-function folderProblems(changes: Changes, { before, nodes, clients }: Plan): string[] {
+function folderProblems(changes: Changes, { before, nodes, clients, task }: Plan): string[] {
   const taken = [...nodes.added, ...clients.added]
     .filter(({ name }) => isFolderName(name))
     .filter(({ name }) => changes.existed(name) || before?.clients.some((client) => client.name === name) === true)
@@ -125,5 +124,7 @@ function folderProblems(changes: Changes, { before, nodes, clients }: Plan): str
     .filter((node) => !nodes.added.includes(node))
     .flatMap(({ name }) => [name, `${name}/access.yaml`, `${name}/ca.pem`].find((file) => !changes.existed(file)) ?? [])
     .map((file) => `${changes.path(file)} is missing: copy it back, or run deploy remove-node for a removed member`);
-  return [...taken, ...missing];
+  // An urgent task, such as a revocation or a rebuild, must not wait for an edit.
+  const differing = task?.type === 'apply' && missing.length === 0 ? disagreements(changes, nodes.all) : [];
+  return [...taken, ...missing, ...differing];
 }

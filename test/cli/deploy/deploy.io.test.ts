@@ -4,7 +4,7 @@ import { parsePolicy } from '../../../src/credentials/access/parse.js';
 import { outboxDomain } from '../../../src/guard/postgres/outbox.js';
 import { type Action, missingRole } from '../../../src/server/access/policy.js';
 import { NOTHING, run } from '../kit.js';
-import { deployed, FIRST, NODES } from './kit.js';
+import { configAt, deployed, FIRST, NODES } from './kit.js';
 
 const titleIn = (out: string): string => out.split('\n')[0] ?? '';
 
@@ -63,6 +63,17 @@ it('a new node repairs itself if the others were edited to do so, and not otherw
   for (const node of ['n1', 'n2', 'n3', 'n4']) edit(`${node}/node.yaml`, 'autoRepair: true\n', '');
   await deploy('add-node n5=e.test');
   expect(read('n5/node.yaml')).not.toContain('autoRepair');
+});
+
+it('apply rejects a default TTL that only some nodes have, and a new node inherits it', async () => {
+  const { deploy, edit, path } = await deployed();
+  edit('n1/node.yaml', /$/, 'defaultTtl: 30s\n');
+  const { code, err } = await deploy('apply');
+  expect([code, err]).toEqual([2, expect.stringContaining('defaultTtlMs (n1 has 30000, n2 has 15000, n3 has 15000)')]);
+  for (const node of ['n2', 'n3']) edit(`${node}/node.yaml`, /$/, 'defaultTtlMs: 30000\n');
+  expect((await deploy('apply')).code).toBe(0);
+  await deploy('add-node n4=d.test');
+  expect(configAt(path('n4')).defaultTtlMs).toBe(30_000);
 });
 
 it('a repeated first run leaves the repairs off in a directory of an earlier release', async () => {

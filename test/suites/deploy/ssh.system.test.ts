@@ -186,7 +186,12 @@ test('a replacement erases the old host but never the same machine, and destroy 
   expect(await deploy('replace-host n1=alias.test --yes --skip-checks')).toMatchObject({ code: 0 });
   expect(running()).toEqual([true, true, true, false]);
 
-  expect((await deploy('replace-host n3=d.test --yes --skip-checks')).out).not.toContain('was not erased');
+  const replaced = await deploy(
+    'replace-host n3=d.test --yes --skip-checks',
+    undefined,
+    'echo no response from d.test',
+  );
+  expect([replaced.code, replaced.out]).toEqual([0, expect.not.stringMatching(/was not erased|no response from/)]);
   expect(tracesOn(hosts.c)).toEqual([]);
   expect((await deploy('bootstrap --grant-freeze 1s --dry-run --skip-checks')).out).not.toContain('c.test');
 
@@ -279,6 +284,8 @@ test('a bearer token is revoked while a host is down, and that host catches up l
     ['a', 'b', 'c'].map((host) => read(`${host}.test/etc/fencepost/access.yaml`).includes('billing'));
   expect(knowsBilling()).toEqual([false, false, true]);
   mkdirSync(hosts.c.path('run'));
+  const denied = await deploy('exec -- health', undefined, 'echo UNAUTHENTICATED: health >&2; exit 3');
+  expect([denied.code, denied.err]).toEqual([3, expect.stringContaining('Run: fencepost deploy sync --dir shop')]);
   expect(await deploy('sync')).toMatchObject({ code: 0 });
   expect(knowsBilling()).toEqual([false, false, false]);
 });

@@ -7,7 +7,9 @@ import type { Io } from '../../io.js';
 import { printable } from '../../output/printable.js';
 import { readDeployment, type Recorded } from '../deployment.js';
 import type { Problems } from '../request.js';
+import { deployLine } from '../steps/shell.js';
 import type { Command } from '../steps/step.js';
+import { pathIn } from '../steps/text.js';
 import { callFromHost, operatorProblem } from './cluster.js';
 import { Remote } from './remote.js';
 
@@ -26,16 +28,23 @@ export async function execOnHost(problems: Problems, io: Io, { dir, user, comman
   const problem = operatorProblem({ io, changes, deployment });
   if (problem !== undefined) throw new UsageError(`The directory ${dir} cannot be used`, [problem]);
   const remote = new Remote(io, user ?? deployment.sshUser);
+  const lines: string[] = [];
   const output = {
     out: (line: string): void => {
       io.out(printable(line));
     },
     err: (line: string): void => {
+      lines.push(line);
       io.err(printable(line));
     },
   };
   try {
-    return await callFromHost({ io, changes, remote, deployment }, new Map())(command, output, savedBy(command));
+    const code = await callFromHost({ io, changes, remote, deployment }, new Map())(command, output, savedBy(command));
+    if (lines.some((line) => line.includes('UNAUTHENTICATED')))
+      io.err(
+        `A node that was down during a task may not know this bearer token. Run: ${deployLine(pathIn(dir), 'sync')}`,
+      );
+    return code;
   } finally {
     remote.close();
   }

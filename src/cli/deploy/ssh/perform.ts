@@ -33,6 +33,8 @@ const INCOMING = '.fencepost-incoming-';
 /** Outlasts the unit's time limit for a start. */
 const LOCK_WAIT_S = 600;
 const BACKUP_TIMER = '/etc/systemd/system/fencepost-backup.timer';
+/** `fencepost member` advises starting the new node by hand, for as long as that node is still starting. */
+const AWAITS_NODE = 'no response from ';
 
 /** Ends the task. The message is a sentence without its full stop. */
 export class StepFailure extends Error {
@@ -286,8 +288,8 @@ export async function callCluster(
   const withheld: string[] = [];
   const show = (text: string): void => {
     for (const line of text.split('\n')) {
-      if (warns || !line.startsWith('warning:')) report(stage, line);
-      else withheld.push(line);
+      if (line.startsWith(AWAITS_NODE) || (!warns && line.startsWith('warning:'))) withheld.push(line);
+      else report(stage, line);
     }
   };
   const code = await stage.call(command, { out: show, err: show }, saves);
