@@ -9,10 +9,12 @@ import type { Context } from '../replica/state.js';
 import type { NodeConfig } from '../config/types.js';
 import type { Log } from '../log/log.js';
 import { scraped } from '../log/scraped.js';
+import { decodeBlock, decodeSummary, encodeBlock, type Span } from './block.js';
 import type { Source } from './page.js';
 import { Recorder } from './recorder.js';
 import { HistoryStore } from './store.js';
 import { readStretch } from './stretch.js';
+import { disprovesOutage, partIn, type Wanted, wantedIn } from './wanted.js';
 import { WitnessedAdvances } from './witnessed-advances.js';
 
 const FLUSH_MS = 1_000;
@@ -100,6 +102,67 @@ export class LocalHistory {
     this.#advances?.stretchAt(from, stopRevision) ??
     this.#inTurn(() => readStretch(this.#store, this.#recorder?.unstored() ?? [], call, from, stopRevision));
 
+  /** Returns the ranges about which a peer may know more, newest first. */
+  wanted(): Promise<Wanted[]> {
+    return this.#inTurn(() => this.#wanted());
+  }
+
+  /** Returns the newest block that begins before `revision`, encoded for a peer. Rejects if this node is not that far yet. */
+  async blockBefore(revision: number): Promise<Uint8Array | undefined> {
+    const recorder = this.#recorder;
+    if (recorder === undefined) return undefined;
+    const { revision: applied, numbering } = this.#context.lease;
+    if (revision > applied) throw new Error(`it has applied only the revisions up to ${applied}`);
+    return await this.#inTurn(async () => {
+      const store = this.#store;
+      await store.load();
+      const isBefore = ({ span }: { readonly span: Span }): boolean => span.after < Math.min(revision, span.through);
+      const unstored = recorder.unstored().findLast((block) => block.span.through > store.through && isBefore(block));
+      // The open block grows while it is compressed.
+      if (unstored !== undefined) return await encodeBlock(numbering.base, structuredClone(unstored));
+      for (const summary of store.blocks.filter(isBefore).reverse()) {
+        const block = await store.read(summary);
+        if (block !== undefined) return await encodeBlock(numbering.base, block);
+      }
+      return undefined;
+    });
+  }
+
+  /** Stores what a peer's block adds to this history, and returns the block's span. Rejects if it cannot. */
+  async adopt(bytes: Uint8Array): Promise<Span> {
+    const { span } = decodeSummary(this.#context.lease.numbering.base, bytes);
+    const block = await decodeBlock(bytes);
+    await this.#inTurn(async () => {
+      if (this.#closed || !this.#hasSpace()) throw new Error('the history is not being written');
+      for (const range of await this.#wanted()) {
+        const part = range.isOutage ? undefined : partIn(range, block);
+        if (part !== undefined) await this.#store.insert(part);
+        if (range.isOutage && disprovesOutage(span, range)) await this.#store.clearOutage(range.after);
+      }
+      while (this.#store.bytes > this.#maxBytes) await this.#store.prune();
+    });
+    return span;
+  }
+
+  /** A range above the first unstored block is left out, because the store takes this node's own blocks only at its end. */
+  async #wanted(): Promise<Wanted[]> {
+    if (this.#recorder === undefined) return [];
+    const store = this.#store;
+    await store.load();
+    const next = this.#recorder.unstored().find(({ span }) => span.through > store.through)?.span;
+    const { numbering, stateDigest } = this.#context.genesis;
+    // A member of a restored cluster may have the history from before the restore.
+    const lowest = stateDigest === '' ? numbering.base : 0;
+    const spans = [...store.blocks.map(({ span }) => span), ...(next === undefined ? [] : [next])];
+    // The mark of an outage can be cleared only once its block is stored.
+    return wantedIn(spans, lowest).filter(({ isOutage, through }) => !isOutage || through <= store.through);
+  }
+
+  #hasSpace(): boolean {
+    const { health, options } = this.#context;
+    return (health.diskFree ?? Infinity) >= options.diskFloorBytes + RESERVE_BYTES;
+  }
+
   /** Stores what is left, and stops. It never rejects. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
@@ -146,16 +209,14 @@ export class LocalHistory {
     // While writes fail, only full blocks wait, so the buffer lasts as long as it can.
     if (waiting.length === 0) recorder.closeBlock();
     await this.#inTurn(() => store.load());
-    const { health, options } = this.#context;
-    const needed = options.diskFloorBytes + RESERVE_BYTES;
-    const hasSpace = (): boolean => (health.diskFree ?? Infinity) >= needed;
-    const canWrite = (): boolean => waiting.length > 0 && hasSpace();
+    const needed = this.#context.options.diskFloorBytes + RESERVE_BYTES;
+    const canWrite = (): boolean => waiting.length > 0 && this.#hasSpace();
     const mustPrune = (): boolean => store.bytes > this.#maxBytes;
     while (!this.#closed && (canWrite() || mustPrune())) {
       // One turn writes all blocks, so that neither queries nor a lowered bound make the buffer overflow.
       await this.#inTurn(async () => {
         const ceiling = Math.max(this.#maxBytes, store.bytes - 1);
-        for (const block of hasSpace() ? [...waiting] : []) {
+        for (const block of this.#hasSpace() ? [...waiting] : []) {
           if (this.#closed) return;
           await store.append(block);
           if (waiting[0] === block) waiting.shift();
@@ -164,7 +225,7 @@ export class LocalHistory {
       });
     }
     this.#problem =
-      waiting.length > 0 && !hasSpace()
+      waiting.length > 0 && !this.#hasSpace()
         ? `the data disk has less than ${needed} bytes free; free some space`
         : undefined;
   }

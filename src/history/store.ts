@@ -91,6 +91,21 @@ export class HistoryStore {
     await this.#mergeLeftovers();
   }
 
+  /** Stores a block whose span overlaps no stored one. */
+  async insert(block: Block): Promise<void> {
+    const at = this.blocks.findLastIndex(({ span }) => span.through <= block.span.after) + 1;
+    await this.#write(at, 0, block);
+  }
+
+  /** Takes the mark of an outage off the block that begins after the revision `after`. */
+  async clearOutage(after: number): Promise<void> {
+    const summary = this.blocks.find(({ span }) => span.after === after);
+    const block = summary && (await this.read(summary));
+    if (summary === undefined || block === undefined) return;
+    const { outage: _, ...span } = block.span;
+    await this.#put(this.blocks.indexOf(summary), 1, { ...block, span }, 'all that fit');
+  }
+
   /** Merges the small blocks before the newest one, if that can never absorb them. Each takes a page of the disk. */
   async #mergeLeftovers(): Promise<void> {
     const [previous, last, newest] = [this.blocks.at(-3), this.blocks.at(-2), this.blocks.at(-1)];

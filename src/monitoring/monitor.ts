@@ -3,6 +3,7 @@ import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
 import type { ConnectionPool } from '../base/connection-pool.js';
 import { committedMembers } from '../raft/replacement.js';
+import { otherNodes } from '../replica/membership/current.js';
 import { freezeLeftMs } from '../replica/expiry/tracking.js';
 import { leaderVerdicts } from '../replica/health/verdicts.js';
 import type { Meter } from '../replica/metrics.js';
@@ -15,6 +16,7 @@ import type { Retirement } from '../storage/retired.js';
 import type { MemberReporter, PeerMonitor } from '../transport/monitor.js';
 import { NO_HTTP, type NodeConfig } from '../config/types.js';
 import { ChangeCounts } from './dashboard/activity.js';
+import { HistoryFetcher } from '../history/fetcher.js';
 import { LeaseHistory } from '../history/history.js';
 import { lastUse } from '../history/last-use.js';
 import { type HistorySettings, LocalHistory } from '../history/local.js';
@@ -57,6 +59,7 @@ interface Attached {
   readonly comparison: StateComparison;
   readonly statuses: PeerStatuses;
   readonly history: LeaseHistory;
+  readonly fetcher: HistoryFetcher;
   readonly domains: MonitoredDomains;
 }
 
@@ -121,6 +124,7 @@ export class Monitor {
           ? this.#parts.hasher.hashAt(request.index)
           : Promise.reject(new Error(`it hashes as ${hashScheme}, not ${request.hashScheme}`)),
       history: (call, floor) => this.history.servePeer(call, floor),
+      historyBlock: (revision) => this.history.local.blockBefore(revision),
       diverged: (compared) => {
         this.#parts.comparison.diverged(compared);
       },
@@ -160,6 +164,7 @@ export class Monitor {
     this.#attached?.comparison.stop();
     this.#attached?.hasher.stop();
     this.#attached?.domains.stop();
+    this.#attached?.fetcher.stop();
     await this.#server?.close();
   }
 
@@ -184,6 +189,8 @@ export class Monitor {
     this.warnings.add(() => local.warnings);
     const isBehind = (): boolean => notReadyReasons(context, this.#leaderCommit).length > 0;
     const history = new LeaseHistory(context, local, peers, isBehind);
+    const fetcher = new HistoryFetcher(local, () => otherNodes(context), peers);
+    if (settings.historyBytes > 0) fetcher.start();
     const domains = new MonitoredDomains(settings.monitoredDomains, {
       state: () => context.lease,
       ready: () => !isBehind(),
@@ -193,7 +200,8 @@ export class Monitor {
     });
     addDomainGauges(this.registry, domains);
     domains.start();
-    this.#attached = { context, hasher, comparison, history, domains, statuses: new PeerStatuses(context, peers) };
+    const statuses = new PeerStatuses(context, peers);
+    this.#attached = { context, hasher, comparison, history, fetcher, domains, statuses };
     addGauges(
       this.registry,
       context,

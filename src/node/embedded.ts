@@ -209,6 +209,7 @@ function embeddedPorts(createStore: (genesis: Genesis) => Store): NodePorts {
         status: () => Promise.reject(new Error('there is no other member')),
         reportDivergence: () => Promise.reject(new Error('there is no other member')),
         history: () => Promise.reject(new Error('there is no other member')),
+        historyBlock: () => Promise.reject(new Error('there is no other member')),
         hash: () => Promise.reject(new Error('there is no other member')),
       },
       activate: () => undefined,

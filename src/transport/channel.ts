@@ -29,6 +29,7 @@ export const PATHS = {
   memberStatus: '/fencepost.internal.v1.MonitorService/GetMemberStatus',
   hashState: '/fencepost.internal.v1.MonitorService/HashState',
   readHistory: '/fencepost.internal.v1.MonitorService/ReadHistory',
+  readHistoryBlock: '/fencepost.internal.v1.MonitorService/ReadHistoryBlock',
   reportDivergence: '/fencepost.internal.v1.MonitorService/ReportDivergence',
 } as const;
 

@@ -23,6 +23,8 @@ import type { Platform, Status } from './platform.js';
 
 /** The time that a member gets to report its status, including the time to connect. */
 export const MEMBER_STATUS_MS = 2_000;
+/** No client waits for a block of history, so a busy member may take longer. */
+const HISTORY_BLOCK_MS = 10_000;
 /** A hash of millions of leases takes minutes. The connection's keepalive detects a dead member much earlier. */
 const HASH_MS = 3_600_000;
 
@@ -55,6 +57,8 @@ export interface MemberReporter {
   hash(request: HashRequest): Promise<StateHash>;
   /** Reads one stretch of this node's own history, which ends before the revision `floor`. */
   history(call: GetHistoryCall, floor: number): Promise<GetHistoryAnswer>;
+  /** Returns the newest block of this node's own history that begins before `revision`. */
+  historyBlock(revision: number): Promise<Uint8Array | undefined>;
   /** Retires this member. Throws the reason if the hashes do not prove that it has diverged. */
   diverged(compared: ComparedHashes): void;
 }
@@ -64,6 +68,7 @@ export interface PeerMonitor {
   status(peer: MemberAddress): Promise<Identified<MemberReport>>;
   hash(peer: MemberAddress, request: HashRequest): Promise<Identified<StateHash>>;
   history(peer: MemberAddress, call: GetHistoryCall, floor: number): Promise<GetHistoryAnswer>;
+  historyBlock(peer: MemberAddress, revision: number): Promise<Uint8Array | undefined>;
   reportDivergence(peer: MemberAddress, compared: ComparedHashes): Promise<void>;
 }
 
@@ -102,6 +107,18 @@ export async function respondWithHistory(
   if (problems.length > 0) throw new Error(problems.join('; '));
   const page = encode(GetHistoryResponse, await reporter.history(call, floor));
   return encode(proto.ReadHistoryResponse, { hello: self, page });
+}
+
+/** Resolves with the response to a ReadHistoryBlock request. Rejects if the request is malformed or cannot be served. */
+export async function respondWithHistoryBlock(
+  reporter: MemberReporter,
+  request: Uint8Array,
+  greet: Greet,
+): Promise<Uint8Array> {
+  const { hello, revision } = decodeInternal(proto.ReadHistoryBlockRequest, request, 'history block request');
+  const self = greet(hello);
+  const block = (await reporter.historyBlock(revision)) ?? new Uint8Array();
+  return encode(proto.ReadHistoryBlockResponse, { hello: self, block });
 }
 
 /** Returns the response to a ReportDivergence request. Throws if the request is malformed or rejected. */
@@ -156,6 +173,17 @@ export class MonitorClient implements PeerMonitor {
       (bytes) => decodeInternal(proto.ReadHistoryResponse, bytes, 'history response'),
     );
     return readHistory(decode(GetHistoryResponse, page));
+  }
+
+  async historyBlock(peer: MemberAddress, revision: number): Promise<Uint8Array | undefined> {
+    const { block } = await this.#ask(
+      peer,
+      'readHistoryBlock',
+      HISTORY_BLOCK_MS,
+      (self) => encode(proto.ReadHistoryBlockRequest, { hello: self, revision }),
+      (bytes) => decodeInternal(proto.ReadHistoryBlockResponse, bytes, 'history block response'),
+    );
+    return block.length === 0 ? undefined : block;
   }
 
   async reportDivergence(peer: MemberAddress, compared: ComparedHashes): Promise<void> {

@@ -13,6 +13,7 @@ import {
   respondToDivergence,
   respondWithHash,
   respondWithHistory,
+  respondWithHistoryBlock,
   respondWithStatus,
 } from './monitor.js';
 import { nameProblem } from './peer-tls.js';
@@ -28,6 +29,7 @@ const MONITOR_METHODS = {
   memberStatus: respondWithStatus,
   hashState: respondWithHash,
   readHistory: respondWithHistory,
+  readHistoryBlock: respondWithHistoryBlock,
   reportDivergence: respondToDivergence,
 } as const;
 

@@ -2,10 +2,13 @@ import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { ADVANCE_VERSION } from '../../src/base/cluster-version.js';
 import { cursorOf, type GetHistoryCall, type HistoryGap, type TenureView } from '../../src/base/history.js';
+import type { NodeId } from '../../src/base/ids.js';
 import type { Command } from '../../src/lease/commands.js';
 import type { Lease } from '../../src/lease/types.js';
 import { decodeBlock, decodeSummary } from '../../src/history/block.js';
+import { HistoryFetcher } from '../../src/history/fetcher.js';
 import { LocalHistory } from '../../src/history/local.js';
 import { readPage, type Source } from '../../src/history/page.js';
 import type { Context } from '../../src/replica/state.js';
@@ -118,6 +121,23 @@ class Member {
     return { tenures, names: tenures.map(({ domain }) => domain).join(' '), gaps, pages };
   }
 
+  /** Stores its own blocks, and copies what it lacks. Returns the number of its requests. */
+  async fetchFrom(...peers: Member[]): Promise<number> {
+    await this.restart();
+    const addresses = peers.map((_, at) => ({ node: String(at) as NodeId, peerAddress: '' }));
+    let requests = 0;
+    const fetcher = new HistoryFetcher(this.local, () => addresses, {
+      historyBlock: ({ node }, revision) => {
+        requests++;
+        return (peers[Number(node)] ?? expect.unreachable()).local.blockBefore(revision);
+      },
+    });
+    await fetcher.fetch();
+    await fetcher.fetch();
+    await this.restart();
+    return requests;
+  }
+
   #open(): LocalHistory {
     const settings = { dataDir: this.dataDir, historyBytes: this.#historyBytes };
     return new LocalHistory(this.context as unknown as Context, settings, { warn: () => undefined });
@@ -176,6 +196,40 @@ it('fills a gap from several peers, and reports what all of them lack', async ()
   });
   expect((await member.ask({}, [() => Promise.reject(new Error())])).gaps).toMatchObject([{ reason: 'unreachable' }]);
   expect(await member.ask({ sinceUnixMs: START + 10 })).toMatchObject({ names: 'e', gaps: [] });
+});
+
+it('stores what its peers know about its gaps, and asks each of them only once', async () => {
+  const member = new Member().miss('a', 'b').cycle('c').miss('d', 'e', 'f').cycle('g');
+  const early = new Member().cycle('a', 'b', 'c', 'd').miss('e', 'f', 'g');
+  const late = new Member().miss('a', 'b', 'c', 'd', 'e').cycle('f', 'g');
+  await early.restart();
+  expect(await member.fetchFrom(early, late)).toBe(3);
+  expect(await member.ask()).toMatchObject({
+    names: 'g f d c b a',
+    gaps: [{ fromUnixMs: START + 8, toUnixMs: START + 11, reason: 'not_recorded' }],
+  });
+});
+
+it("sees no step of the clock where a peer's block overlaps its own", async () => {
+  const [member, peer] = [new Member().miss('a').cycle('b'), new Member().cycle('a', 'b')];
+  peer.skewMs = MINUTE;
+  await member.fetchFrom(peer.cycle('c'));
+  expect(await member.ask({ sinceUnixMs: START })).toMatchObject({ names: 'b a', gaps: [] });
+});
+
+it('drops a suspected outage that a peer has witnessed, and keeps one that nobody has', async () => {
+  const afterElection = (isWitness: boolean): Member => {
+    const member = new Member();
+    member.apply({ type: 'raiseVersion', version: ADVANCE_VERSION });
+    if (isWitness) member.local.heardLeader(1);
+    member.cycle('a').skewMs = AFTER_BASE;
+    return member.elect().cycle('b');
+  };
+  const member = afterElection(false);
+  await member.fetchFrom(afterElection(false));
+  expect((await member.ask()).gaps).toMatchObject([{ reason: 'outage' }]);
+  await member.fetchFrom(afterElection(true));
+  expect(await member.ask()).toMatchObject({ names: 'b a', gaps: [] });
 });
 
 it('serves from a peer when it is turned off, without waiting for a silent one', async () => {

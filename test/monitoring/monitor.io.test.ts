@@ -25,7 +25,13 @@ async function monitored(cluster: MemoryCluster, name: string, address?: string)
     stopping: false,
   }));
   const unreachable = () => Promise.reject(new Error('unreachable'));
-  const peers = { status: unreachable, hash: unreachable, history: unreachable, reportDivergence: unreachable };
+  const peers = {
+    status: unreachable,
+    hash: unreachable,
+    history: unreachable,
+    historyBlock: unreachable,
+    reportDivergence: unreachable,
+  };
   monitor.attach(cluster.replica(name).context, peers, ({ reason }) => expect.fail(reason), {
     dataDir: '',
     historyBytes: 0,

@@ -12,6 +12,7 @@ it("concurrent calls share one request to each member, and a silent member does 
       return node === 'n2' ? Promise.reject(new Error('refused')) : new Promise(() => undefined);
     },
     history: () => expect.unreachable(),
+    historyBlock: () => expect.unreachable(),
     reportDivergence: () => expect.unreachable(),
     hash: () => Promise.reject(new Error('not asked')),
   });

@@ -52,6 +52,7 @@ async function monitored(versions: Readonly<Record<string, string>> = {}) {
     hash: ({ node }, request) =>
       reach(node).then(async ({ reporter, hello }) => ({ ...(await reporter.hash(request)), hello })),
     history: () => expect.unreachable(),
+    historyBlock: () => expect.unreachable(),
     reportDivergence: async ({ node }, compared) => {
       (await reach(node)).reporter.diverged(compared);
     },

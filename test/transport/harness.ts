@@ -55,6 +55,7 @@ export const NO_REPORTS: MemberReporter = {
   },
   hash: () => Promise.reject(new Error('has no state')),
   history: () => Promise.reject(new Error('no history')),
+  historyBlock: () => Promise.reject(new Error('no history')),
   diverged: () => {
     throw new Error('has no state');
   },

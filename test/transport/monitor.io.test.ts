@@ -15,6 +15,7 @@ const HASH = { revision: TOKEN, hash: '0123456789abcdef' };
 const REPORTER: MemberReporter = {
   status: () => REPORT,
   history: () => Promise.reject(new Error('no history')),
+  historyBlock: () => Promise.reject(new Error('no history')),
   diverged: () => undefined,
   hash: ({ index }) => (index === REQUEST.index ? Promise.resolve(HASH) : Promise.reject(new Error('it is past that'))),
 };

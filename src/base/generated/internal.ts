@@ -124,6 +124,22 @@ export interface ReadHistoryResponse {
   readonly page: Uint8Array;
 }
 
+/** The request of ReadHistoryBlock. */
+export interface ReadHistoryBlockRequest {
+  /** The caller's identity. */
+  readonly hello: Hello;
+  /** The caller wants the newest block that begins before this revision. */
+  readonly revision: number;
+}
+
+/** The response of ReadHistoryBlock. */
+export interface ReadHistoryBlockResponse {
+  /** The responder's identity. */
+  readonly hello: Hello;
+  /** The block in its stored format. It is empty if there is none. */
+  readonly block: Uint8Array;
+}
+
 /**
  * The handshake that identifies a node. A mismatch closes the connection with FAILED_PRECONDITION and names the field.
  * Outside bootstrap, an empty incarnation gets advice for the operator instead of a mismatch error.

@@ -487,6 +487,90 @@ function writeReadHistoryResponse(to: FieldWriter, message: types.ReadHistoryRes
   to.bytes(2, message.page);
 }
 
+export const ReadHistoryBlockRequest: runtime.Codec<types.ReadHistoryBlockRequest> = {
+  read: readReadHistoryBlockRequest,
+  write: writeReadHistoryBlockRequest,
+};
+
+function readReadHistoryBlockRequest(from: FieldReader, outer: number): types.ReadHistoryBlockRequest {
+  let $hello: types.ReadHistoryBlockRequest['hello'] | undefined;
+  let $revision = 0;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'hello');
+        $hello = readHello(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'revision');
+        $revision = from.safeInteger('revision');
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.ReadHistoryBlockRequest> = {
+    hello: $hello ?? rules.missing('hello'),
+    revision: $revision,
+  };
+  return message;
+}
+
+function writeReadHistoryBlockRequest(to: FieldWriter, message: types.ReadHistoryBlockRequest): void {
+  {
+    const begun = to.begin(1);
+    writeHello(to, message.hello);
+    to.end(begun);
+  }
+  to.uint64(2, message.revision, 'revision');
+}
+
+export const ReadHistoryBlockResponse: runtime.Codec<types.ReadHistoryBlockResponse> = {
+  read: readReadHistoryBlockResponse,
+  write: writeReadHistoryBlockResponse,
+};
+
+function readReadHistoryBlockResponse(from: FieldReader, outer: number): types.ReadHistoryBlockResponse {
+  let $hello: types.ReadHistoryBlockResponse['hello'] | undefined;
+  let $block = runtime.NO_BYTES;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'hello');
+        $hello = readHello(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'block');
+        $block = from.bytes();
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.ReadHistoryBlockResponse> = {
+    hello: $hello ?? rules.missing('hello'),
+    block: $block,
+  };
+  return message;
+}
+
+function writeReadHistoryBlockResponse(to: FieldWriter, message: types.ReadHistoryBlockResponse): void {
+  {
+    const begun = to.begin(1);
+    writeHello(to, message.hello);
+    to.end(begun);
+  }
+  to.bytes(2, message.block);
+}
+
 export const Hello: runtime.Codec<types.Hello> = { read: readHello, write: writeHello };
 
 function readHello(from: FieldReader, outer: number): types.Hello {

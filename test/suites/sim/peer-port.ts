@@ -32,7 +32,13 @@ export function openPeerPort(
     onForm: (request) => state.bootstrap?.respond(request) ?? unexpected(),
     onStranger: (hello) => state.bootstrap?.dialled(hello),
     onRejected: (peer) => state.bootstrap?.rejectedBy(peer),
-    reporter: { status: unexpected, hash: unexpected, history: unexpected, diverged: unexpected },
+    reporter: {
+      status: unexpected,
+      hash: unexpected,
+      history: unexpected,
+      historyBlock: unexpected,
+      diverged: unexpected,
+    },
     outranks: (caller, admitted) =>
       state.running !== undefined && outranks(state.running.replica.context.raft, caller, admitted),
     lastPosition: () => state.running && lastPosition(state.running.replica.context.raft.log),

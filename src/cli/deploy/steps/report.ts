@@ -82,7 +82,7 @@ Certificates are valid for ${VALID_DAYS} days. To renew them, run: ${deployLine(
 export function fateOfHistory(task: Task | undefined): string[] {
   if (task?.type === 'move' || task?.type === 'readdress') return ['Each node keeps its leases and its history.'];
   if (task?.type === 'recover')
-    return [`${task.survivor.name} keeps its history of leases, and the other nodes forward history queries to it.`];
+    return [`${task.survivor.name} keeps its history of leases, and the other nodes fetch it from there.`];
   if (!isRebuild(task)) return [];
   return [
     'The new cluster has no history of leases, so the last run of each job is unknown until it runs again. Any old history stays in the data that is set aside. See docs/operations/history.md#disk.',

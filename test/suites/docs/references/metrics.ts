@@ -45,7 +45,13 @@ async function nodeMonitor(): Promise<Monitor> {
   const connections = new Connections(log);
   const monitor = new Monitor('none', connections.pools.http, 'test', log, () => ({ waitingFor: [], stopping: false }));
   const unreachable = (): Promise<never> => Promise.reject(new Error('unreachable'));
-  const peers = { status: unreachable, hash: unreachable, history: unreachable, reportDivergence: unreachable };
+  const peers = {
+    status: unreachable,
+    hash: unreachable,
+    history: unreachable,
+    historyBlock: unreachable,
+    reportDivergence: unreachable,
+  };
   monitor.attach(cluster.replica(leader).context, peers, () => undefined, config);
   // These gauges are never collected, so they read no certificate.
   addCertificateGauges(monitor.registry, [{} as PortCertificates]);

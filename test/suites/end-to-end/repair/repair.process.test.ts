@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -77,36 +77,25 @@ it('a wiped node and a damaged node become voters again without a command, and r
   expect(directories).toEqual(members.map(({ directory }) => directory));
 });
 
-it('the history of a repaired node comes from its peers, and has a gap where they cannot supply it', async () => {
+it('the history survives the repair of every node, without a gap', async () => {
   await using cluster = await ProcessCluster.started(WITH_REPAIRS);
-  const [n1, n2, n3] = [cluster.node(0), cluster.node(1), cluster.node(2)];
   const lease = await hold(cluster, 'past');
-  await cluster.callUntilSuccess(n1, { type: 'release', lease });
+  await cluster.callUntilSuccess(cluster.node(0), { type: 'release', lease });
   await compactLogs(cluster);
-  const historyOn = async (node: ProcessNode) => {
-    const { stdout, stderr } = await command([node], 'history', 'past', '--json');
-    expect(stdout, stderr).not.toBe('');
-    const { tenures, gaps } = JSON.parse(stdout) as { tenures: { token: string }[]; gaps: { reason: string }[] };
-    // An election that none of the remaining processes has witnessed also counts as a possible outage.
-    const reasons = gaps.map(({ reason }) => reason).filter((reason) => reason !== 'outage');
-    return { tokens: tenures.map(({ token }) => Number(token)), gaps: [...new Set(reasons)] };
-  };
-  const repair = async (node: ProcessNode): Promise<void> => {
+  // A file is named after the revision at which it begins.
+  const oldestFile = ({ dataDir }: ProcessNode) => globSync('history/*.block', { cwd: dataDir }).sort()[0];
+  const oldest = await until('a stored history', () => oldestFile(cluster.node(0)));
+  for (const node of cluster.nodes) {
     await cluster.kill(node);
     await cluster.wipe(node);
     cluster.start(node);
     await untilVoter(cluster, node);
     await cluster.untilAllServe();
-  };
+    // A node is a witness of the next election only once it has applied an entry with a time.
+    await hold(cluster, `after/${node.name}`);
+    await until(`${node.name} to fetch the history`, () => oldestFile(node) === oldest);
+  }
 
-  await repair(n1);
-  expect(await historyOn(n1)).toEqual({ tokens: [lease.token], gaps: [] });
-
-  await repair(n2);
-  await cluster.kill(n3);
-  await cluster.untilLeader();
-  expect(await historyOn(n1)).toEqual({ tokens: [], gaps: ['unreachable'] });
-
-  await repair(n3);
-  expect(await historyOn(n1)).toEqual({ tokens: [], gaps: ['not_recorded'] });
+  const { stdout } = await command([cluster.node(0)], 'history', 'past', '--json');
+  expect(JSON.parse(stdout)).toMatchObject({ tenures: [{ token: String(lease.token) }], gaps: [] });
 });
