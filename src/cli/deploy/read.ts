@@ -7,6 +7,7 @@ import { isHost } from '../cert/names.js';
 import type { Request } from './request.js';
 
 const MINUTE_MS = 60_000;
+const ENDS_INSIDE_NAME = /[-_.:]$/;
 
 /** Parses `NAME=PREFIX,…`. */
 export function readClient(input: Input, text: string): { name: string; prefixes: string[] } {
@@ -18,6 +19,10 @@ export function readClient(input: Input, text: string): { name: string; prefixes
   for (const prefix of prefixes) {
     const problem = prefixProblem(prefix);
     if (problem !== undefined) input.addProblem(`the client ${name}: the prefix ${JSON.stringify(prefix)} ${problem}`);
+    else if (ENDS_INSIDE_NAME.test(prefix))
+      input.addProblem(
+        `the client ${name}: the prefix ${JSON.stringify(prefix)} ends inside a name, which other teams' domains may share; move the domains under a prefix such as ${prefix.slice(0, -1)}/`,
+      );
   }
   return { name, prefixes };
 }
