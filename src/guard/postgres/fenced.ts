@@ -3,6 +3,7 @@ import { codesOf, mentions } from '../../base/error-codes.js';
 import { ABANDONABLE, type TransactionAdapter } from '../core/adapter.js';
 import type { FencedCall } from '../core/fenced.js';
 import { checkAwaited, type Driver, type Report } from '../core/fenced-sql.js';
+import { GuardError } from '../core/guard-error.js';
 import { showsReadOnly, showsStandby } from '../core/read-only.js';
 import { withHandle } from '../core/revocable.js';
 import type { Isolation } from '../core/sql.js';
@@ -143,7 +144,11 @@ export function adapterDriver<Tx>(
           async start(limitMs, leases) {
             waitMs = limitMs;
             if (isolation !== undefined) await adapter.execute(tx, `set transaction isolation level ${isolation}`);
-            return statements.start(tx, limitMs, leases);
+            return statements.start(tx, limitMs, leases).catch((error: unknown) => {
+              // The guard has rejected the transaction itself. It may be the caller's, which must keep its locks.
+              if (error instanceof GuardError) waitMs = 0;
+              throw error;
+            });
           },
           async finish(report) {
             checkAwaited(await handle.lateUsesAfter(() => statements.finish(tx, report)));
