@@ -116,7 +116,8 @@ public final class JpaFence {
     var session = entities.unwrap(SessionImplementor.class);
     try {
       var rules = new SessionRules(session);
-      var work = new JoinedWork();
+      // Hibernate calls no synchronization after a rollback that failed, as on a lost connection.
+      var work = new JoinedWork(() -> session.isOpenOrWaitingForAutoClose() && session.isTransactionInProgress());
       session.accessTransaction().registerSynchronization(new Synchronization() {
         @Override
         public void beforeCompletion() {
