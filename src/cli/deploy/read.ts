@@ -1,5 +1,5 @@
 /** Parses the arguments that several tasks share. */
-import { prefixProblem } from '../../base/domain.js';
+import { ENDS_INSIDE_NAME, prefixProblem } from '../../base/domain.js';
 import { MAX_TTL_MS } from '../../base/limits.js';
 import type { Input } from '../arguments/input.js';
 import { MAX_KEPT } from '../backup/series.js';
@@ -7,7 +7,6 @@ import { isHost } from '../cert/names.js';
 import type { Request } from './request.js';
 
 const MINUTE_MS = 60_000;
-const ENDS_INSIDE_NAME = /[-_.:]$/;
 
 /** Parses `NAME=PREFIX,…`. */
 export function readClient(input: Input, text: string): { name: string; prefixes: string[] } {

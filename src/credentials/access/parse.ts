@@ -1,7 +1,7 @@
 /** Validates the text of an access file. No problem quotes a value, because a token may stand where its hash belongs. */
 import { z } from 'zod';
 import { withoutBearerTokens } from '../../base/bearer-token.js';
-import { prefixProblem } from '../../base/domain.js';
+import { ENDS_INSIDE_NAME, prefixProblem } from '../../base/domain.js';
 import { isNodeId } from '../../base/ids.js';
 import { isSpiffeId, MAX_SUBJECT_BYTES } from '../../server/access/certificate.js';
 import {
@@ -17,8 +17,6 @@ import { parseSetting } from '../../config/values.js';
 
 /** Each check scans the prefixes of a role, and one Renew needs up to 1 000 checks. */
 export const MAX_PREFIXES = 100;
-/** A prefix such as `jobs-` is meant for `jobs-a`, which it does not grant. */
-const ENDS_INSIDE_NAME = /[-_.:]$/;
 /** A file with more problems than this is reported only in part. */
 const MAX_PROBLEMS = 20;
 /** The common attributes of a subject, as OpenSSL spells them. */

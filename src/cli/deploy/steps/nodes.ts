@@ -18,7 +18,7 @@ export function nodeSteps(run: Run, hosts: Hosts): Step[] {
   const type = task?.type;
   if (type === 'destroy') return hosts.uninstall(nodes.all);
   if (type === 'move' || type === 'readdress') return move(type === 'move', run.plan, hosts);
-  // Only a restart ends the connections that a stolen key of the old CA has opened.
+  // Only a restart ends the connections that a stolen key of the old CA has opened to a node of 0.8.0.
   if (type === 'upgrade' || type === 'apply' || type === 'drop-old-ca')
     return hosts.restart(nodes.all, type === 'upgrade');
   return changeMembers(nodes, hosts, certified.length === nodes.all.length);
