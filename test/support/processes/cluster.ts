@@ -68,7 +68,8 @@ export class ProcessCluster extends NodeProcesses {
       root: node.package,
       wrapper: openFiles === undefined ? [] : ['sh', '-c', `ulimit -n ${openFiles} && exec "$0" "$@"`],
       env: {
-        ...(node.package === ROOT && { FENCEPOST_API_ADDRESS: node.apiAddress, FENCEPOST_FORM_DELAY_MS: '0' }),
+        FENCEPOST_API_ADDRESS: node.apiAddress,
+        ...(node.package === ROOT && { FENCEPOST_FORM_DELAY_MS: '0' }),
         ...this.#settings.environment?.[node.name],
       },
     }).process;
