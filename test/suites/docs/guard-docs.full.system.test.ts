@@ -70,6 +70,19 @@ const NO_LONGER_COMPILE: Readonly<Record<string, string>> = {
   'docs/guards/custom.md:88': "The conformance kit's `open` returns no handle",
 };
 
+/** The setups of today's blocks, and of those that only the release has. */
+const SETUPS: readonly ExampleSetup[] = [
+  ...EXAMPLE_SETUPS,
+  {
+    block: 'memoryFence(plotter',
+    given:
+      'const plotter = { at: 1, position: () => plotter.at, moveTo: (to: number, _: object) => { plotter.at = to; } } as ' +
+      '{ at: number; position(): number; moveTo(to: number, options: object): void };\n',
+    show: 'console.log(plotter.at);',
+    prints: /^2$/,
+  },
+];
+
 /** Declarations for drivers without types. */
 const SHIMS = "declare module 'pg';\ndeclare module 'better-sqlite3';\n";
 const NPM = resolve('test/support/third-party/node_modules');
@@ -123,8 +136,8 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
   const faults = new Map<string, readonly string[]>();
   const staged = scripts
     .map((snippet) => {
-      const order = EXAMPLE_SETUPS.findIndex(({ block }) => snippet.code.includes(block));
-      return { ...snippet, order, stage: EXAMPLE_SETUPS[order] };
+      const order = SETUPS.findIndex(({ block }) => snippet.code.includes(block));
+      return { ...snippet, order, stage: SETUPS[order] };
     })
     .sort((left, right) => left.order - right.order);
 
@@ -255,7 +268,7 @@ describe.each(EDITIONS)("the guards' pages and the README of $name", (edition) =
 
   it.skipIf(missing.postgres !== undefined)('have PostgreSQL blocks that run unchanged', async () => {
     const pool = database?.pool();
-    for (const begin of ['begin;', "select fencing.protect('stock'", 'select * from fencing.outbox_set_aside']) {
+    for (const begin of ['begin', "select fencing.protect('stock'", 'select * from fencing.outbox_set_aside']) {
       await pool?.query(sqlOf(edition, begin));
     }
     expect(mails.texts).toEqual(['order 7 is on its way']);
