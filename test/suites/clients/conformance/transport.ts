@@ -201,6 +201,8 @@ export async function deployedFolder(cluster: ProcessCluster, { command }: Subje
   await fencepost([
     'deploy',
     'create',
+    '--cluster',
+    'shop',
     '--print-steps',
     '--dir',
     dir,
