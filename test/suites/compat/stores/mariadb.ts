@@ -2,11 +2,10 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as guard from 'fencepost/guard/mysql';
 import { outcomeOf } from '../../../../src/guard/core/fenced.js';
-import { rowOutcome } from '../../../guard/outcomes.js';
 import { execute } from '../../../support/processes/child.js';
 import { MARIADB, MariadbServer } from '../../../support/third-party/mariadb.js';
 import { readCompressed, writeCompressed } from '../compressed.js';
-import type { StoreKind } from './store.js';
+import { outcomeInAnyRelease, type StoreKind } from './store.js';
 
 const FILE = 'dump.sql.gz';
 const PRUNED = 'pruned/1';
@@ -70,7 +69,7 @@ export const mariadb: StoreKind = {
             layout: 'row',
             async write(lease, value) {
               await query('insert ignore into account (domain) values (?)', lease.domain);
-              return rowOutcome(rows.change(lease, lease.domain, { set: 'value = ?', values: [value] }));
+              return outcomeInAnyRelease(rows.change(lease, lease.domain, { set: 'value = ?', values: [value] }));
             },
             read: reader('account'),
           },

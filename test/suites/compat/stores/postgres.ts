@@ -5,12 +5,11 @@ import { join } from 'node:path';
 import type * as outbox from 'fencepost/guard/outbox';
 import type * as guard from 'fencepost/guard/postgres';
 import { outcomeOf } from '../../../../src/guard/core/fenced.js';
-import { rowOutcome } from '../../../guard/outcomes.js';
 import { execute } from '../../../support/processes/child.js';
 import { type Pool, type PostgresKind, PostgresServer } from '../../../support/third-party/postgres.js';
 import type { Build } from '../build.js';
 import { readCompressed, writeCompressed } from '../compressed.js';
-import type { Guard, Store, StoreKind } from './store.js';
+import { type Guard, outcomeInAnyRelease, type Store, type StoreKind } from './store.js';
 
 const FILE = 'dump.sql.gz';
 const PRUNED = 'pruned/1';
@@ -90,7 +89,7 @@ class PostgresStore implements Store {
         layout: 'row',
         write: async (lease, value) => {
           await this.#rows('insert into account (domain) values ($1) on conflict do nothing', lease.domain);
-          return rowOutcome(rows.change(lease, lease.domain, { set: 'value = $1', values: [value] }));
+          return outcomeInAnyRelease(rows.change(lease, lease.domain, { set: 'value = $1', values: [value] }));
         },
         read: reader('account'),
       },
@@ -172,7 +171,8 @@ class PostgresStore implements Store {
         return Promise.resolve();
       },
     });
-    const earlierDispatcher = (await rowOutcome(dispatcher.deliverDue(this.#dispatcherLease(lease, -1n)))).status;
+    const earlierDispatcher = (await outcomeInAnyRelease(dispatcher.deliverDue(this.#dispatcherLease(lease, -1n))))
+      .status;
     for (;;) {
       const outcome = await dispatcher.deliverDue(this.#dispatcherLease(lease, 1n));
       if (outcome.value === 0) break;

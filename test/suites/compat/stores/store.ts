@@ -1,6 +1,7 @@
 /** One interface over every store of fences, for the fixture writer and for the tests. */
 import { readFile, writeFile } from 'node:fs/promises';
 import type { FencedLease, Outcome } from 'fencepost/guard/postgres';
+import { outcomeOf } from '../../../../src/guard/core/fenced.js';
 import type { Build } from '../build.js';
 import type { StoredFence } from '../manifest.js';
 
@@ -55,4 +56,10 @@ export async function writeJson(file: string, value: unknown): Promise<void> {
 /** Reads what {@link writeJson} wrote. */
 export async function readJson(file: string): Promise<unknown> {
   return JSON.parse(await readFile(file, 'utf8'));
+}
+
+/** Returns the outcome of a row guard or a dispatcher. Today's throw a rejection, and those of 0.8.0 return it. */
+export async function outcomeInAnyRelease<T>(call: Promise<Outcome<T>>): Promise<Outcome<T>> {
+  const outcome = await outcomeOf(call);
+  return outcome.status === 'applied' ? outcome.value : outcome;
 }
