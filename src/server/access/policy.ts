@@ -158,7 +158,7 @@ export function mayRead({ operator, holder, reader }: Roles, domain: string): bo
   return operator || covers(reader, domain) || covers(holder, domain);
 }
 
-/** Whether a granted prefix ends with a name, as `billing` does, and not with a slash. */
+/** Whether a prefix ends with a name, as `billing` does, and not with a slash. */
 export function endsWithName(prefix: string): boolean {
   return prefix !== '' && !prefix.endsWith('/');
 }

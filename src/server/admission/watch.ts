@@ -5,7 +5,7 @@
 import type { Failure } from '../../base/errors.js';
 import { parseWatch, type UnvalidatedWatchRequest, WATCH_METHOD } from '../../wire/public/watch.js';
 import type { ChangeView, WatchMessage, WatchUpdate } from '../../base/watch.js';
-import type { Action } from '../access/policy.js';
+import { type Action, endsWithName } from '../access/policy.js';
 import type { Admission } from './admission.js';
 import { type StreamCall, type StreamMethod, UNEXPECTED, whenDismissed } from './call.js';
 import { type HandlerContext, notFormed, type Session } from './session.js';
@@ -40,9 +40,10 @@ function open(
   const denial = session.check(action);
   if (denial !== undefined) return denial;
   if (!context.watches.attached) return notFormed(context);
+  const mayMatchSiblings = endsWithName(action.prefix);
   const id = context.watches.open(session.principal, parsed.ok, {
     send: (message, sent) => {
-      const update = readablePart(message.update, session);
+      const update = mayMatchSiblings ? readablePart(message.update, session) : message.update;
       // The watch ends if its connection has too many unread responses.
       const overload = update.type === 'events' ? call.account?.overload('not-done') : undefined;
       if (overload === undefined) call.send({ update, header: session.headerFor(message.header) }, sent);
