@@ -59,6 +59,3 @@ export function slotOf(domain: Domain): { readonly name: Domain; readonly number
 export function nameOf(domain: Domain): Domain {
   return slotOf(domain)?.name ?? domain;
 }
-
-/** A prefix such as `jobs-` is meant for `jobs-a`, which it does not grant. */
-export const ENDS_INSIDE_NAME = /[-_.:]$/;

@@ -1,5 +1,5 @@
 /** Parses the arguments that several tasks share. */
-import { ENDS_INSIDE_NAME, prefixProblem } from '../../base/domain.js';
+import { prefixProblem } from '../../base/domain.js';
 import { MAX_TTL_MS } from '../../base/limits.js';
 import type { Input } from '../arguments/input.js';
 import { MAX_KEPT } from '../backup/series.js';
@@ -18,10 +18,6 @@ export function readClient(input: Input, text: string): { name: string; prefixes
   for (const prefix of prefixes) {
     const problem = prefixProblem(prefix);
     if (problem !== undefined) input.addProblem(`the client ${name}: the prefix ${JSON.stringify(prefix)} ${problem}`);
-    else if (ENDS_INSIDE_NAME.test(prefix))
-      input.addProblem(
-        `the client ${name}: the prefix ${JSON.stringify(prefix)} ends inside a name, which other teams' domains may share; move the domains under a prefix such as ${prefix.slice(0, -1)}/`,
-      );
   }
   return { name, prefixes };
 }

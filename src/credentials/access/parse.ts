@@ -1,7 +1,7 @@
 /** Validates the text of an access file. No problem quotes a value, because a token may stand where its hash belongs. */
 import { z } from 'zod';
 import { withoutBearerTokens } from '../../base/bearer-token.js';
-import { ENDS_INSIDE_NAME, prefixProblem } from '../../base/domain.js';
+import { prefixProblem } from '../../base/domain.js';
 import { isNodeId } from '../../base/ids.js';
 import { isSpiffeId, MAX_SUBJECT_BYTES } from '../../server/access/certificate.js';
 import {
@@ -67,10 +67,7 @@ const prefixes = list(
   text(
     (value) => prefixProblem(value) === undefined,
     'must be the start of a domain, such as "orders/": segments of [A-Za-z0-9._~:@+=-] separated by single slashes; "" matches every domain',
-  ).refine((value) => !ENDS_INSIDE_NAME.test(value), {
-    error:
-      'ends inside a name, but a prefix grants only whole segments; list each name, such as "jobs-a" and "jobs-b", or move the domains under a prefix such as "jobs/"',
-  }),
+  ),
   'domain prefixes',
 )
   .refine(({ length }) => length <= MAX_PREFIXES, {

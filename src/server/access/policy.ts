@@ -3,6 +3,9 @@ import { createHash } from 'node:crypto';
 import { BACKUP_DOMAIN } from '../../base/domain.js';
 import type { Call } from '../../base/api.js';
 
+/** A prefix that ends with one of these says that it is meant for longer names. */
+const SEPARATORS = '/-_.:';
+
 /** The roles of one principal. {@link covers} says which domains a prefix grants. */
 export interface Roles {
   readonly operator: boolean;
@@ -158,14 +161,14 @@ export function mayRead({ operator, holder, reader }: Roles, domain: string): bo
   return operator || covers(reader, domain) || covers(holder, domain);
 }
 
-/** Whether a prefix ends with a name, as `billing` does, and not with a slash. */
+/** Whether a prefix ends with a name, as `billing` does, and not with a separator, as `billing/` and `jobs-` do. */
 export function endsWithName(prefix: string): boolean {
-  return prefix !== '' && !prefix.endsWith('/');
+  return prefix !== '' && !SEPARATORS.includes(prefix.charAt(prefix.length - 1));
 }
 
 /**
- * Whether one of `prefixes` grants `domain`. Only whole segments match: `billing` grants that domain, the slots of that
- * semaphore and the domains under `billing/`, but not `billing-secret`. The empty prefix grants every domain.
+ * Whether one of `prefixes` grants `domain`. A name matches only whole: `billing` grants that domain, the slots of that
+ * semaphore and the domains under `billing/`, but not `billing-secret`. Any other prefix grants all that starts with it.
  */
 function covers(prefixes: readonly string[], domain: string): boolean {
   for (const prefix of prefixes) {

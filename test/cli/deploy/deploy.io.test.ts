@@ -18,7 +18,6 @@ it('a task rejects what belongs to another task, and changes nothing', async () 
     'renew --leaked': 'rotate-token',
     'remove-node': 'the node is missing',
     'renew n1': 'n1',
-    'add-client jobs=jobs-': 'under a prefix such as jobs/',
     'set-addresses': 'nothing is to change',
     'set-addresses --ssh-host n9=web': 'must be one of n1, n2, n3',
     'set-addresses --ssh-host n1=-oProxyCommand': '--ssh-host must be ID=HOST',

@@ -56,12 +56,12 @@ describe('fencepost config check', () => {
 
   it('reports misspelt and repeated settings together with the problems of the access file', async () => {
     const accessFile = join(directory, 'access.yaml');
-    writeFileSync(accessFile, 'principals: [{ subject: CN=a, holder: [jobs-] }]');
+    writeFileSync(accessFile, 'principals: [{ subject: CN=a, holder: [/jobs] }]');
     const flags = `--log-level warn --log-level=info --access-file ${accessFile}`;
     const { code, err } = await check(`${file} ${flags}`, 'autoRepiar: true', { FENCEPOST_AUDIT_GRANT: 'true' });
     expect(code).toBe(2);
     expect(err).toMatch(
-      /4 problems.*--log-level is repeated.*setting autoRepiar.*FENCEPOST_AUDIT_GRANT is not a setting.*ends inside a name/s,
+      /4 problems.*--log-level is repeated.*setting autoRepiar.*FENCEPOST_AUDIT_GRANT is not a setting.*must be the start of a domain/s,
     );
   });
 

@@ -49,7 +49,6 @@ describe('token create', () => {
   it.each([
     ['token', /the subcommand must be create/],
     ['token create a --expires-in 0s', /--expires-in must be from 1000 ms/],
-    ['token create a --reader jobs-', /--reader ends inside a name/],
     ['token create', /the name is missing/],
     ['token create a/b --holder a/*', /the name must be.*--holder must be the start of a domain/s],
   ])('rejects "%s"', async (line, problem) => {

@@ -66,7 +66,6 @@ describe('an access file', () => {
     ['one prefix for a list', fileOf({ ...APP, holder: 'a/' }), /holder must be a list/],
     ['a wildcard', fileOf({ ...APP, holder: ['a/*'] }), /holder\[0\] must be the start of a domain/],
     ['two prefixes in one string', fileOf({ ...APP, holder: ['a/,b/'] }), /segments of \[A-Za-z0-9/],
-    ['half of a name as a prefix', fileOf({ ...APP, holder: ['a/', 'tenant:'] }), /holder\[1\] ends inside a name/],
     ['a slot as a prefix', fileOf({ ...APP, reader: ['gpu#1'] }), /reader\[0\] must be the start of a domain/],
     ['too many prefixes', fileOf({ ...APP, reader: Array<string>(101).fill('a') }), /at most 100 prefixes/],
     ['prefixes for an operator', fileOf({ ...APP, operator: ['a/'] }), /operator must be true or false/],
