@@ -215,15 +215,15 @@ groups:
         annotations:
           summary: 'The certificate files of the {{ $labels.port }} port of {{ $labels.instance }} are invalid.'
           description: "Fix the problems that the node's log lists. Until then, the node would fail to restart."
-      # A node's access file, which lists the clients and their roles, is invalid. The node keeps using the roles that
-      # it loaded earlier.
+      # A node's access file, which lists the clients and their roles, is invalid. The node keeps enforcing the
+      # cluster's rules, but counts towards no change of them.
       - alert: FencepostAccessReloadFailing
         expr: fencepost_access_reload_failing == 1
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'The access file of {{ $labels.instance }} is invalid, so the older roles remain in use.'
+          summary: 'The access file of {{ $labels.instance }} is invalid.'
           description: "Fix the problems that the node's log lists. Until then, the node would fail to restart."
       # A node cannot read the signing keys of an identity provider. The node needs these keys to verify the bearer
       # tokens with which clients log in.

@@ -9,7 +9,7 @@ import type { Context } from '../replica/state.js';
 import { BackupFailed, type BackupOrder, type BackupSource } from '../server/admission/backup.js';
 import { BackupEncoder, type BackupHeader } from '../storage/format/backup.js';
 import type { SaveSnapshotResponse } from '../wire/generated/v1.js';
-import { encodeSummary } from '../wire/record/cluster.js';
+import { encodeBackupSummary } from '../wire/record/cluster.js';
 import type { Log } from '../log/log.js';
 import { revisionOfSnapshot } from './revisions.js';
 
@@ -99,7 +99,7 @@ function headerOf({ genesis, options }: Context, first: StoredChunk, { atLeast }
     freezeMs: first.summary.grantsFrozen ? genesis.freezeMs : 0,
     // The configuration has addresses only after the first membership change.
     members: addresses.length > 0 ? addresses : options.addresses,
-    summary: encodeSummary(first.summary),
+    summary: encodeBackupSummary(first.summary),
     leadUs: genesis.leadUs,
   };
 }

@@ -14,7 +14,7 @@ import { adviceFor, CHECK_DISK, DirectoryRefused, REPLACE_MEMBER } from '../stor
 import { checkRestoreTarget } from '../storage/restore.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
 import { encodeStateRecord } from '../wire/record/state.js';
-import { encodeSummary } from '../wire/record/cluster.js';
+import { encodeBackupSummary } from '../wire/record/cluster.js';
 import { type InspectedBackup, restoreBackup, type RestoreOptions } from './restore.js';
 import { replay } from './revisions.js';
 
@@ -68,7 +68,7 @@ export function survivorState(
     savedAtUnixMs,
     freezeMs: state.grantsFrozen ? genesis.freezeMs : 0,
     members: latestConfiguration(loaded).addresses,
-    summary: encodeSummary(summaryOf(state)),
+    summary: encodeBackupSummary(summaryOf(state)),
     leadUs: genesis.leadUs,
   };
   return { header, state };

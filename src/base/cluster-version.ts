@@ -21,5 +21,7 @@ export const FORGETTABLE_SEMAPHORE_VERSION = 8;
 
 /** Every node that passes the handshake supports this version, so a leader raises the cluster to it before it writes. */
 export const BASELINE_CLUSTER_VERSION = 8;
+/** From this version on, the access rules are replicated. */
+export const ACCESS_RULES_VERSION = 9;
 /** The highest version that this build supports. */
-export const LATEST_CLUSTER_VERSION = 8;
+export const LATEST_CLUSTER_VERSION = 9;

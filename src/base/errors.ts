@@ -93,7 +93,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 500,
     remedy:
-      'The node has not yet reached the revision in the call. Retry, on another node if you can. If the error persists, the revision comes from another cluster, or from before a restore or a rollback of the data. Then start the watch again without a start revision, or send the acquire with a seen_revision from a new response. The log of the leader has the details.',
+      "The node has not yet reached the revision in the call, or the cluster's latest access rules. Retry, on another node if you can. If the error about a revision persists, that revision comes from another cluster, or from before a restore or a rollback of the data. Then start the watch again without a start revision, or send the acquire with a seen_revision from a new response. The log of the leader has the details.",
   },
   OVERLOADED: {
     code: RESOURCE_EXHAUSTED,
@@ -193,7 +193,7 @@ export const ERRORS = {
     outcome: 'not-done',
     retryDelayMs: 0,
     remedy:
-      'The node could not identify the caller. Present a bearer token or a client certificate that is listed in the access file of every node.',
+      'The node could not identify the caller. Present a bearer token or a client certificate that the access file lists.',
   },
   PERMISSION_DENIED: {
     code: PERMISSION_DENIED,

@@ -1,5 +1,5 @@
 /** Validates the files that a configuration names, without starting a node. */
-import { loadAccess } from './access/node-access.js';
+import { NodeAccess } from './access/node-access.js';
 import type { Log } from '../log/log.js';
 import { loadTls, type NodeTls } from './tls/node-tls.js';
 import type { Findings } from '../config/sources.js';
@@ -34,7 +34,7 @@ export function checkNamedFiles(config: NodeConfig): Findings {
   };
   const tls = attempt(loadTls, '');
   for (const { message } of tls?.warnings() ?? []) warn(message);
-  const access = attempt(loadAccess, `accessFile (${config.accessFile}): `);
+  const access = attempt(() => new NodeAccess(config, log), `accessFile (${config.accessFile}): `);
   if (tls !== undefined && trustsSpiffeCa(tls) && access?.file?.listsSpiffeIds === false)
     warn(
       'clientCaFile has the CA of a SPIFFE trust domain, but the access file lists no SPIFFE id; list each workload by its id, because a node ignores the subject of a certificate that has one',

@@ -5,6 +5,7 @@
 import { unreachable, violation } from '../base/assert.js';
 import { NO_ITEMS } from '../base/collections/short-list.js';
 import type { Revision } from '../base/revision.js';
+import { adoptAccess } from './access.js';
 import { acquire } from './acquire.js';
 import { advance, raiseVersion } from './advance.js';
 import { changeSemaphore } from './change-semaphore.js';
@@ -97,6 +98,9 @@ function dispatch(state: State, term: number, command: Command, effects: ApplyEf
       return undefined;
     case 'advance':
       advance(state, command);
+      return undefined;
+    case 'adoptAccess':
+      adoptAccess(state, command);
       return undefined;
   }
   return unreachable(command);

@@ -56,13 +56,22 @@ function costOf({ metadata }: Lease | Waiter): number {
   return cost;
 }
 
-function summaryFields({ revision, requests, grantsFrozen, limits, clusterVersion }: State): readonly unknown[] {
+function summaryFields({
+  revision,
+  requests,
+  grantsFrozen,
+  limits,
+  clusterVersion,
+  access,
+}: State): readonly unknown[] {
   const { finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores, prefixes } = limits;
   const quotas = prefixes.map(({ prefix, leases, waiters }) => [prefix, leases, waiters]);
   const numbers = [finishedRequests, queue, leasesPerPrincipal, waitersPerPrincipal, semaphores];
   const fields = ['summary', revision, requests.forgotten, grantsFrozen, numbers, quotas];
   // Members of the first release run only at version 1, and must get the same hash.
-  return clusterVersion === FIRST_CLUSTER_VERSION ? fields : [...fields, clusterVersion];
+  if (clusterVersion === FIRST_CLUSTER_VERSION) return fields;
+  const rules = access && [access.rules.digest, access.since, access.sources, access.replaced];
+  return [...fields, clusterVersion, ...present(rules)];
 }
 
 function leaseFields(lease: Lease): readonly unknown[] {

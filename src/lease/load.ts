@@ -93,6 +93,7 @@ export function* loadInSteps(
     skipped,
     clusterVersion,
     limits,
+    access: summary.access,
     grantsFrozen,
     leases: new StringMap(),
     queues: new Map(),

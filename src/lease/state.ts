@@ -4,6 +4,7 @@
  */
 import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
 import type { StringMap } from '../base/collections/string-map.js';
+import type { AccessState } from '../base/generated/internal.js';
 import type { Domain } from '../base/ids.js';
 import type { Numbering, Revision } from '../base/revision.js';
 import type { Fifo } from '../base/collections/fifo.js';
@@ -24,6 +25,8 @@ export interface State {
   clusterVersion: number;
   /** Replaced, never modified, because a snapshot in flight may refer to the previous object. */
   limits: StateLimits;
+  /** The cluster's access rules, if it has any. Replaced, never modified. */
+  access: AccessState | undefined;
   /** True during the grant freeze, which an EndFreeze ends. It lets leases of an earlier incarnation run out. */
   grantsFrozen: boolean;
   /** By domain, or by slot. */
@@ -124,7 +127,8 @@ export interface Dirty {
 
 /** Returns the part of the state that goes into a snapshot's meta record. */
 export function summaryOf(state: State): StateSummary {
-  const { clusterVersion, skipped } = state;
+  const { clusterVersion, skipped, access } = state;
   const summary = { forgotten: state.requests.forgotten, grantsFrozen: state.grantsFrozen, limits: state.limits };
-  return clusterVersion === FIRST_CLUSTER_VERSION ? summary : { ...summary, clusterVersion, skipped };
+  if (clusterVersion === FIRST_CLUSTER_VERSION) return summary;
+  return { ...summary, clusterVersion, skipped, ...(access !== undefined && { access }) };
 }

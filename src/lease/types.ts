@@ -127,6 +127,7 @@ export interface StateSummary {
   readonly clusterVersion?: number;
   /** The number of revisions that the Advances of this incarnation have skipped. */
   readonly skipped?: number;
+  readonly access?: stored.AccessState | undefined;
 }
 
 /** The changes since the last snapshot. */

@@ -28,6 +28,8 @@ export interface ExecutorObserver {
   serving(effect: Extract<Effect, { readonly type: 'serving' }>): void;
   /** Reports the members of the current Raft configuration. */
   configured(members: readonly ListedMember[]): void;
+  /** Reports new access rules of the cluster, or a denial by the leader. */
+  access(effect: Extract<Effect, { readonly type: 'accessRules' | 'denied' }>): void;
   /** The disk is failing, and the member must leave. The observer halts the executor. */
   retire(need: RepairNeed): void;
   /** Called after a `stop` event, once the replica has no work in flight. */
@@ -128,6 +130,10 @@ export function createExecutor(replica: Replica, ports: ExecutorPorts): Executor
         return;
       case 'configured':
         observer.configured(effect.members);
+        return;
+      case 'accessRules':
+      case 'denied':
+        observer.access(effect);
         return;
       case 'log':
         observer.log(effect);

@@ -12,6 +12,7 @@ import { findRequest } from '../lease/lookup.js';
 import { lastPosition } from '../raft/log.js';
 import { isCommittedMember, outranks } from '../raft/replacement.js';
 import { RolledBack } from '../raft/rollback.js';
+import { clusterPolicy, denialsAreFinal, rulesAreCurrent } from '../replica/access/state.js';
 import { limitsAlarm } from '../replica/limits.js';
 import { currentConfiguration } from '../replica/membership/current.js';
 import type { Store } from '../replica/ports.js';
@@ -29,9 +30,7 @@ import { retireDirectory, type Retirement, retirementOf, retirementOfFailing } f
 import { isClientCall } from '../transport/snapshot-throttle.js';
 import type { Transport } from '../transport/transport.js';
 import { entryCodec } from '../wire/record/command.js';
-import { checkForwarded } from '../credentials/access/forwarded.js';
-import type { Issuers } from '../credentials/jwt/issuers.js';
-import { loadAccess } from '../credentials/access/node-access.js';
+import { NodeAccess } from '../credentials/access/node-access.js';
 import { backupSource } from '../backup/source.js';
 import { BackupWatch } from './backup-watch.js';
 import { BootstrapRisk, type SettingsFile } from './bootstrap-risk.js';
@@ -95,7 +94,7 @@ export class Node {
   readonly #files: readonly PolledFiles[];
   readonly #risk: BootstrapRisk;
   readonly #rivals: Rivals;
-  readonly #issuers: Issuers | undefined;
+  readonly #access: NodeAccess;
   #bootstrap: BootstrapDriver | undefined;
   #waitingFor: string[] = [];
   /** The member names at the last call of `#compareMembers`. */
@@ -137,8 +136,8 @@ export class Node {
     const limits = { minTtlMs: 3 * config.electionMaxMs, maxTtlMs: MAX_TTL_MS, defaultTtlMs: config.defaultTtlMs };
     const { nodeId: node, cluster } = config;
     const tls = loadTls(config, log);
-    const access = loadAccess(config, log);
-    this.#issuers = access.file?.issuers;
+    const access = new NodeAccess(config, log);
+    this.#access = access;
     this.#risk = new BootstrapRisk(config, settingsFile);
     this.#rivals = new Rivals(log, ports.time);
     const run = settingsFile && new InstalledRun(settingsFile.path);
@@ -148,8 +147,8 @@ export class Node {
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
       waitingFor: this.#waitingFor,
       stopping: this.#stopping,
-      alarms: [...this.#files.flatMap(({ alarm }) => alarm ?? []), ...this.#rivals.alarms],
-      accessDigest: access.file?.digest,
+      alarms: [...[...this.#files, access.issuers].flatMap(({ alarm }) => alarm ?? []), ...this.#rivals.alarms],
+      accessDigest: access.file?.rules.digest,
       initRun: run?.id,
       withoutBackupMs: backups?.withoutBackupMs,
     }));
@@ -188,11 +187,6 @@ export class Node {
     this.#monitor.warnings.add(() => this.#risk.warnings);
     this.#timers.push(this.#risk.watch(log));
     for (const file of [run, backups]) if (file !== undefined) this.#timers.push(file.watch(log));
-    const dispatchIfAllowed = checkForwarded(access.control, {
-      leadership: () => this.#replica?.context.leadership,
-      peers: () => this.#transport,
-      dispatch: this.#dispatch.bind(this),
-    });
     this.#transport = ports.createTransport({
       node,
       bind: config.peerAddress,
@@ -200,7 +194,7 @@ export class Node {
       tls: tls.peer,
       listener: (event) => {
         this.#monitor.observe(event);
-        dispatchIfAllowed(event);
+        this.#dispatch(event);
       },
       reporter: this.#monitor.reporter,
       outranks: (caller, admitted) =>
@@ -245,7 +239,7 @@ export class Node {
     // At every start, because a copy, an earlier release or Kubernetes may have opened the directory to others.
     await this.#ports.makePrivate(path);
     // The issuers write their cache into the directory, which must stay as it is until a leader agrees to its repair.
-    if (opened.replacement?.hasOldFiles !== true) this.#issuers?.start(path);
+    if (opened.replacement?.hasOldFiles !== true) this.#access.issuers.start(path);
     else this.#log.error(UNUSABLE_DIRECTORY, { cause: opened.replacement.cause, detail: opened.replacement.detail });
     this.#timers.push(this.#monitor.warnings.keepLogging(this.#log));
     this.#bootstrap = this.#createBootstrapDriver(opened);
@@ -363,7 +357,7 @@ export class Node {
     await beginReplacement(dataDir, { cluster, node }, replacement, this.#ports.time().unixMs);
     const kept = hasOldFiles ? { oldFiles: join(dataDir, SET_ASIDE_FOLDER) } : {};
     this.#log.audit('data directory repaired', { cause, method: 'replace', detail, ...kept });
-    if (hasOldFiles) this.#issuers?.start(dataDir);
+    if (hasOldFiles) this.#access.issuers.start(dataDir);
   }
 
   #run(genesis: Genesis, directory: DirectoryId): void {
@@ -374,7 +368,7 @@ export class Node {
     const otherLimits = limitsAlarm(limitsOf(this.#config), store.loaded.summary.limits);
     if (otherLimits !== undefined) this.#log.warn(otherLimits);
     const replica = createReplica(
-      replicaOptions(this.#config, directory),
+      { ...replicaOptions(this.#config, directory), accessFile: this.#access.file?.rules },
       entryCodec,
       store.loaded,
       this.#monitor.meter,
@@ -414,6 +408,10 @@ export class Node {
           this.#risk.members = members.map(({ node: name }) => name);
           this.#compareMembers(members);
         },
+        access: (effect) => {
+          if (effect.type === 'denied') this.#access.denials.add(effect.denial);
+          else this.#access.follow(effect.policy);
+        },
         retire: (need) => {
           this.#retire(retirementOfFailing(need), false);
         },
@@ -432,6 +430,14 @@ export class Node {
     });
     this.#replica = replica;
     this.#executor = executor;
+    this.#access.follow(clusterPolicy(replica.context.access));
+    this.#access.attach({
+      isCurrent: () => rulesAreCurrent(replica.context.access, replica.context.options, now()),
+      isFinal: () => denialsAreFinal(replica.context.access, replica.context.options, now()),
+      offer: (rules) => {
+        dispatch({ type: 'accessFile', rules });
+      },
+    });
     const hello: Hello = {
       cluster,
       incarnation: genesis.incarnation,

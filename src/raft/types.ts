@@ -2,6 +2,7 @@
  * The inputs, effects, messages and log entries of the Raft core. The core knows nothing of leases, sockets, clocks or
  * disks. Terms and indexes are non-negative safe integers; index 0 and term 0 mean "none".
  */
+import type { AccessReport, AccessResponse } from '../base/generated/internal.js';
 import type { Brand, DirectoryId, NodeId } from '../base/ids.js';
 
 /**
@@ -145,6 +146,8 @@ export interface Heartbeat extends Envelope {
   readonly stuck?: boolean | undefined;
   /** Set if the receiver has a bad disk, and the cluster can do without it. The core neither sets nor reads it. */
   readonly spared?: boolean | undefined;
+  /** The core neither sets nor reads it. */
+  readonly access?: AccessResponse | undefined;
 }
 /** Acknowledges a heartbeat and its round. It does not wait for log writes. */
 export interface HeartbeatReply extends Envelope {
@@ -155,6 +158,8 @@ export interface HeartbeatReply extends Envelope {
   readonly unixMs?: number | undefined;
   /** The sender's own problem, if it has one. The core neither sets nor reads it. */
   readonly ailment?: string | undefined;
+  /** The core neither sets nor reads it. */
+  readonly access?: AccessReport | undefined;
 }
 /**
  * Asks the core to install a snapshot from `from` that is fully staged. The receiving node creates this message itself

@@ -4,6 +4,7 @@ import { apply } from '../lease/apply.js';
 import type { Applied } from '../lease/types.js';
 import { entriesBetween, step } from '../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../raft/types.js';
+import { followClusterRules } from './access/enforce.js';
 import { audit } from './audit.js';
 import { forgetCheckpoints, settleTimers, trackDeadlines } from './expiry/tracking.js';
 import { settleCoolDowns } from './holds/cool-down.js';
@@ -35,6 +36,7 @@ export function restore(context: Context, meta: SnapshotMeta): void {
   assert(meta.index > context.applied, () => `snapshot at ${meta.index} is not after applied index ${context.applied}`);
   const before = context.lease.limits;
   context.lease = state;
+  followClusterRules(context);
   forgetCheckpoints(context);
   forgetHolds(context);
   warnIfLimitsDiffer(context, before);
@@ -57,6 +59,7 @@ function applyEntry(context: Context, entry: Entry): void {
   context.appliedTerm = entry.term;
   context.meter?.applied(entry.index, applied, command);
   entryApplied(context, entry);
+  if (command?.type === 'adoptAccess') followClusterRules(context);
   trackDeadlines(context, command, applied);
   trackHolds(context, command, applied);
   noteChanges(context, revision, command, applied);

@@ -4,6 +4,7 @@ import { createRandom, nextUint32 } from '../base/random.js';
 import { createState } from '../lease/load.js';
 import { createRaft } from '../raft/raft.js';
 import type { RaftOptions } from '../raft/types.js';
+import * as access from './access/state.js';
 import * as expiry from './expiry/state.js';
 import * as health from './health/state.js';
 import * as holds from './holds/state.js';
@@ -50,6 +51,7 @@ export function createContext(
     lastTickAt: undefined,
     out: [],
     leadership: undefined,
+    access: access.createState(options.accessFile, loaded.summary.access?.rules),
     expiry: expiry.createState(),
     health: health.createState(),
     holds: holds.createState(),

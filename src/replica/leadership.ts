@@ -4,6 +4,8 @@
  */
 import { assert } from '../base/assert.js';
 import { isLeader } from '../raft/view.js';
+import { continueAdoption } from './access/adoption.js';
+import * as access from './access/state.js';
 import { continueCheckpoints } from './expiry/before-transfer.js';
 import { proposeClearCheckpoints } from './expiry/renewal.js';
 import * as expiry from './expiry/state.js';
@@ -45,6 +47,7 @@ export function syncLeadership(context: Context): void {
       term,
       ready: undefined,
       ...leader.createLeaderState(context.options.stepBudget),
+      access: access.createLeaderState(),
       expiry: expiry.createLeaderState(),
       holds: holds.createLeaderState(),
       lifelines: lifelines.createLeaderState(),
@@ -70,12 +73,14 @@ export function becomeReady(context: Context, leadership: Leadership): void {
   inheritWaiters(context, leadership);
   inheritCoolDowns(context, leadership);
   startAdvance(context, leadership);
+  continueAdoption(context, leadership);
   serveWaiting(context, leadership);
 }
 
 /** Continues the leader's work that waits for no timer. Called at the end of each step. */
 export function finishLeaderStep(context: Context, leadership: Leadership): void {
   if (leadership.ready !== undefined && continueAdvance(context, leadership)) serveWaiting(context, leadership);
+  if (leadership.ready !== undefined && continueAdoption(context, leadership)) serveWaiting(context, leadership);
   proposeClearCheckpoints(context, leadership);
   continueCheckpoints(context, leadership);
   advanceMemberWork(context, leadership);

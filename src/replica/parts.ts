@@ -1,4 +1,5 @@
 /** Lists the parts of the replica. Ticks and sleeps use this one list, so no part can tick without a due time. */
+import * as access from './access/tick.js';
 import * as expiry from './expiry/tick.js';
 import * as health from './health/tick.js';
 import * as holds from './holds/tick.js';
@@ -42,6 +43,7 @@ export const PARTS: readonly Part[] = Object.values({
   waiters: whileLeading(waiters),
   holds: whileLeading(holds),
   revisions: whileLeading(revisions),
+  access: whileLeading(access),
   peers,
   routing,
   membership,

@@ -5,6 +5,8 @@
 import { assert } from '../base/assert.js';
 import { flush, step } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
+import { replaceAccessFile } from './access/enforce.js';
+import { noteAccessReport, noteAccessResponse, withAccess } from './access/heartbeats.js';
 import { applyUpTo, restore } from './apply.js';
 import { createContext } from './create-context.js';
 import { alarmRolledBack } from './health/alarms.js';
@@ -123,9 +125,13 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       if (event.message.type === 'heartbeatReply') {
         noteClock(context, event.message);
         noteAilment(context, event.message);
+        noteAccessReport(context, event.message);
       }
       handle(context, step(context.raft, { type: 'message', message: event.message }));
-      if (event.message.type === 'heartbeat') stopIfSpared(context, event.message);
+      if (event.message.type === 'heartbeat') {
+        stopIfSpared(context, event.message);
+        noteAccessResponse(context, event.message);
+      }
       return;
     case 'call':
       acceptCall(context, event);
@@ -214,6 +220,9 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
     case 'rewritten':
       rewriteEnded(context, event);
       return;
+    case 'accessFile':
+      replaceAccessFile(context, event.rules);
+      return;
     case 'diskFree':
       recordDiskFree(context, event.bytes);
       return;
@@ -269,7 +278,7 @@ function handleOne(context: Context, effect: RaftEffect): void {
   switch (effect.type) {
     case 'send': {
       const message = withSpared(context, withAilment(context, withClock(context, effect.message)));
-      context.out.push({ type: 'send', message });
+      context.out.push({ type: 'send', message: withAccess(context, message) });
       return;
     }
     case 'persist':

@@ -9,6 +9,7 @@ import type { State } from '../lease/state.js';
 import type { Raft } from '../raft/raft.js';
 import type { Effect as RaftEffect } from '../raft/types.js';
 import { leaderOf } from '../raft/view.js';
+import type { AccessLeaderState, AccessState } from './access/state.js';
 import type { ExpiryLeaderState, ExpiryState } from './expiry/state.js';
 import type { HealthState } from './health/state.js';
 import type { HoldsLeaderState, HoldsState } from './holds/state.js';
@@ -33,6 +34,7 @@ export const EVERY_TICK = -Infinity;
 
 /** The state that the parts keep on every member. */
 export interface PartStates {
+  readonly access: AccessState;
   readonly expiry: ExpiryState;
   readonly health: HealthState;
   readonly holds: HoldsState;
@@ -48,6 +50,7 @@ export interface PartStates {
 
 /** The state that the parts keep only on a leader. */
 export interface PartLeaderStates {
+  readonly access: AccessLeaderState;
   readonly expiry: ExpiryLeaderState;
   readonly holds: HoldsLeaderState;
   readonly lifelines: LifelinesLeaderState;

@@ -3,7 +3,7 @@
  * `node/executor.ts` or a test, passes it batches of events with the time and performs the returned effects in order.
  */
 import type { Answer, Call, ForwardableCall, Header } from '../base/api.js';
-import type { Failure } from '../base/errors.js';
+import type { DenialReason, Failure } from '../base/errors.js';
 import type * as stored from '../base/generated/internal.js';
 import type { DirectoryId, Incarnation, NodeId } from '../base/ids.js';
 import type { Repair, RepairNeed } from '../base/repair.js';
@@ -21,6 +21,7 @@ import type {
   Position,
   SnapshotMeta,
 } from '../raft/types.js';
+import type { Action, Policy } from './access/policy.js';
 
 /** The clocks at the moment a batch of events is handled. */
 export interface Time {
@@ -192,6 +193,8 @@ export type Event =
   | { readonly type: 'staged'; readonly request: number; readonly sequence: number }
   /** A transfer to a follower ended. `ok` means that the follower has staged all chunks. */
   | { readonly type: 'snapshotSent'; readonly to: Member; readonly index: number; readonly ok: boolean }
+  /** This node's access file has new valid contents. */
+  | { readonly type: 'accessFile'; readonly rules: stored.AccessRules }
   /** Free bytes on the file system of the data directory. */
   | { readonly type: 'diskFree'; readonly bytes: number }
   /** The process has run out of file descriptors, or has some again. */
@@ -207,6 +210,19 @@ export interface Principal {
   readonly name: string;
   /** True if `name` is an authenticated subject. Only then are request ids bound to it. */
   readonly authenticated: boolean;
+  /** The hash of the bearer token that proved the name, or the `issuerCredential` of a JSON Web Token. */
+  readonly credential?: string;
+}
+
+/** One denied call, for the audit log. It contains no secret. */
+export interface Denial {
+  readonly reason: DenialReason;
+  readonly principal: string;
+  /** The client's IP address, or `node:` and the id of the member that forwarded the call. */
+  readonly from: string;
+  readonly call: Action['type'];
+  /** The message that the client gets. */
+  readonly why: string;
 }
 
 /** The structured fields of a log line. */
@@ -275,6 +291,10 @@ export type Effect =
   | { readonly type: 'serving'; readonly serving: boolean; readonly leader: NodeId | undefined }
   /** All members of the current configuration, for the bootstrap machine. Emitted at startup and after each change. */
   | { readonly type: 'configured'; readonly members: readonly ListedMember[] }
+  /** The cluster's access rules have changed. Without a policy it has none, and each node uses its own access file. */
+  | { readonly type: 'accessRules'; readonly policy: Policy | undefined }
+  /** The leader has denied a call that another check had admitted. */
+  | { readonly type: 'denied'; readonly denial: Denial }
   /** A log line. See `audit.ts` for the `audit` level. */
   | {
       readonly type: 'log';
@@ -330,6 +350,8 @@ export interface ReplicaOptions {
   readonly tickMs: number;
   /** The highest cluster version that this member allows. It is at least the baseline. */
   readonly maxClusterVersion: number;
+  /** The contents of this node's access file, if it has one. */
+  readonly accessFile?: stored.AccessRules | undefined;
   /** The `floor` setting, which acknowledges the alarm of `revisions/headroom.ts`. */
   readonly floor?: Revision;
   /** The setting `autoRepair`. */

@@ -1,3 +1,4 @@
+import { LATEST_CLUSTER_VERSION } from '../../src/base/cluster-version.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
 import type { NodeConfig } from '../../src/config/types.js';
@@ -22,7 +23,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     requireHold: false,
     autoRepair: false,
     formDelayMs: 0,
-    maxClusterVersion: 8,
+    maxClusterVersion: LATEST_CLUSTER_VERSION,
     clientCertFile: '',
     clientKeyFile: '',
     clientCaFile: '',

@@ -144,6 +144,8 @@ export class LeaseModel {
       case 'raiseVersion':
         this.clusterVersion = Math.max(this.clusterVersion, command.version);
         return DONE;
+      case 'adoptAccess':
+        return DONE;
       case 'advance':
         if (command.to > this.revision) this.revision = command.to;
         return DONE;

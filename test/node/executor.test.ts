@@ -35,6 +35,7 @@ it('an executor performs no effect after a write that failed synchronously', () 
         carried.push('serving');
       },
       configured: () => undefined,
+      access: () => undefined,
       retire: () => undefined,
       stopped: () => undefined,
       failed: (cause) => {

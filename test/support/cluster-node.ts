@@ -88,6 +88,7 @@ export class ClusterNode {
         },
         serving: () => undefined,
         configured: () => undefined,
+        access: () => undefined,
         retire: ({ detail }) => {
           runtime.failed('disk', new Error(detail));
         },

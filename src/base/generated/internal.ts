@@ -366,6 +366,30 @@ export interface Heartbeat {
   readonly stuck?: boolean | undefined;
   /** Set if the receiver has reported a damaged disk, and a majority works without it. */
   readonly spared?: boolean | undefined;
+  /** The response to the receiver's latest AccessReport. */
+  readonly access?: AccessResponse | undefined;
+}
+
+/** What a follower tells its leader about access rules. A member that knows no rules sends none. */
+export interface AccessReport {
+  /** The digest of the follower's access file. It is empty if the follower has none. */
+  readonly digest: string;
+  /** The revision at which the cluster's rules, as the follower has applied them, took effect; 0 if there are none. */
+  readonly since: Revision;
+  /** The follower's monotonic clock, in milliseconds. */
+  readonly sentAt: number;
+  /** The contents of the file, if the leader has asked for them. */
+  readonly rules: AccessRules | undefined;
+}
+
+/** Tells a follower whether its access rules are current. */
+export interface AccessResponse {
+  /** The revision at which the cluster's rules took effect; 0 if there are none. */
+  readonly since: Revision;
+  /** A time on the follower's clock at which no newer rules were in force. Unset if the leader knows none. */
+  readonly currentAt: number | undefined;
+  /** Whether the next report should include the contents of the file. */
+  readonly wantsRules: boolean;
 }
 
 /** Acknowledges a ReadIndex round. */
@@ -379,6 +403,8 @@ export interface HeartbeatReply {
   readonly unixMs?: number | undefined;
   /** "slow_disk", "damaged_disk" or "no_descriptors" if the follower has that problem. */
   readonly ailment?: string | undefined;
+  /** The follower's access file. */
+  readonly access?: AccessReport | undefined;
 }
 
 /** Asks the receiver to install the snapshot that it has staged. */
@@ -467,6 +493,8 @@ export interface ForwardedCall {
   readonly term: number;
   /** For a lifeline, what has happened to its stream. */
   readonly lifelineStep: LifelineStep | undefined;
+  /** The hash of the bearer token, or the identity provider, that has proved the principal. A token is never forwarded. */
+  readonly credential: string | undefined;
 }
 
 /** A batch of results of forwarded calls. */
@@ -645,7 +673,85 @@ export interface Command {
     | RaiseVersionCommand
     | AdvanceCommand
     | ChangeSemaphoreCommand
-    | CheckpointHoldsCommand;
+    | CheckpointHoldsCommand
+    | AdoptAccessCommand;
+}
+
+/** Sets the cluster's access rules to those in the access files of a majority of the voters. */
+export interface AdoptAccessCommand {
+  readonly type: 'adoptAccess';
+  /** The rules. Unset if that majority has no access file. */
+  readonly rules: AccessRules | undefined;
+  /** The data directories of the members whose files have had these rules. */
+  readonly sources: readonly ids.DirectoryId[];
+}
+
+/** The cluster's access rules, with what tells an edit of them from an outdated file. */
+export interface AccessState {
+  /** The rules in force. */
+  readonly rules: AccessRules;
+  /** The revision at which they took effect. */
+  readonly since: Revision;
+  /** The data directories of the members whose files have had these rules. */
+  readonly sources: readonly ids.DirectoryId[];
+  /** The digests of the latest rules that were in force before, oldest first. */
+  readonly replaced: readonly string[];
+}
+
+/** The validated contents of an access file. They include no secret. */
+export interface AccessRules {
+  /** Identifies the rights that the rules grant. The file's format, order and comments do not change it. */
+  readonly digest: string;
+  /** The principals. */
+  readonly entries: readonly AccessEntry[];
+  /** The bearer tokens. */
+  readonly tokens: readonly AccessToken[];
+  /** The identity providers. */
+  readonly issuers: readonly AccessIssuer[];
+}
+
+/** The roles of one principal, or of all principals with a common start. */
+export interface AccessEntry {
+  /** The principal's name, or the start of the names. */
+  readonly name: string;
+  /** Whether `name` is only the start. */
+  readonly isPrefix: boolean;
+  /** Whether it has the role `operator`. */
+  readonly operator: boolean;
+  /** Whether it has the role `backup`. */
+  readonly backup: boolean;
+  /** The prefixes of the role `holder`. */
+  readonly holder: readonly string[];
+  /** The prefixes of the role `reader`. */
+  readonly reader: readonly string[];
+}
+
+/** A bearer token that the rules list. */
+export interface AccessToken {
+  /** "sha256:" and the token's hash. */
+  readonly hash: string;
+  /** The principal that the token proves. */
+  readonly principal: string;
+  /** The Unix time in milliseconds from which the token is denied. Unset if it never expires. */
+  readonly expiresAt?: number | undefined;
+}
+
+/** An issuer of JSON Web Tokens. A node whose own access file lists the issuer gets the keys as that file says. */
+export interface AccessIssuer {
+  /** A part of its principals' names. */
+  readonly name: string;
+  /** The `iss` claim of its tokens. */
+  readonly issuer: string;
+  /** The `aud` claim of the tokens for this cluster. */
+  readonly audience: string;
+  /** The path of its key set. Either this or `jwks_url` is set. */
+  readonly jwksFile?: string | undefined;
+  /** The address of its key set. */
+  readonly jwksUrl?: string | undefined;
+  /** The path of the CAs of `jwks_url`, in place of the public ones. */
+  readonly caFile?: string | undefined;
+  /** The path of the bearer token with which a node reads `jwks_url`. */
+  readonly tokenFile?: string | undefined;
 }
 
 /** Resizes or deletes a semaphore at an operator's request. */
@@ -1108,6 +1214,8 @@ export interface StateSummary {
   readonly limits: StateLimits;
   /** The number of revisions that the AdvanceCommands of this incarnation have skipped. Unset at version 1. */
   readonly skipped: number | undefined;
+  /** The cluster's access rules, if it has any. A backup has none. */
+  readonly access?: AccessState | undefined;
 }
 
 /** The bootstrap record, which starts a cluster incarnation. */

@@ -17,7 +17,8 @@ import { inspectedView, printOutcome, restoredView, savedView, sizeOf } from './
 const SAVE_OPTIONS: readonly OptionSpec[] = [
   {
     flag: 'local',
-    about: "with save: save the responding node's own state, which needs no leader but may be out of date",
+    about:
+      "with save: save the responding node's own state, which may be out of date; without access rules, this needs no leader",
   },
   {
     flag: 'keep',
@@ -130,7 +131,10 @@ async function saveBackup(
   } finally {
     offSignals();
   }
-  if (best?.code === 'NO_LEADER') io.err("Without a leader, --local saves one node's own state, which may be stale.");
+  if (best?.code === 'NO_LEADER')
+    io.err(
+      "Without a leader, --local saves one node's own state, which may be stale. With access rules, use fencepost recover.",
+    );
   throw best ?? new Error('there is no endpoint');
 }
 

@@ -102,7 +102,7 @@ export function alarmsOf(status: ClusterStatus): string[] {
   );
   if (new Set(digests.values()).size < 2) return lines;
   const each = [...digests].map(([node, digest]) => `${node} has ${digest}`).sort();
-  return [...lines, `the members enforce different access files (${each.join(', ')}); give all the same file`];
+  return [...lines, `the members have different access files (${each.join(', ')}); give all the same file`];
 }
 
 /** Returns the warnings that the nodes have for this caller. A warning that several nodes share takes one line. */

@@ -183,7 +183,7 @@ export function runOnCluster<T>(input: Input, io: Io, use: (cluster: Cluster) =>
 /** The flag that lets a read skip the leader. */
 export const LOCAL_OPTION: OptionSpec = {
   flag: 'local',
-  about: "read the responding node's own state, which needs no leader but may be out of date",
+  about: "read the responding node's own state, which may be out of date; without access rules, this needs no leader",
 };
 
 /** Reads {@link LOCAL_OPTION}. */

@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto';
 import { basename, dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { AccessControl } from '../../server/access/access-control.js';
-import type { Issuer, Policy } from '../../server/access/policy.js';
-import { expiryWarnings } from '../../server/access/status.js';
+import type { AccessRules } from '../../base/generated/internal.js';
+import { type Issuer, type Policy, rulesOf } from '../../replica/access/policy.js';
 import { type FileContents, type FileSetting, type PolledFiles, read, readNow } from '../../config/polled-files.js';
 import type { NodeConfig } from '../../config/types.js';
 import { UsageError } from '../../config/usage-error.js';
 import type { Log } from '../../log/log.js';
-import { DenialLog } from './denial-log.js';
-import { Issuers } from '../jwt/issuers.js';
 import { fileProblems } from '../jwt/key-set.js';
 import { isCertificateSubject, parsePolicy } from './parse.js';
+
+/** The rules travel in one message between the nodes, which takes 4 MiB. Their JSON is larger than that message. */
+const MAX_RULES_BYTES = 3 * 1024 * 1024;
 
 /** A valid file. */
 interface Loaded {
@@ -19,14 +19,11 @@ interface Loaded {
   readonly warnings: readonly string[];
   /** The hash of the file, as `sha256sum` prints it. */
   readonly sha256: string;
-  readonly digest: string;
+  readonly rules: AccessRules;
 }
 
-/** The access file of a node, and the access control that enforces its last valid contents. */
+/** The access file of a node, with its last valid contents. */
 export class AccessFile implements PolledFiles {
-  readonly control: AccessControl;
-  readonly denials: DenialLog;
-  readonly issuers: Issuers;
   readonly #setting: FileSetting;
   readonly #config: NodeConfig;
   readonly #log: Log;
@@ -36,11 +33,15 @@ export class AccessFile implements PolledFiles {
   #checked: FileContents;
   #loaded: Loaded;
   #reloadFailing = false;
-  /** The warnings at the last check of the expiries. They have been logged. */
-  #expiries = new Set<string>();
+  readonly #changed: () => void;
 
-  /** Reads `config.accessFile`. @throws {@link UsageError} that lists the problems of the file. */
-  constructor(config: NodeConfig, log: Log) {
+  /**
+   * Reads `config.accessFile`. `changed` is called after each later load.
+   *
+   * @throws {@link UsageError} that lists the problems of the file.
+   */
+  constructor(config: NodeConfig, log: Log, changed: () => void) {
+    this.#changed = changed;
     this.#setting = { name: `accessFile (${config.accessFile})`, path: config.accessFile };
     this.#config = config;
     this.#log = log;
@@ -51,59 +52,31 @@ export class AccessFile implements PolledFiles {
     // A reload skips this check, because a missing key file must not hold up a revocation.
     const problems = loaded.policy.issuers.flatMap(fileProblems);
     if (problems.length > 0) throw new UsageError(`${this.#setting.name} cannot be used`, problems);
-    this.issuers = new Issuers(log, () => {
-      this.control.recheck();
-    });
-    this.issuers.trust(loaded.policy.issuers);
-    this.denials = new DenialLog(log);
-    this.control = new AccessControl({
-      policy: loaded.policy,
-      jwts: this.issuers,
-      encrypted: config.clientCertFile !== '',
-      denied: (denial) => {
-        this.denials.add(denial);
-      },
-    });
     this.#loaded = loaded;
     this.#announce();
-    this.checkExpiries();
   }
 
-  /** True while the file is invalid. Its older contents remain in use, and a restart would fail. */
+  /** True while the file is invalid. Its last valid contents still count, and a restart would fail. */
   get reloadFailing(): boolean {
     return this.#reloadFailing;
   }
 
   get alarm(): string | undefined {
-    if (this.#reloadFailing)
-      return 'the access file is invalid and was not loaded, so the older roles remain in use and a restart would fail; fix the problems that the log lists';
-    return this.issuers.alarm;
+    return this.#reloadFailing
+      ? 'the access file is invalid and was not loaded, so a restart would fail; fix the problems that the log lists'
+      : undefined;
   }
 
-  /** Identifies the rules in use. The file's format, order and comments do not change it. */
-  get digest(): string {
-    return this.#loaded.digest;
+  get policy(): Policy {
+    return this.#loaded.policy;
+  }
+
+  get rules(): AccessRules {
+    return this.#loaded.rules;
   }
 
   get listsSpiffeIds(): boolean {
     return listsSpiffeIds(this.#loaded.policy);
-  }
-
-  /** The earliest expiry among the listed tokens, in Unix milliseconds, or Infinity. */
-  get firstExpiry(): number {
-    return [...this.#loaded.policy.tokens.values()].reduce(
-      (first, { expiresAt }) => Math.min(first, expiresAt),
-      Infinity,
-    );
-  }
-
-  /** Logs each token that is about to expire or has expired once, and ends the streams of the expired ones. */
-  checkExpiries(): void {
-    const current = new Set(expiryWarnings(this.#loaded.policy));
-    const added = [...current].filter((warning) => !this.#expiries.has(warning));
-    this.#expiries = current;
-    for (const warning of added) this.#log.warn(warning);
-    if (added.length > 0) this.control.recheck();
   }
 
   async poll(complete = false): Promise<void> {
@@ -124,14 +97,12 @@ export class AccessFile implements PolledFiles {
     }
     this.#loaded = loaded;
     this.#announce();
-    // The denials that this change causes get their own lines, even if the same clients were denied a moment ago.
-    this.denials.endInterval();
-    this.issuers.trust(loaded.policy.issuers);
-    this.control.replace(loaded.policy);
+    this.#changed();
   }
 
   #announce(): void {
-    const { policy, warnings, sha256, digest } = this.#loaded;
+    const { policy, warnings, sha256, rules } = this.#loaded;
+    const { digest } = rules;
     const names = [...policy.roles.keys(), ...(policy.prefixRoles?.keys() ?? [])];
     this.#log.audit('access file loaded', { path: this.#setting.path, principals: names.length, sha256, digest });
     for (const warning of warnings) this.#log.warn(warning);
@@ -148,7 +119,11 @@ function load(
   const parsed = parsePolicy(basename(path), contents.bytes);
   if ('problems' in parsed) return parsed;
   const policy = { ...parsed.policy, issuers: parsed.policy.issuers.map((issuer) => locatedIn(dirname(path), issuer)) };
-  return { ...parsed, policy, sha256: hashOf(contents.bytes), digest: digestOf(policy) };
+  const rules = rulesOf(policy, digestOf(policy));
+  const size = Buffer.byteLength(JSON.stringify(rules));
+  if (size <= MAX_RULES_BYTES) return { ...parsed, policy, rules, sha256: hashOf(contents.bytes) };
+  const advice = 'cover many subjects with one subjectPrefix, or many domains with one prefix';
+  return { problems: [`the rules take ${size} bytes, and the limit is ${MAX_RULES_BYTES}; ${advice}`] };
 }
 
 function locatedIn(folder: string, issuer: Issuer): Issuer {

@@ -1,6 +1,6 @@
 import type { DenialReason } from '../../base/errors.js';
-import type { Denial } from '../../server/access/access-control.js';
 import type { Log } from '../../log/log.js';
+import type { Denial } from '../../replica/types.js';
 
 /** The length of one interval of the rate limit, in milliseconds. */
 export const DENIAL_INTERVAL_MS = 60_000;

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { BEARER_TOKEN_PREFIX } from '../../base/bearer-token.js';
-import { hashOfToken } from '../../server/access/policy.js';
+import { hashOfToken } from '../../server/access/identity.js';
 
 /** Returns a new bearer token with 256 random bits, and its hash for the access file. */
 export function newBearerToken(): { readonly token: string; readonly hash: string } {

@@ -11,7 +11,7 @@ import {
   type Policy,
   type Roles,
   tokenPrincipal,
-} from '../../server/access/policy.js';
+} from '../../replica/access/policy.js';
 import { parseFile } from '../../config/file.js';
 import { parseSetting } from '../../config/values.js';
 
@@ -31,7 +31,7 @@ export type ParsedPolicy =
 type Report = (path: readonly PropertyKey[], message: string) => void;
 
 const text = (isValid: (value: string) => boolean, error: string) =>
-  z.custom<string>((value) => typeof value === 'string' && isValid(value), { error });
+  z.custom<string>((value) => typeof value === 'string' && value.isWellFormed() && isValid(value), { error });
 
 const object = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape, {

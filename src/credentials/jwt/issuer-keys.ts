@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { withoutBearerTokens } from '../../base/bearer-token.js';
 import { errorMessage } from '../../base/error-message.js';
-import type { Issuer } from '../../server/access/policy.js';
+import type { Issuer } from '../../replica/access/policy.js';
 import { nodeFiles, replaceFile } from '../../storage/files.js';
 import type { Log } from '../../log/log.js';
 import { parseKeySet, type PublicKey, readKeySet } from './key-set.js';

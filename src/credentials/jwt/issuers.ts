@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { failure, type Failure } from '../../base/errors.js';
 import type { JwtVerifier, Proof } from '../../server/access/identity.js';
-import { type Issuer, jwtPrincipal } from '../../server/access/policy.js';
+import { type Issuer, issuerCredential, jwtPrincipal } from '../../replica/access/policy.js';
 import type { Log } from '../../log/log.js';
 import { IssuerKeys, type KeyPorts } from './issuer-keys.js';
 import { type Claims, expired, inspect, type Invalid, verify } from './verify.js';
@@ -137,7 +137,8 @@ export class Issuers implements JwtVerifier {
   }
 
   #remember(hash: string, issuer: Issuer, claims: Claims): Proof {
-    const principal = { name: jwtPrincipal(issuer.name, claims.subject), authenticated: true };
+    const name = jwtPrincipal(issuer.name, claims.subject);
+    const principal = { name, authenticated: true, credential: issuerCredential(issuer) };
     const proof: Proof = { principal, lapse: () => this.#lapse(issuer, claims) };
     for (const [oldest, { lapse }] of this.#proofs) {
       if (this.#proofs.size < MAX_REMEMBERED && lapse() === undefined) break;

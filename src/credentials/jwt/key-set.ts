@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { errorMessage } from '../../base/error-message.js';
 import { handshakeReason } from '../../base/handshake.js';
-import type { Issuer } from '../../server/access/policy.js';
+import type { Issuer } from '../../replica/access/policy.js';
 
 /** No call waits this long; see `IssuerKeys.demand`. */
 const FETCH_MS = 15_000;

@@ -5,7 +5,7 @@
  */
 import type * as Jose from 'jose';
 import type { JWTVerifyResult } from 'jose';
-import { isJwtSubject, type Issuer } from '../../server/access/policy.js';
+import { isJwtSubject, type Issuer } from '../../replica/access/policy.js';
 import type { PublicKey } from './key-set.js';
 
 /** Only asymmetric algorithms pass. With HMAC, a public key would serve as the secret (section 2.1). */

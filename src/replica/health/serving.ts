@@ -1,5 +1,6 @@
 /** Tells the driver whether this node serves calls, and when it has stopped. */
 import { lastIndex, leaderOf, stableIndex } from '../../raft/view.js';
+import { awaitsFirstConfirmation } from '../access/state.js';
 import { transferBeforeStop } from '../membership/leader-transfer.js';
 import { hasOpenCalls } from '../routing/state.js';
 import type { Context } from '../state.js';
@@ -9,7 +10,8 @@ import { endWatchers, stoppingWatch } from '../watch/subscriptions.js';
 const STOP_WAITS = 2;
 
 /**
- * Reports changes of this node's health. It can serve if it is a ready leader or knows the leader, and is not stopping.
+ * Reports changes of this node's health. It can serve if it is a ready leader or knows the leader, has had its access rules
+ * confirmed, and is not stopping.
  */
 export function reportServing(context: Context): void {
   const leader = leaderOf(context.raft)?.node;
@@ -17,6 +19,7 @@ export function reportServing(context: Context): void {
   const serving =
     context.health.stopping === undefined &&
     leader !== undefined &&
+    !awaitsFirstConfirmation(context.access) &&
     (!leads || context.leadership?.ready !== undefined);
   if (context.health.serving?.serving === serving && context.health.serving.leader === leader) return;
   context.health.serving = { serving, leader };

@@ -14,6 +14,8 @@ import { conflictingField } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest, liveLease } from '../../lease/lookup.js';
 import type { Applied } from '../../lease/types.js';
+import { rejectIfDenied } from '../access/enforce.js';
+import { rulesAreSettled } from '../access/state.js';
 import { afterExpire, renewNow } from '../expiry/renewal.js';
 import { isFreezeEnding } from '../expiry/tracking.js';
 import { diskIsLow } from '../health/disk-space.js';
@@ -58,7 +60,7 @@ export function serve(context: Context, leadership: Leadership, request: LeaderR
   else start(context, leadership, request);
 }
 
-/** Starts the requests that waited for the leader's no-op, first Advance or EndFreeze, or for an aborted transfer. */
+/** Starts the requests that waited for the leader's no-op, access rules, first Advance or EndFreeze, or for an aborted transfer. */
 export function serveWaiting(context: Context, leadership: Leadership): void {
   for (const request of leadership.waiting.splice(0)) if (!request.done) start(context, leadership, request);
 }
@@ -86,7 +88,8 @@ function start(context: Context, leadership: Leadership, request: LeaderRequest)
 /** Returns the cost. */
 function startUnlessDone(context: Context, leadership: Leadership, request: LeaderRequest): number {
   if (request.done) return 1;
-  startNow(context, leadership, request);
+  if (!rulesAreSettled(leadership.access)) leadership.waiting.push(request);
+  else if (!rejectIfDenied(context, request)) startNow(context, leadership, request);
   return callCost(request.call);
 }
 

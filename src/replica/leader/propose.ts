@@ -16,7 +16,12 @@ import { countFreeing, freedBy } from '../waiters/skip.js';
 import type { LeaderRequest, PendingEntry } from './state.js';
 
 /** The commands that may precede a leader's first Advance. None of them can grant a lease. */
-const BEFORE_ADVANCE: ReadonlySet<Command['type']> = new Set(['raiseVersion', 'advance', 'clearCheckpoint']);
+const BEFORE_ADVANCE: ReadonlySet<Command['type']> = new Set([
+  'raiseVersion',
+  'advance',
+  'clearCheckpoint',
+  'adoptAccess',
+]);
 
 /** The Raft core's `proposed` or `rejected` effect, or a rejection because the leader's first Advance is still missing. */
 type Proposal = RaftEffect | { readonly type: 'rejected'; readonly reason: 'grantsBlocked' };

@@ -14,6 +14,7 @@ import type { ListSemaphoresAnswer, ListSemaphoresCall } from '../../base/semaph
 import { leaseOf, listNames, listSemaphores, queueOf } from '../../lease/lookup.js';
 import { asPresented, firstShare, sharesOf } from '../../lease/shares.js';
 import { commitIndex, isMember, lastIndex, leaderOf, roleName, stableIndex } from '../../raft/view.js';
+import { accessAlarm } from '../access/alarm.js';
 import { grantFreezeAlarm, leaseLeftMs } from '../expiry/tracking.js';
 import { lostEntryAlarms, raisedAlarms } from '../health/alarms.js';
 import { impairedMembers, verdictOn } from '../health/verdicts.js';
@@ -101,6 +102,7 @@ export function statusResponse(context: Context): GetStatusAnswer {
       ...directoryAlarms(context),
       grantFreezeAlarm(context),
       limitsAlarm(options.limits, context.lease.limits),
+      accessAlarm(context),
     ].filter((alarm) => alarm !== undefined),
     limits: sharedLimits(context.lease.limits),
     clusterVersion: { current: context.lease.clusterVersion, max: options.maxClusterVersion },

@@ -1,32 +1,24 @@
-/** Enforces the access file. The admission layer asks the access control before a call reaches the replica. */
+/** Enforces the access rules. The admission layer asks the access control before a call reaches the replica. */
 import { createHash } from 'node:crypto';
-import type { Call, GetStatusAnswer } from '../../base/api.js';
-import { type DenialReason, failure, type Failure, isDenial } from '../../base/errors.js';
-import type { Principal } from '../../replica/types.js';
+import type { GetStatusAnswer } from '../../base/api.js';
+import { failure, type Failure, isDenial } from '../../base/errors.js';
+import { denialOf } from '../../replica/access/denial.js';
+import { type Action, mayRead, rolesOf } from '../../replica/access/policy.js';
+import type { Denial } from '../../replica/types.js';
 import { type Caller, callerOf, identify, type Identity, type TokenRules } from './identity.js';
-import { type Action, mayRead, missingRole, type MissingRole, type Policy, rolesOf } from './policy.js';
 import { statusFor } from './status.js';
 
-/** One denied call, for the audit log. It contains no secret. */
-export interface Denial {
-  readonly reason: DenialReason;
-  readonly principal: string;
-  /** See {@link Identity.from}. */
-  readonly from: string;
-  readonly call: Action['type'];
-  /** The message that the client gets. */
-  readonly why: string;
-}
+const UNCONFIRMED = 'no leader has recently confirmed the access rules of this node, so it serves only its status';
+const PROVISIONAL = 'the access rules of this node are unconfirmed or about to change, and deny the call for now';
 
-/** The settings of a {@link AccessControl} on a node with an access file. */
+/** The settings of a {@link AccessControl} on a node with access rules. */
 export interface AccessControlOptions extends TokenRules {
   /** Called for each denial. It must not throw. */
   readonly denied: (denial: Denial) => void;
-}
-
-/** Whether `call` may stay open for long. A new policy ends such a call, and lets the others finish. */
-export function isLongPoll(call: Call): boolean {
-  return call.type === 'acquire' && call.waitMs > 0;
+  /** Whether `policy` is known to be the cluster's. */
+  readonly isCurrent: () => boolean;
+  /** Whether a denial is final. Otherwise the client is told to try again. */
+  readonly isFinal: () => boolean;
 }
 
 /** Decides who may do what on one node. */
@@ -45,15 +37,24 @@ export class AccessControl {
     return identify(caller, this.#options);
   }
 
-  /** Returns undefined if the current policy allows `action`. Otherwise audits the denial and returns its error. */
+  /**
+   * Returns undefined if the current policy allows `action`. Otherwise audits the denial and returns its error. A node
+   * that may have missed a change of the rules serves no data by itself, and denies no credential for good.
+   */
   check(identity: Identity, action: Action): Failure | undefined {
     if (this.#options === undefined) return undefined;
-    const error = identity.lapse?.() ?? denialOf(this.#options.policy, identity, action);
-    if (error === undefined) return undefined;
-    const { principal, from } = identity;
+    const { policy, denied, isCurrent, isFinal } = this.#options;
+    const { principal, from, lapse } = identity;
+    const error = lapse?.() ?? denialOf(policy, principal, action, Date.now());
+    if (error === undefined) {
+      if (!bypassesLeader(action) || isCurrent()) return undefined;
+      return failure('NO_LEADER', `${UNCONFIRMED}; call another node`);
+    }
     const { reason, message: why } = error;
-    if (isDenial(reason)) this.#options.denied({ reason, why, principal: principal.name, from, call: action.type });
-    return error;
+    if (!isDenial(reason)) return error;
+    denied({ reason, why, principal: principal.name, from, call: action.type });
+    const hasCredentials = principal.authenticated || lapse !== undefined;
+    return hasCredentials && !isFinal() ? failure('NO_LEADER', `${PROVISIONAL}: ${why}`) : error;
   }
 
   /** Whether the current policy lets an admitted caller see `domain`. No denial is audited. */
@@ -80,15 +81,15 @@ export class AccessControl {
 
   /** Calls `listener` after each change of the policy, and each expiry. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
-    if (this.#options !== undefined) this.#listeners.add(listener);
+    this.#listeners.add(listener);
     return () => {
       this.#listeners.delete(listener);
     };
   }
 
-  /** Replaces the policy, and ends the open streams and long polls that it denies. */
-  replace(policy: Policy): void {
-    this.#options &&= { ...this.#options, policy };
+  /** Replaces the settings, and ends the open streams and long polls that the new policy denies. */
+  replace(options: AccessControlOptions | undefined): void {
+    this.#options = options;
     this.recheck();
   }
 
@@ -98,31 +99,19 @@ export class AccessControl {
   }
 }
 
-function denialOf(policy: Policy, { principal, tokenHash }: Identity, action: Action): Failure | undefined {
-  if (!principal.authenticated)
-    return failure('UNAUTHENTICATED', 'the call has no bearer token and no client certificate');
-  const invalid = tokenHash === undefined ? undefined : tokenProblem(policy, tokenHash, principal);
-  if (invalid !== undefined) return failure('UNAUTHENTICATED', `this bearer token of ${principal.name} ${invalid}`);
-  const roles = rolesOf(policy, principal.name);
-  if (roles === undefined) return failure('PERMISSION_DENIED', `${principal.name} is not in the access file`);
-  const missing = missingRole(roles, action);
-  return missing && failure('PERMISSION_DENIED', `${principal.name} ${lacks(missing, action)}`);
-}
-
-function tokenProblem({ tokens }: Policy, hash: string, { name }: Principal): string | undefined {
-  const token = tokens.get(hash);
-  if (token?.principal !== name) return 'was removed from the access file';
-  if (Date.now() < token.expiresAt) return undefined;
-  return `expired at ${new Date(token.expiresAt).toISOString()}; ask an operator for a new one`;
-}
-
-function lacks({ role, domain }: MissingRole, { type }: Action): string {
-  // Clients open a pipeline and read the domain before their first acquire, so these denials must fit an acquire too.
-  if (type === 'pipeline') return 'lacks the holder role';
-  if (type === 'get')
-    return `lacks the holder role to acquire ${JSON.stringify(domain)}, and the reader role to read it`;
-  if (type === 'invalidRequest') return 'has no role for any domain';
-  if (domain === undefined) return `lacks the ${role} role, which ${type} needs`;
-  const what = type === 'list' || type === 'watch' ? 'every domain with the prefix ' : '';
-  return `lacks the ${role} role for ${what}${JSON.stringify(domain)}`;
+/** Whether a node serves `action` from its own data. The status is left out, because operators need it in an outage. */
+function bypassesLeader(action: Action): boolean {
+  switch (action.type) {
+    case 'get':
+    case 'list':
+    case 'verify':
+      return action.freshness === 'local';
+    case 'watch':
+    case 'getHistory':
+    case 'getStateHash':
+    case 'saveSnapshot':
+      return true;
+    default:
+      return false;
+  }
 }

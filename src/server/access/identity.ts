@@ -2,13 +2,14 @@
  * Finds out who sent a call, from its bearer token or its certificate. An authenticated principal owns its request ids,
  * so another client that learns an id cannot use it to renew or release the lease.
  */
+import { createHash } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import { isLoopback } from '../../base/address.js';
 import { isJwt } from '../../base/bearer-token.js';
 import { failure, type Failure } from '../../base/errors.js';
 import type { Principal } from '../../replica/types.js';
 import { principalIn } from './certificate.js';
-import { hashOfToken, type Policy } from './policy.js';
+import type { Policy } from '../../replica/access/policy.js';
 
 /** RFC 6750, section 2.1. The name of the scheme is case-insensitive. */
 const BEARER = /^Bearer +(\S+)$/i;
@@ -29,8 +30,6 @@ export interface Identity {
   readonly principal: Principal;
   /** The client's IP address, or `node:` and the id of the member that forwarded the call. Only audit lines use it. */
   readonly from: string;
-  /** The hash of the bearer token that proved the identity. */
-  readonly tokenHash?: string;
   /** Returns the reason why the call's credentials prove nothing, or no longer do. */
   readonly lapse?: () => Failure | undefined;
 }
@@ -69,10 +68,15 @@ export function identify(caller: Caller, rules: TokenRules): Identity | Promise<
   if (token === undefined) return unproven('the authorization header must be "Bearer" and a token');
   const tokenHash = hashOfToken(token);
   const name = rules.policy.tokens.get(tokenHash)?.principal;
-  if (name !== undefined) return { principal: { name, authenticated: true }, from, tokenHash };
+  if (name !== undefined) return { principal: { name, authenticated: true, credential: tokenHash }, from };
   if (!isJwt(token)) return unproven('the bearer token is not in the access file');
   const verdict = rules.jwts.verify(token, tokenHash, from);
   return verdict instanceof Promise ? verdict.then(identityOf) : identityOf(verdict);
+}
+
+/** Returns the hash of a bearer token as the access file lists it. A token is random, so the hash needs no salt. */
+export function hashOfToken(token: string): string {
+  return `sha256:${createHash('sha256').update(token).digest('hex')}`;
 }
 
 /** Returns the principal of the caller's verified certificate, or the caller's address if it has no certificate. */

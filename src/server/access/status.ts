@@ -1,6 +1,6 @@
 /** Decides what a principal sees of a node's status. */
 import type { GetStatusAnswer, NodeWarning } from '../../base/api.js';
-import { endsWithName, mayRead, type Policy, type Roles, rolesOf } from './policy.js';
+import { endsWithName, mayRead, type Policy, type Roles, rolesOf } from '../../replica/access/policy.js';
 
 /** The alert rules warn equally early, about tokens and about certificates. */
 const EXPIRY_WARNING_MS = 14 * 86_400_000;

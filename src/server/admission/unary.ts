@@ -2,10 +2,10 @@
 import type { Answer, Call, Header } from '../../base/api.js';
 import type { Failure } from '../../base/errors.js';
 import { DEFAULT_CALL_MS, MAX_CALL_MS } from '../../base/limits.js';
+import { isLongPoll } from '../../replica/access/denial.js';
 import type { CallId, CallResult } from '../../replica/types.js';
 import type { PublicResponse } from '../../wire/public/response-encode.js';
 import type { WireRequest } from '../../wire/public/messages.js';
-import { isLongPoll } from '../access/access-control.js';
 import type { Admission } from './admission.js';
 import { type Codec, type UnaryCall, type UnaryMethod, UNEXPECTED, whenDismissed } from './call.js';
 import { type CallError, CANCELLED, type MethodMeter } from './meter.js';

@@ -5,7 +5,7 @@
 import type { Failure } from '../../base/errors.js';
 import { parseWatch, type UnvalidatedWatchRequest, WATCH_METHOD } from '../../wire/public/watch.js';
 import type { ChangeView, WatchMessage, WatchUpdate } from '../../base/watch.js';
-import { type Action, endsWithName } from '../access/policy.js';
+import { type Action, endsWithName } from '../../replica/access/policy.js';
 import type { Admission } from './admission.js';
 import { type StreamCall, type StreamMethod, UNEXPECTED, whenDismissed } from './call.js';
 import { type HandlerContext, notFormed, type Session } from './session.js';

@@ -1544,6 +1544,7 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
   let $round = 0;
   let $stuck: boolean | undefined;
   let $spared: boolean | undefined;
+  let $access: types.Heartbeat['access'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1563,6 +1564,10 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
         rules.wireType(tag, 0, 'spared');
         $spared = from.bool();
         break;
+      case 5:
+        rules.wireType(tag, 2, 'access');
+        $access = readAccessResponse(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1573,6 +1578,7 @@ function readHeartbeat(from: FieldReader, outer: number): types.Heartbeat {
   const message: runtime.Mutable<types.Heartbeat> = { type: 'heartbeat', commit: $commit, round: $round };
   if ($stuck !== undefined) message.stuck = $stuck;
   if ($spared !== undefined) message.spared = $spared;
+  if ($access !== undefined) message.access = $access;
   return message;
 }
 
@@ -1581,6 +1587,109 @@ function writeHeartbeat(to: FieldWriter, message: types.Heartbeat): void {
   to.uint64(2, message.round, 'round');
   if (message.stuck !== undefined) to.bool(3, message.stuck);
   if (message.spared !== undefined) to.bool(4, message.spared);
+  if (message.access !== undefined) {
+    const begun = to.begin(5);
+    writeAccessResponse(to, message.access);
+    to.end(begun);
+  }
+}
+
+export const AccessReport: runtime.Codec<types.AccessReport> = { read: readAccessReport, write: writeAccessReport };
+
+function readAccessReport(from: FieldReader, outer: number): types.AccessReport {
+  let $digest = '';
+  let $since = 0;
+  let $sentAt = 0;
+  let $rules: types.AccessReport['rules'] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'digest');
+        $digest = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'since');
+        $since = from.safeInteger('since');
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'sentAt');
+        $sentAt = from.safeInteger('sentAt');
+        break;
+      case 4:
+        rules.wireType(tag, 2, 'rules');
+        $rules = readAccessRules(from, from.enter());
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AccessReport> = {
+    digest: rules.text($digest, 'digest'),
+    since: rules.revision($since, 'since'),
+    sentAt: $sentAt,
+    rules: $rules,
+  };
+  return message;
+}
+
+function writeAccessReport(to: FieldWriter, message: types.AccessReport): void {
+  to.cleanString(1, message.digest, 'digest');
+  to.uint64(2, message.since, 'since');
+  to.uint64(3, message.sentAt, 'sentAt');
+  if (message.rules !== undefined) {
+    const begun = to.begin(4);
+    writeAccessRules(to, message.rules);
+    to.end(begun);
+  }
+}
+
+export const AccessResponse: runtime.Codec<types.AccessResponse> = {
+  read: readAccessResponse,
+  write: writeAccessResponse,
+};
+
+function readAccessResponse(from: FieldReader, outer: number): types.AccessResponse {
+  let $since = 0;
+  let $currentAt: number | undefined;
+  let $wantsRules = false;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 0, 'since');
+        $since = from.safeInteger('since');
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'currentAt');
+        $currentAt = from.safeInteger('currentAt');
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'wantsRules');
+        $wantsRules = from.bool();
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AccessResponse> = {
+    since: rules.revision($since, 'since'),
+    currentAt: $currentAt,
+    wantsRules: $wantsRules,
+  };
+  return message;
+}
+
+function writeAccessResponse(to: FieldWriter, message: types.AccessResponse): void {
+  to.uint64(1, message.since, 'since');
+  if (message.currentAt !== undefined) to.uint64(2, message.currentAt, 'currentAt');
+  to.bool(3, message.wantsRules);
 }
 
 export const HeartbeatReply: runtime.Codec<types.HeartbeatReply> = {
@@ -1593,6 +1702,7 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
   let $diskLow = false;
   let $unixMs = 0;
   let $ailment: string | undefined;
+  let $access: types.HeartbeatReply['access'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1612,6 +1722,10 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
         rules.wireType(tag, 2, 'ailment');
         $ailment = from.string();
         break;
+      case 5:
+        rules.wireType(tag, 2, 'access');
+        $access = readAccessReport(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1622,6 +1736,7 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
   const message: runtime.Mutable<types.HeartbeatReply> = { type: 'heartbeatReply', round: $round, diskLow: $diskLow };
   if ($unixMs !== 0) message.unixMs = $unixMs;
   if ($ailment !== undefined) message.ailment = rules.text($ailment, 'ailment');
+  if ($access !== undefined) message.access = $access;
   return message;
 }
 
@@ -1630,6 +1745,11 @@ function writeHeartbeatReply(to: FieldWriter, message: types.HeartbeatReply): vo
   to.bool(2, message.diskLow);
   to.uint64(3, message.unixMs ?? 0, 'unixMs');
   if (message.ailment !== undefined) to.cleanString(4, message.ailment, 'ailment');
+  if (message.access !== undefined) {
+    const begun = to.begin(5);
+    writeAccessReport(to, message.access);
+    to.end(begun);
+  }
 }
 
 export const InstallSnapshot: runtime.Codec<types.InstallSnapshot> = {
@@ -1936,6 +2056,7 @@ function readForwardedCall(from: FieldReader, outer: number): types.ForwardedCal
   let $longPollMs = 0;
   let $term = 0;
   let $lifelineStep: number | undefined;
+  let $credential: string | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1975,6 +2096,10 @@ function readForwardedCall(from: FieldReader, outer: number): types.ForwardedCal
         rules.wireType(tag, 0, 'lifelineStep');
         $lifelineStep = from.int32();
         break;
+      case 10:
+        rules.wireType(tag, 2, 'credential');
+        $credential = from.string();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1992,6 +2117,7 @@ function readForwardedCall(from: FieldReader, outer: number): types.ForwardedCal
     longPollMs: $longPollMs,
     term: $term,
     lifelineStep: $lifelineStep === undefined ? undefined : rules.label(LifelineStep, $lifelineStep, 'lifelineStep'),
+    credential: $credential === undefined ? undefined : rules.anyText($credential, 'credential'),
   };
   return message;
 }
@@ -2006,6 +2132,7 @@ function writeForwardedCall(to: FieldWriter, message: types.ForwardedCall): void
   to.uint32(7, message.longPollMs, 'longPollMs');
   to.uint64(8, message.term, 'term');
   if (message.lifelineStep !== undefined) to.label(9, message.lifelineStep, LifelineStep);
+  if (message.credential !== undefined) to.string(10, message.credential);
 }
 
 export const ForwardResponse: runtime.Codec<types.ForwardResponse> = {
@@ -2751,6 +2878,10 @@ function readCommand(from: FieldReader, outer: number): types.Command {
         rules.wireType(tag, 2, 'checkpointHolds');
         $command = readCheckpointHoldsCommand(from, from.enter());
         break;
+      case 17:
+        rules.wireType(tag, 2, 'adoptAccess');
+        $command = readAdoptAccessCommand(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -2843,6 +2974,11 @@ function writeCommand(to: FieldWriter, message: types.Command): void {
     writeCheckpointHoldsCommand(to, message.command);
     to.end(begun);
   }
+  if (message.command.type === 'adoptAccess') {
+    const begun = to.begin(17);
+    writeAdoptAccessCommand(to, message.command);
+    to.end(begun);
+  }
 }
 
 /** Returns the lowest format that has all the fields that are set. */
@@ -2856,7 +2992,340 @@ export function formatOfCommand(message: Omit<types.Command, 'format'>): number 
   if (message.command.type === 'advance') format = Math.max(format, 2);
   if (message.command.type === 'changeSemaphore') format = Math.max(format, 3);
   if (message.command.type === 'checkpointHolds') format = Math.max(format, 4);
+  if (message.command.type === 'adoptAccess') format = Math.max(format, 9);
   return format;
+}
+
+export const AdoptAccessCommand: runtime.Codec<types.AdoptAccessCommand> = {
+  read: readAdoptAccessCommand,
+  write: writeAdoptAccessCommand,
+};
+
+function readAdoptAccessCommand(from: FieldReader, outer: number): types.AdoptAccessCommand {
+  let $rules: types.AdoptAccessCommand['rules'] | undefined;
+  let $sources: types.AdoptAccessCommand['sources'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'rules');
+        $rules = readAccessRules(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'sources');
+        ($sources ??= []).push(rules.directoryId(from.string(), 'sources'));
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AdoptAccessCommand> = {
+    type: 'adoptAccess',
+    rules: $rules,
+    sources: $sources ?? runtime.EMPTY,
+  };
+  return message;
+}
+
+function writeAdoptAccessCommand(to: FieldWriter, message: types.AdoptAccessCommand): void {
+  if (message.rules !== undefined) {
+    const begun = to.begin(1);
+    writeAccessRules(to, message.rules);
+    to.end(begun);
+  }
+  for (const value of message.sources) to.cleanString(2, value, 'sources');
+}
+
+export const AccessState: runtime.Codec<types.AccessState> = { read: readAccessState, write: writeAccessState };
+
+function readAccessState(from: FieldReader, outer: number): types.AccessState {
+  let $rules: types.AccessState['rules'] | undefined;
+  let $since = 0;
+  let $sources: types.AccessState['sources'][number][] | undefined;
+  let $replaced: types.AccessState['replaced'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'rules');
+        $rules = readAccessRules(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'since');
+        $since = from.safeInteger('since');
+        break;
+      case 3:
+        rules.wireType(tag, 2, 'sources');
+        ($sources ??= []).push(rules.directoryId(from.string(), 'sources'));
+        break;
+      case 4:
+        rules.wireType(tag, 2, 'replaced');
+        ($replaced ??= []).push(rules.name(from.string(), 'replaced'));
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AccessState> = {
+    rules: $rules ?? rules.missing('rules'),
+    since: rules.revision($since, 'since'),
+    sources: $sources ?? runtime.EMPTY,
+    replaced: $replaced ?? runtime.EMPTY,
+  };
+  return message;
+}
+
+function writeAccessState(to: FieldWriter, message: types.AccessState): void {
+  {
+    const begun = to.begin(1);
+    writeAccessRules(to, message.rules);
+    to.end(begun);
+  }
+  to.uint64(2, message.since, 'since');
+  for (const value of message.sources) to.cleanString(3, value, 'sources');
+  for (const value of message.replaced) to.cleanString(4, value, 'replaced');
+}
+
+export const AccessRules: runtime.Codec<types.AccessRules> = { read: readAccessRules, write: writeAccessRules };
+
+function readAccessRules(from: FieldReader, outer: number): types.AccessRules {
+  let $digest = '';
+  let $entries: types.AccessRules['entries'][number][] | undefined;
+  let $tokens: types.AccessRules['tokens'][number][] | undefined;
+  let $issuers: types.AccessRules['issuers'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'digest');
+        $digest = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'entries');
+        ($entries ??= []).push(readAccessEntry(from, from.enter()));
+        break;
+      case 3:
+        rules.wireType(tag, 2, 'tokens');
+        ($tokens ??= []).push(readAccessToken(from, from.enter()));
+        break;
+      case 4:
+        rules.wireType(tag, 2, 'issuers');
+        ($issuers ??= []).push(readAccessIssuer(from, from.enter()));
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AccessRules> = {
+    digest: rules.name($digest, 'digest'),
+    entries: $entries ?? runtime.EMPTY,
+    tokens: $tokens ?? runtime.EMPTY,
+    issuers: $issuers ?? runtime.EMPTY,
+  };
+  return message;
+}
+
+function writeAccessRules(to: FieldWriter, message: types.AccessRules): void {
+  to.cleanString(1, message.digest, 'digest');
+  for (const value of message.entries) {
+    const begun = to.begin(2);
+    writeAccessEntry(to, value);
+    to.end(begun);
+  }
+  for (const value of message.tokens) {
+    const begun = to.begin(3);
+    writeAccessToken(to, value);
+    to.end(begun);
+  }
+  for (const value of message.issuers) {
+    const begun = to.begin(4);
+    writeAccessIssuer(to, value);
+    to.end(begun);
+  }
+}
+
+export const AccessEntry: runtime.Codec<types.AccessEntry> = { read: readAccessEntry, write: writeAccessEntry };
+
+function readAccessEntry(from: FieldReader, outer: number): types.AccessEntry {
+  let $name = '';
+  let $isPrefix = false;
+  let $operator = false;
+  let $backup = false;
+  let $holder: types.AccessEntry['holder'][number][] | undefined;
+  let $reader: types.AccessEntry['reader'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'name');
+        $name = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'isPrefix');
+        $isPrefix = from.bool();
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'operator');
+        $operator = from.bool();
+        break;
+      case 4:
+        rules.wireType(tag, 0, 'backup');
+        $backup = from.bool();
+        break;
+      case 5:
+        rules.wireType(tag, 2, 'holder');
+        ($holder ??= []).push(rules.text(from.string(), 'holder'));
+        break;
+      case 6:
+        rules.wireType(tag, 2, 'reader');
+        ($reader ??= []).push(rules.text(from.string(), 'reader'));
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AccessEntry> = {
+    name: rules.anyText($name, 'name'),
+    isPrefix: $isPrefix,
+    operator: $operator,
+    backup: $backup,
+    holder: $holder ?? runtime.EMPTY,
+    reader: $reader ?? runtime.EMPTY,
+  };
+  return message;
+}
+
+function writeAccessEntry(to: FieldWriter, message: types.AccessEntry): void {
+  to.string(1, message.name);
+  to.bool(2, message.isPrefix);
+  to.bool(3, message.operator);
+  to.bool(4, message.backup);
+  for (const value of message.holder) to.cleanString(5, value, 'holder');
+  for (const value of message.reader) to.cleanString(6, value, 'reader');
+}
+
+export const AccessToken: runtime.Codec<types.AccessToken> = { read: readAccessToken, write: writeAccessToken };
+
+function readAccessToken(from: FieldReader, outer: number): types.AccessToken {
+  let $hash = '';
+  let $principal = '';
+  let $expiresAt: number | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'hash');
+        $hash = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'principal');
+        $principal = from.string();
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'expiresAt');
+        $expiresAt = from.safeInteger('expiresAt');
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AccessToken> = {
+    hash: rules.name($hash, 'hash'),
+    principal: rules.name($principal, 'principal'),
+  };
+  if ($expiresAt !== undefined) message.expiresAt = $expiresAt;
+  return message;
+}
+
+function writeAccessToken(to: FieldWriter, message: types.AccessToken): void {
+  to.cleanString(1, message.hash, 'hash');
+  to.cleanString(2, message.principal, 'principal');
+  if (message.expiresAt !== undefined) to.uint64(3, message.expiresAt, 'expiresAt');
+}
+
+export const AccessIssuer: runtime.Codec<types.AccessIssuer> = { read: readAccessIssuer, write: writeAccessIssuer };
+
+function readAccessIssuer(from: FieldReader, outer: number): types.AccessIssuer {
+  let $name = '';
+  let $issuer = '';
+  let $audience = '';
+  let $jwksFile: string | undefined;
+  let $jwksUrl: string | undefined;
+  let $caFile: string | undefined;
+  let $tokenFile: string | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'name');
+        $name = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'issuer');
+        $issuer = from.string();
+        break;
+      case 3:
+        rules.wireType(tag, 2, 'audience');
+        $audience = from.string();
+        break;
+      case 4:
+        rules.wireType(tag, 2, 'jwksFile');
+        $jwksFile = from.string();
+        break;
+      case 5:
+        rules.wireType(tag, 2, 'jwksUrl');
+        $jwksUrl = from.string();
+        break;
+      case 6:
+        rules.wireType(tag, 2, 'caFile');
+        $caFile = from.string();
+        break;
+      case 7:
+        rules.wireType(tag, 2, 'tokenFile');
+        $tokenFile = from.string();
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.AccessIssuer> = {
+    name: rules.name($name, 'name'),
+    issuer: rules.anyText($issuer, 'issuer'),
+    audience: rules.anyText($audience, 'audience'),
+  };
+  if ($jwksFile !== undefined) message.jwksFile = rules.anyText($jwksFile, 'jwksFile');
+  if ($jwksUrl !== undefined) message.jwksUrl = rules.anyText($jwksUrl, 'jwksUrl');
+  if ($caFile !== undefined) message.caFile = rules.anyText($caFile, 'caFile');
+  if ($tokenFile !== undefined) message.tokenFile = rules.anyText($tokenFile, 'tokenFile');
+  return message;
+}
+
+function writeAccessIssuer(to: FieldWriter, message: types.AccessIssuer): void {
+  to.cleanString(1, message.name, 'name');
+  to.string(2, message.issuer);
+  to.string(3, message.audience);
+  if (message.jwksFile !== undefined) to.string(4, message.jwksFile);
+  if (message.jwksUrl !== undefined) to.string(5, message.jwksUrl);
+  if (message.caFile !== undefined) to.string(6, message.caFile);
+  if (message.tokenFile !== undefined) to.string(7, message.tokenFile);
 }
 
 export const ChangeSemaphoreCommand: runtime.Codec<types.ChangeSemaphoreCommand> = {
@@ -4791,6 +5260,7 @@ function readStateSummary(from: FieldReader, outer: number): types.StateSummary 
   let $grantsFrozen = false;
   let $limits: types.StateSummary['limits'] | undefined;
   let $skipped: number | undefined;
+  let $access: types.StateSummary['access'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -4815,6 +5285,10 @@ function readStateSummary(from: FieldReader, outer: number): types.StateSummary 
         rules.wireType(tag, 0, 'skipped');
         $skipped = from.safeInteger('skipped');
         break;
+      case 6:
+        rules.wireType(tag, 2, 'access');
+        $access = readAccessState(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -4830,6 +5304,7 @@ function readStateSummary(from: FieldReader, outer: number): types.StateSummary 
     limits: $limits ?? rules.missing('limits'),
     skipped: $skipped,
   };
+  if ($access !== undefined) message.access = $access;
   return message;
 }
 
@@ -4843,6 +5318,11 @@ function writeStateSummary(to: FieldWriter, message: types.StateSummary): void {
     to.end(begun);
   }
   if (message.skipped !== undefined) to.uint64(5, message.skipped, 'skipped');
+  if (message.access !== undefined) {
+    const begun = to.begin(6);
+    writeAccessState(to, message.access);
+    to.end(begun);
+  }
 }
 
 export const Genesis: runtime.Codec<types.Genesis> = { read: readGenesis, write: writeGenesis };

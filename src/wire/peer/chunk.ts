@@ -15,7 +15,9 @@ const CRC_BYTES = 4;
 
 /** Encodes a chunk and prepends its checksum. */
 export function encodeChunk(chunk: StoredChunk & Pick<SnapshotChunk, 'term' | 'request' | 'sequence'>): Uint8Array {
-  const body = encode(proto.SnapshotChunk, { ...chunk, summary: storedSummary(chunk.summary) });
+  // The receiver uses the summary of the first chunk, and the access rules can be much larger than a chunk.
+  const summary = chunk.sequence === 0 ? chunk.summary : { ...chunk.summary, access: undefined };
+  const body = encode(proto.SnapshotChunk, { ...chunk, summary: storedSummary(summary) });
   const out = new Uint8Array(CRC_BYTES + body.length);
   new DataView(out.buffer).setUint32(0, crc32c(body));
   out.set(body, CRC_BYTES);

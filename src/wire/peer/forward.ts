@@ -48,6 +48,7 @@ export function encodeForwardedCall({ id, term, principal, timeoutMs, longPollMs
     term,
     principal: principal.name,
     authenticated: principal.authenticated,
+    credential: principal.credential,
     timeoutMs: Math.max(0, Math.ceil(timeoutMs)),
     longPollMs: Math.max(0, Math.floor(longPollMs)),
     method: call.type,
@@ -59,8 +60,9 @@ export function encodeForwardedCall({ id, term, principal, timeoutMs, longPollMs
 /** Throws {@link CorruptBytes}, even for a call that only exceeds a limit: the sender should have rejected it. */
 export function decodeForwardedCall(bytes: Uint8Array): ForwardedCall {
   const message = decodeInternal(proto.ForwardedCall, bytes, 'forwarded call');
-  const { id, term, principal: name, authenticated, timeoutMs, longPollMs } = message;
-  return { id, term, principal: { name, authenticated }, timeoutMs, longPollMs, call: readCall(message) };
+  const { id, term, principal: name, authenticated, credential, timeoutMs, longPollMs } = message;
+  const principal = credential === undefined ? { name, authenticated } : { name, authenticated, credential };
+  return { id, term, principal, timeoutMs, longPollMs, call: readCall(message) };
 }
 
 /** Encodes a ForwardedResult. */

@@ -52,6 +52,11 @@ export function encodeSummary(summary: StateSummary): Uint8Array {
   return encodeInternal(proto.StateSummary, storedSummary(summary));
 }
 
+/** Encodes the summary for a backup. It lacks the access rules, with which a restore would undo later revocations. */
+export function encodeBackupSummary(summary: StateSummary): Uint8Array {
+  return encodeSummary({ ...summary, access: undefined });
+}
+
 /** Decodes a summary. */
 export function decodeSummary(bytes: Uint8Array): StateSummary {
   return readSummary(decodeInternal(proto.StateSummary, bytes, 'state summary'));

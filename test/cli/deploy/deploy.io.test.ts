@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { parsePolicy } from '../../../src/credentials/access/parse.js';
 import { outboxDomain } from '../../../src/guard/postgres/outbox.js';
-import { type Action, missingRole } from '../../../src/server/access/policy.js';
+import { type Action, missingRole } from '../../../src/replica/access/policy.js';
 import { NOTHING, run } from '../kit.js';
 import { configAt, deployed, FIRST, NODES } from './kit.js';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
 import { parsePolicy } from '../../../src/credentials/access/parse.js';
-import { hashOfToken } from '../../../src/server/access/policy.js';
+import { hashOfToken } from '../../../src/server/access/identity.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { run } from '../kit.js';
 

@@ -11,7 +11,6 @@ import { PLAIN } from '../../../src/client/rpc/tls.js';
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
 import { fencepost } from '../../support/processes/package.js';
-import { acquireOf } from '../../server/pipeline/kit.js';
 import { endWithTest } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import { type AccessCluster, type AccessNode, ADMIN, startCluster } from './kit.js';
@@ -34,10 +33,6 @@ function clientAt({ address }: AccessNode, options: Partial<ConnectOptions> = { 
   const client = connect({ endpoints: [address], ...options });
   onTestFinished(() => client.close());
   return client;
-}
-
-async function loadOnBoth(principals: readonly object[]): Promise<void> {
-  await Promise.all([cluster.leader.load(principals), cluster.follower.load(principals)]);
 }
 
 /** Has the operator hold `domain`, and queues `clients` behind it. Each result is a lease or an error. */
@@ -75,36 +70,18 @@ async function cli(line: string, environment: Record<string, string>) {
 
 describe('a change of the access file', () => {
   it('that removes a principal ends its waits and watches, and it gets no grant', async () => {
-    await loadOnBoth(app(['a/', 'b/']));
+    await cluster.change(app(['a/', 'b/']));
     const { admin, blocker, results } = await queueUp('a/removed', onBothTransports(cluster.follower));
     const { next } = await observing(clientAt(cluster.follower), 'a/');
-    await cluster.follower.load([]);
+    await cluster.change([]);
     const denial = { name: 'ClusterError', code: 'UNAUTHENTICATED', retryable: false };
     expect(await Promise.all([...results, next])).toMatchObject([denial, denial, denial]);
     await blocker.release();
     expect((await admin.get('a/removed')).lease).toBeUndefined();
   });
 
-  it('at the leader alone ends the waits that a follower has forwarded', async () => {
-    await loadOnBoth(app(['a/', 'b/']));
-    const { admin } = await queueUp('a/forwarded', []);
-    const channel = openGrpcChannel(
-      cluster.follower.address,
-      withBearer(PLAIN, () => token),
-    );
-    onTestFinished(() => {
-      channel.close();
-    });
-    // This one poll stays open for 20 s, whereas a client would soon poll again and be denied then.
-    const call = { ...acquireOf('a/forwarded', WAIT), ttlMs: 60_000 };
-    const reply = new Promise((resolve) => channel.send(call, 60_000, resolve));
-    await until('the waiter', async () => (await admin.get('a/forwarded')).waiters.length === 1);
-    await cluster.leader.load(app(['b/']));
-    expect(await reply).toMatchObject({ failure: { reason: 'PERMISSION_DENIED', outcome: 'unknown' } });
-  });
-
   it('that removes one prefix costs only the leases, waits and watches under it', async () => {
-    await loadOnBoth(app(['a/', 'b/']));
+    await cluster.change(app(['a/', 'b/']));
     const clients = onBothTransports(cluster.leader);
     const client = clientAt(cluster.leader);
     const denied = await queueUp('a/wait', clients);
@@ -117,7 +94,7 @@ describe('a change of the access file', () => {
     const command = cli(`run a/run --ttl-ms ${TTL_MS} -- sleep 600`, { FENCEPOST_BEARER_TOKEN: token });
     await until('the command has its lease', async () => (await client.get('a/run')).lease !== undefined);
     const [watchOfA, watchOfB] = [await observing(client, 'a/'), await observing(client, 'b/')];
-    await cluster.leader.load(app(['b/']));
+    await cluster.change(app(['b/']));
     const denial = { code: 'PERMISSION_DENIED' };
     expect(await Promise.all([...denied.results, watchOfA.next])).toMatchObject([denial, denial, denial]);
     await allowed.blocker.release();
@@ -133,7 +110,7 @@ describe('a change of the access file', () => {
     const fresh = newBearerToken();
     const bearerTokenFile = join(cluster.folder, 'token');
     writeFileSync(bearerTokenFile, `${token}\n`);
-    await loadOnBoth(app(['b/'], [hash, fresh.hash]));
+    await cluster.change(app(['b/'], [hash, fresh.hash]));
     const client = clientAt(cluster.leader, { bearerTokenFile });
     const held = await client.acquire('b/owned');
     const piped = await queueUp('b/rotated', [client]);
@@ -142,7 +119,7 @@ describe('a change of the access file', () => {
     writeFileSync(bearerTokenFile, fresh.token);
     const rereadAt = performance.now() + 1_000;
     await until('the time for which a client reuses its token has passed', () => performance.now() > rereadAt);
-    await cluster.leader.load(app(['b/'], [fresh.hash]));
+    await cluster.change(app(['b/'], [fresh.hash]));
     expect(await client.renew(held.domain, held.token)).toMatchObject({ current: true });
     await piped.blocker.release();
     await Promise.all(piped.results);
@@ -157,7 +134,7 @@ describe('a change of the access file', () => {
 
 it('the expiry of a token ends its waits and watches', async () => {
   const lifetimeMs = 600_000;
-  await loadOnBoth(app(['a/'], [{ hash, expires: new Date(Date.now() + lifetimeMs) }]));
+  await cluster.change(app(['a/'], [{ hash, expires: new Date(Date.now() + lifetimeMs) }]));
   const { results } = await queueUp('a/expired', onBothTransports(cluster.follower));
   const { next } = await observing(clientAt(cluster.follower), 'a/');
   const now = Date.now;
@@ -171,7 +148,7 @@ it('the expiry of a token ends its waits and watches', async () => {
 
 it('an acquire on a pipeline whose token has just expired is repeated with the new token', async () => {
   const [fresh, bearerTokenFile] = [newBearerToken(), join(cluster.folder, 'expiring')];
-  await cluster.leader.load(app(['a/'], [{ hash, expires: new Date(Date.now() + 600_000) }, fresh.hash]));
+  await cluster.change(app(['a/'], [{ hash, expires: new Date(Date.now() + 600_000) }, fresh.hash]));
   writeFileSync(bearerTokenFile, token);
   const client = clientAt(cluster.leader, { bearerTokenFile });
   await client.acquire('a/before-expiry');
@@ -202,7 +179,7 @@ describe('the status', () => {
 
   it('names the caller, and shows nothing of other teams in quotas, alarms, warnings or peers', async () => {
     const tokenHashes = [{ hash: newBearerToken().hash, expires: '2020-01-01T00:00:00Z' }];
-    await loadOnBoth([...app(['b/c/', 'a/', 'a/x/']), { name: 'secret', tokenHashes }]);
+    await cluster.change([...app(['b/c/', 'a/', 'a/x/']), { name: 'secret', tokenHashes }]);
     const prefixQuotas = ['a/x/', 'b/', 'secret/'].map((prefix) => ({ prefix, leases: 100, waiters: 100 }));
     await send(cluster.leader, ADMIN.token, { type: 'changeLimits', change: { prefixQuotas } });
     for (const { lines } of [cluster.follower, cluster.other])
@@ -222,7 +199,7 @@ describe('the status', () => {
 
   it('has the digest of each member, and an alarm while a file is invalid', async () => {
     const { leader, follower } = cluster;
-    await loadOnBoth(app(['a/']));
+    await cluster.change(app(['a/']));
     writeFileSync(follower.config.accessFile, '{');
     const alarm = 'the access file is invalid and was not loaded';
     await until('the alarm', async () => (await statusAt(follower, token)).alarms.join().includes(alarm), {
@@ -238,20 +215,19 @@ describe('the status', () => {
 });
 
 describe('a member without an access file', () => {
-  it('serves local reads to anyone, but a leader with a file denies what it forwards', async () => {
-    const client = clientAt(cluster.other, { bearerToken: ADMIN.token });
-    expect(await client.get('a/free', 'local')).toMatchObject({ lease: undefined });
-    await expect(client.changeMembers({ type: 'remove', node: 'n2' })).rejects.toMatchObject({
-      code: 'UNAUTHENTICATED',
-      outcome: 'not-done',
-      message: expect.stringContaining('node n3 has none') as string,
-    });
+  it("enforces the cluster's rules, and raises an alarm", async () => {
+    const { leader, other } = cluster;
+    await until('the rules', () => other.enforced === leader.enforced);
+    await expect(clientAt(other, {}).get('a/free', 'local')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+    const admin = clientAt(other, { bearerToken: ADMIN.token });
+    expect((await admin.acquire('a/through-other')).isHeld()).toBe(true);
+    expect(JSON.stringify(await admin.status())).toContain('this node has no access file');
   });
 });
 
 describe('the command line', () => {
   it('presents its token, and reports a denial without waiting', async () => {
-    await loadOnBoth(app(['b/']));
+    await cluster.change(app(['b/']));
     const environment = { FENCEPOST_BEARER_TOKEN: token };
     expect(await cli('acquire b/cli', environment)).toMatchObject({ code: 0 });
     expect(await cli('run b/run -- true', environment)).toMatchObject({ code: 0 });

@@ -3,22 +3,25 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
-import { AccessFile } from '../../../src/credentials/access/access-file.js';
 import { DENIAL_INTERVAL_MS, DenialLog, MAX_DENIAL_LINES } from '../../../src/credentials/access/denial-log.js';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
-import { loadAccess } from '../../../src/credentials/access/node-access.js';
 import { parsePolicy } from '../../../src/credentials/access/parse.js';
 import { loadConfig } from '../../../src/config/load.js';
 import type { NodeConfig } from '../../../src/config/types.js';
 import { createLog, type LogFields } from '../../../src/log/log.js';
-import type { Denial } from '../../../src/server/access/access-control.js';
+import type { Denial } from '../../../src/replica/types.js';
 import type { Identity } from '../../../src/server/access/identity.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { configOf } from '../../config/kit.js';
+import { openAccess } from './kit.js';
 
 const { token, hash } = newBearerToken();
 const APP = { name: 'app', tokenHashes: [hash], reader: [''] };
 const expiring = (expires: unknown): object => ({ ...APP, tokenHashes: [{ hash, expires }] });
+const HUGE = Array.from({ length: 200 }, (_, at) => ({
+  subject: `CN=${at}`,
+  holder: Array(100).fill('a'.repeat(200)) as string[],
+}));
 const CONFIG = configOf('n1' as NodeId, '', '127.0.0.1:1', '127.0.0.1:2');
 const fileOf = (...principals: unknown[]): string => JSON.stringify({ principals }, undefined, 2);
 
@@ -33,17 +36,17 @@ function open(text: string | Buffer, more: Partial<NodeConfig> = {}, name = 'acc
   const path = join(temporaryFolder(), name);
   writeFileSync(path, text);
   const { lines, log } = capturedLog();
-  const file = new AccessFile({ ...CONFIG, accessFile: path, ...more }, log);
+  const { access, file } = openAccess({ ...CONFIG, accessFile: path, ...more }, log);
   const reload = async (): Promise<void> => {
     await file.poll();
     await file.poll();
   };
   /** Asks the access control about a status call that seems to come from `peer`. No connection is made. */
   const ask = (authorization = `Bearer ${token}`, peer = '127.0.0.1:5'): string => {
-    const identity = file.control.identify({ peer, authorization, certificate: undefined }) as Identity;
-    return file.control.check(identity, { type: 'getStatus' })?.message ?? 'allowed';
+    const identity = access.control.identify({ peer, authorization, certificate: undefined }) as Identity;
+    return access.control.check(identity, { type: 'getStatus' })?.message ?? 'allowed';
   };
-  return { path, file, lines, reload, ask };
+  return { path, access, file, lines, reload, ask };
 }
 
 describe('an access file', () => {
@@ -57,6 +60,7 @@ describe('an access file', () => {
     ['a blank prefix', 'principals:\n- subject: CN=a\n  holder:\n  -\n', /access:4:\d+: .*holder\[0\] must be/],
     ['an expiry without a zone', fileOf(expiring('2030-01-01T00:00:00')), /expires must be a time/],
     ['an expiry on no real day', fileOf(expiring('2030-02-30T00:00:00Z')), /expires must be a time/],
+    ['half of a character', fileOf({ subject: 'CN=\ud800' }), /subject must be a certificate subject/],
     ['a blank expiry', fileOf(expiring(null)), /expires must be a time/],
     ['no principals', '{}', /principals must be a list/],
     ['a misspelt role', fileOf({ ...APP, holders: ['a'] }), /principals\[0\] has the unknown field "holders"/],
@@ -99,11 +103,11 @@ describe('an access file', () => {
     ['a list whose last item was taken out', 'a.yaml', `${yaml}  holder:\n  # - a/\n`],
   ])('with %s equals the clean file', (_, name, text) => {
     const { file, ask } = open(text, {}, name);
-    expect([ask(), file.digest]).toEqual(['allowed', open(fileOf(APP)).file.digest]);
+    expect([ask(), file.rules.digest]).toEqual(['allowed', open(fileOf(APP)).file.rules.digest]);
   });
 
   it('has a digest that changes with every right, but not with their order', () => {
-    const digestOf = (change: object): string => open(fileOf({ ...APP, ...change })).file.digest;
+    const digestOf = (change: object): string => open(fileOf({ ...APP, ...change })).file.rules.digest;
     const changes = [
       {},
       { name: 'b' },
@@ -140,10 +144,14 @@ describe('an access file', () => {
     expect(ask()).toBe('allowed');
   });
 
+  it('whose rules do not fit into a message between the nodes is rejected', () => {
+    expect(() => open(fileOf(...HUGE))).toThrow(/the rules take \d+ bytes, and the limit is 3145728/);
+  });
+
   it('that is invalid or missing prevents the start', () => {
     expect(() => open('{}')).toThrow(/accessFile \(.*access.json\) cannot be used/);
     const accessFile = join(temporaryFolder(), 'missing.json');
-    expect(() => loadAccess({ ...CONFIG, accessFile }, capturedLog().log)).toThrow(/cannot be read: ENOENT/);
+    expect(() => openAccess({ ...CONFIG, accessFile }, capturedLog().log)).toThrow(/cannot be read: ENOENT/);
   });
 
   it('that breaks or disappears is logged once each, and the last valid one stays in use', async () => {
@@ -205,14 +213,14 @@ describe('a bearer token', () => {
   it('is denied from its expiry on, after one warning', () => {
     onTestFinished(() => void vi.useRealTimers());
     vi.setSystemTime('2030-01-01T00:00:00Z');
-    const { file, ask, lines } = open(fileOf(expiring('2030-02-01T02:00:00+02:00')));
+    const { access, ask, lines } = open(fileOf(expiring('2030-02-01T02:00:00+02:00')));
     expect(lines).toHaveLength(1);
     vi.setSystemTime('2030-01-31T23:59:59.999Z');
-    file.checkExpiries();
-    file.checkExpiries();
+    access.checkExpiries();
+    access.checkExpiries();
     expect(ask()).toBe('allowed');
     expect(lines.slice(1).map(({ message }) => message)).toEqual([expect.stringContaining('token:app expires at')]);
-    vi.setSystemTime(file.firstExpiry);
+    vi.setSystemTime(access.firstExpiry);
     expect(ask()).toContain('expired at 2030-02-01T00:00:00.000Z');
   });
 

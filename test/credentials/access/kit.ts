@@ -3,12 +3,14 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
 import { type CertificateSpec, issue } from '../../../src/cli/cert/authority.js';
 import { connect } from '../../../src/client/index.js';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
+import { NodeAccess } from '../../../src/credentials/access/node-access.js';
 import type { NodeConfig } from '../../../src/config/types.js';
-import { createLog, type LogFields } from '../../../src/log/log.js';
+import { createLog, type Log, type LogFields } from '../../../src/log/log.js';
 import { Node } from '../../../src/node/node.js';
 import { freeAddress } from '../../../src/testing/processes/ports.js';
 import {
@@ -25,6 +27,13 @@ import { configOf } from '../../config/kit.js';
 
 /** The operator that sets up the cluster. Every access file lists it. */
 export const ADMIN = newBearerToken();
+
+/** Opens the access control of a node without a cluster. Its rules are those of its file, and count as current. */
+export function openAccess(config: NodeConfig, log: Log) {
+  const access = new NodeAccess(config, log);
+  access.attach({ isCurrent: () => true, isFinal: () => true, offer: () => undefined });
+  return { access, file: access.file ?? expect.unreachable() };
+}
 
 /** One node of an {@link AccessCluster}. */
 export class AccessNode {
@@ -66,7 +75,17 @@ export class AccessNode {
     return createHash('sha256').update(text).digest('hex');
   }
 
-  /** Writes the node's access file, and waits until the node uses it. */
+  /** The digest of the cluster's rules, as this node has last logged it. */
+  get enforced(): unknown {
+    return this.lines.findLast(({ message }) => message === "the cluster's access rules changed")?.['digest'];
+  }
+
+  /** The digest of the node's own file. */
+  get offered(): unknown {
+    return this.lines.findLast((line) => 'sha256' in line)?.['digest'];
+  }
+
+  /** Writes the node's access file, and waits until the node has read it. */
   async load(principals: readonly object[], issuers?: readonly object[]): Promise<void> {
     const digest = this.write(principals, issuers);
     await until('the reload', () => this.lines.findLast((line) => 'sha256' in line)?.['sha256'] === digest);
@@ -79,6 +98,8 @@ export interface AccessCluster {
   readonly leader: AccessNode;
   readonly follower: AccessNode;
   readonly other: AccessNode;
+  /** Gives `leader` and `follower` a new file, and waits until both enforce it. */
+  change(principals: readonly object[], issuers?: readonly object[]): Promise<void>;
   /** Issues the certificate of the client `CN=name`. */
   certificate(name: string): Promise<Files>;
   stop(): Promise<void>;
@@ -140,6 +161,10 @@ export async function startCluster(
     follower,
     other,
     certificate,
+    change: async (...contents) => {
+      await Promise.all([leader.load(...contents), follower.load(...contents)]);
+      await until('the adoption', () => [leader, follower].every(({ enforced, offered }) => enforced === offered));
+    },
     stop: async () => {
       await Promise.all(nodes.map((node) => node.stop()));
       rmSync(folder, { recursive: true });

@@ -15,7 +15,6 @@ import { PLAIN, type Security, securityOf } from '../../../src/client/rpc/tls.js
 import { openGrpcChannel } from '../../../src/client/rpc/unary-channel.js';
 import { grpcWatches } from '../../../src/client/watch/grpc.js';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
-import { ForwardedMethod } from '../../../src/wire/generated/internal.js';
 import { PIPELINE_CALLS } from '../../../src/wire/public/pipeline.js';
 import { connectCall, type ConnectOptions, connectWatch, JSON_TYPE, post, STATUS } from '../../server/http/kit.js';
 import { TEST_CA } from '../../support/certificates.js';
@@ -118,7 +117,7 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
 
   beforeAll(async () => {
     const principals = Object.entries(ROLES).map(([name, roles]) => ({ ...entryOf(name as Name), ...roles }));
-    // The third node has an outdated file that allows everything, so only the leader can deny its calls.
+    // The third node has an outdated file that allows everything, and must enforce the cluster's rules all the same.
     const outdated = NAMES.map((name) => ({ ...entryOf(name), operator: true }));
     cluster = await startCluster(principals, outdated, tls);
     return () => cluster.stop();
@@ -145,14 +144,12 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
       expected[path] = who.includes(name) ? ok : denial;
     };
     for (const [call, who, ok] of ROWS) {
-      if (node === 'other' && !ForwardedMethod.some((type) => type === call.type)) continue;
       await note(`unary ${call.type}`, send(unary, call), who, ok);
       if (PIPELINE_CALLS.some((type) => type === call.type))
         await note(`pipelined ${call.type}`, send(pipeline, call), who, ok);
-      if (node !== 'other' && 'freshness' in call)
-        await note(`local ${call.type}`, send(unary, { ...call, freshness: 'local' }), who, ok);
+      if ('freshness' in call) await note(`local ${call.type}`, send(unary, { ...call, freshness: 'local' }), who, ok);
     }
-    if (node !== 'other') await note('backup', save(address, security), [...OPERATORS, 'backup']);
+    await note('backup', save(address, security), [...OPERATORS, 'backup']);
     const [list] = MATRIX.list;
     const mixed: Call = { type: 'renew', leases: [lease, { ...lease, domain: 'billing/a' as Domain }] };
     await note('unary mixed renewal', send(unary, mixed), OPERATORS);
@@ -164,18 +161,16 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
       ['orders/eu#', READERS],
     ] as const) {
       await note(`list of "${prefix}"`, send(unary, { ...list, prefix }), who);
-      if (node !== 'other') await note(`watch of "${prefix}"`, watch(address, security, prefix), who);
+      await note(`watch of "${prefix}"`, watch(address, security, prefix), who);
       const history = { ...CALLS.getHistory, domain: '', prefix };
-      if (node !== 'other') await note(`history of "${prefix}"`, send(unary, history), who);
+      await note(`history of "${prefix}"`, send(unary, history), who);
     }
     return { got, expected };
   }
 
-  // The forwarded calls come first, because the leader logs only its first denials.
-  describe.each(['other', 'leader', 'follower'] as const)('through the %s node', (node) => {
+  describe.each(['follower', 'leader', 'other'] as const)('through the %s node', (node) => {
     it.each(NAMES)('%s may do exactly what its roles allow', async (name) => {
-      // The outdated file knows the token, so the leader gets the name of its principal.
-      const unknownToken = name === 'unlisted' && !tls && node !== 'other';
+      const unknownToken = name === 'unlisted' && !tls;
       const denial = unknownToken ? 'UNAUTHENTICATED' : 'PERMISSION_DENIED';
       const { got, expected } = await callAll(node, await securityFor(name), name, denial);
       expect(got).toEqual(expected);
@@ -243,7 +238,6 @@ describe.each(['tokens', 'certificates'])('with %s', (kind) => {
     expect(follower.lines).toContainEqual(
       expect.objectContaining({ ...denied, call: 'acquire', from: '127.0.0.1', why }),
     );
-    expect(leader.lines).toContainEqual(expect.objectContaining({ ...denied, call: 'acquire', from: 'node:n3', why }));
     expect(JSON.stringify([leader.lines, follower.lines, other.lines])).not.toContain('fpbt_');
     const metrics = await (await fetch(`http://${leader.config.httpAddress}/metrics`)).text();
     expect(metrics).toMatch(/^fencepost_access_denials_total\{reason="PERMISSION_DENIED"\} [1-9]/m);

@@ -9,7 +9,9 @@ let admin: Client;
 
 beforeAll(async () => {
   const { token, hash } = newBearerToken();
-  const principals = [{ name: 'billing', tokenHashes: [hash], holder: ['billing', 'gpu'], reader: ['scheduler'] }];
+  const principals = [
+    { name: 'billing', tokenHashes: [hash], holder: ['billing', 'gpu', 'jobs-'], reader: ['scheduler'] },
+  ];
   const cluster = await startCluster(principals, principals);
   billing = connect({ endpoints: [cluster.follower.address], bearerToken: token });
   admin = connect({ endpoints: [cluster.leader.address], bearerToken: ADMIN.token });
@@ -31,7 +33,11 @@ it('grants the domain, the domains under it, and the slots of a semaphore', asyn
   for (const lease of leases) await lease.release();
 });
 
-it.each(['billing-secret/x', 'billing2', 'billing.old'])('does not grant %s', async (domain) => {
+it('grants the longer names if it ends with a separator', async () => {
+  expect((await billing.acquire('jobs-a')).domain).toBe('jobs-a');
+});
+
+it.each(['jobs', 'billing-secret/x', 'billing2', 'billing.old'])('does not grant %s', async (domain) => {
   await expect(billing.acquire(domain)).rejects.toMatchObject(DENIED);
   await expect(billing.get(domain)).rejects.toMatchObject(DENIED);
 });

@@ -3,18 +3,19 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.js';
-import { AccessFile } from '../../../src/credentials/access/access-file.js';
 import { createLog } from '../../../src/log/log.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { configOf } from '../../config/kit.js';
+import { openAccess } from './kit.js';
 
 const SHOP = { subjectPrefix: 'jwt:ci:repo:shop/', reader: ['shop/'] };
 
-function open(...principals: object[]): AccessFile {
+function open(...principals: object[]) {
   const accessFile = join(temporaryFolder(), 'access.json');
   writeFileSync(accessFile, JSON.stringify({ principals }));
   const log = createLog('error', {}, { write: () => undefined });
-  return new AccessFile({ ...configOf('n1' as NodeId, '', '', ''), accessFile }, log);
+  const { access, file } = openAccess({ ...configOf('n1' as NodeId, '', '', ''), accessFile }, log);
+  return { control: access.control, digest: file.rules.digest };
 }
 
 it.each([

@@ -11,13 +11,13 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { withoutBearerTokens } from '../../../src/base/bearer-token.js';
 import type { NodeId } from '../../../src/base/ids.js';
 import { issue } from '../../../src/cli/cert/authority.js';
-import { AccessFile } from '../../../src/credentials/access/access-file.js';
 import { createLog } from '../../../src/log/log.js';
 import type { Identity } from '../../../src/server/access/identity.js';
 import { SERVER, TEST_CA, UNTRUSTED_CA } from '../../support/certificates.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { until } from '../../support/until.js';
 import { configOf } from '../../config/kit.js';
+import { openAccess } from '../access/kit.js';
 
 const keyOf = (kid: string, alg: string, { privateKey, publicKey }: Record<'privateKey' | 'publicKey', KeyObject>) => ({
   privateKey,
@@ -61,12 +61,12 @@ function open(issuers: object[], files: Record<string, string> = {}, folder = te
   const lines: string[] = [];
   const note = (...line: unknown[]) => void lines.push(JSON.stringify(line));
   const config = { ...configOf('n1' as NodeId, '', '', ''), accessFile: join(folder, 'access.json') };
-  const file = new AccessFile(config, { ...createLog('error', {}), warn: note, error: note, audit: note });
-  file.issuers.start(folder);
+  const { access, file } = openAccess(config, { ...createLog('error', {}), warn: note, error: note, audit: note });
+  access.issuers.start(folder);
   const identify = (token: string, peer = '127.0.0.1:5') =>
-    file.control.identify({ peer, authorization: `Bearer ${token}`, certificate: undefined });
+    access.control.identify({ peer, authorization: `Bearer ${token}`, certificate: undefined });
   const verdictOf = (identity: Identity): string => {
-    const error = file.control.check(identity, { type: 'getStatus' });
+    const error = access.control.check(identity, { type: 'getStatus' });
     return error === undefined ? 'allowed' : `${error.reason}: ${error.message}`;
   };
   const ask = async (token: string) => verdictOf(await identify(token));
@@ -75,16 +75,16 @@ function open(issuers: object[], files: Record<string, string> = {}, folder = te
     const identity = await identify(token);
     let verdict = verdictOf(identity);
     expect(verdict).toBe('allowed');
-    file.control.onChange(() => (verdict = verdictOf(identity)));
+    access.control.onChange(() => (verdict = verdictOf(identity)));
     return async () => {
       await until('the end of the stream', () => {
-        file.issuers.tick();
+        access.issuers.tick();
         return verdict !== 'allowed';
       });
       return verdict;
     };
   };
-  return { folder, file, lines, write, trust, identify, ask, stream };
+  return { folder, access, file, lines, write, trust, identify, ask, stream };
 }
 
 describe('a token', () => {
@@ -145,15 +145,15 @@ it('only the JWT keys of a SPIFFE bundle count, and their removal revokes with a
     { jwk: { ...FIRST.jwk, use: 'jwt-svid' } },
     { jwk: { ...SECOND.jwk, use: 'x509-svid' } },
   ];
-  const { ask, stream, write, file, lines } = open([FROM_FILE], { 'keys.json': setOf(authority, forTokens) });
+  const { ask, stream, write, access, lines } = open([FROM_FILE], { 'keys.json': setOf(authority, forTokens) });
   const ended = await stream(TOKEN);
   expect(await ask(await sign({}, {}, SECOND))).toContain('not signed');
   write('keys.json', setOf(authority));
   expect(`${await ended()} ${await ask(TOKEN)}`).toMatch(/not signed.*KEYS_UNAVAILABLE/);
-  expect(file.alarm).toContain('its key set is empty');
+  expect(access.issuers.alarm).toContain('its key set is empty');
   expect(lines.filter((line) => line.includes('its key set is empty'))).toHaveLength(1);
   write('keys.json', setOf(forTokens));
-  expect([await ask(TOKEN), file.alarm]).toEqual(['allowed', undefined]);
+  expect([await ask(TOKEN), access.issuers.alarm]).toEqual(['allowed', undefined]);
 });
 
 it('one sender cannot keep others from being verified', async () => {
@@ -166,14 +166,17 @@ it('one sender cannot keep others from being verified', async () => {
 });
 
 it('an edit keeps the proofs of an unchanged issuer, and a mistake in its source raises an alarm', async () => {
-  const { ask, identify, trust, file } = open([FROM_FILE]);
+  const { ask, identify, trust, access, file } = open([FROM_FILE]);
   const identity = await identify(TOKEN);
   trust([FROM_FILE, { ...FROM_FILE, name: 'other', issuer: 'other' }]);
   await file.poll(true);
-  expect(file.control.check(identity, { type: 'getStatus' })).toBeUndefined();
+  expect(access.control.check(identity, { type: 'getStatus' })).toBeUndefined();
   trust([{ ...FROM_FILE, jwksFile: 'typo' }]);
   await file.poll(true);
-  expect([await ask(TOKEN), file.alarm]).toEqual(['allowed', expect.stringContaining('former keys remain in use')]);
+  expect([await ask(TOKEN), access.issuers.alarm]).toEqual([
+    'allowed',
+    expect.stringContaining('former keys remain in use'),
+  ]);
 });
 
 describe('a stream ends, and a remembered token is denied', () => {
@@ -196,11 +199,11 @@ describe('a stream ends, and a remembered token is denied', () => {
     ['gets another audience', [{ ...FROM_FILE, audience: 'new' }], /KEYS_UNAVAILABLE.*audience "new"/],
   ])('when its issuer %s', async (_, issuers, errors) => {
     const { stream, ask, trust, file } = open([FROM_FILE]);
-    const [ended, { digest }] = [await stream(TOKEN), file];
+    const [ended, { digest }] = [await stream(TOKEN), file.rules];
     trust(issuers);
     await file.poll(true);
     expect(`${await ended()} ${await ask(TOKEN)}`).toMatch(errors);
-    expect(file.digest).not.toBe(digest);
+    expect(file.rules.digest).not.toBe(digest);
   });
 });
 
@@ -250,10 +253,14 @@ describe('keys from an address', () => {
     source.respond = respond;
     const second = open([source.entry], {}, first.folder);
     vi.spyOn(performance, 'now').mockReturnValueOnce(performance.now() + 60_000);
-    first.file.issuers.tick();
-    for (const { ask, lines, file } of [first, second]) {
+    first.access.issuers.tick();
+    for (const { ask, lines, access } of [first, second]) {
       await until('the failure', () => lines.join().includes(problem));
-      expect([await ask(await sign()), file.alarm, file.issuers.failing]).toEqual(['allowed', undefined, 1]);
+      expect([await ask(await sign()), access.issuers.alarm, access.issuers.failing]).toEqual([
+        'allowed',
+        undefined,
+        1,
+      ]);
     }
   });
 
@@ -263,9 +270,9 @@ describe('keys from an address', () => {
     await first.ask(await sign({}, {}, STRANGER));
     const held: ServerResponse[] = [];
     source.respond = (response) => held.push(response);
-    const [{ ask, file }, fresh] = [open([source.entry], {}, first.folder), await sign({}, {}, SECOND)];
+    const [{ ask, access }, fresh] = [open([source.entry], {}, first.folder), await sign({}, {}, SECOND)];
     expect(await ask(fresh)).toMatch(/^KEYS_UNAVAILABLE/);
-    expect([await ask(TOKEN), file.issuers.failing]).toEqual(['allowed', 0]);
+    expect([await ask(TOKEN), access.issuers.failing]).toEqual(['allowed', 0]);
     source.respond = (response) => response.writeHead(503).end();
     held[0]?.end(setOf(SECOND));
     expect(await ask(fresh)).toBe('allowed');
@@ -294,8 +301,8 @@ describe('keys from an address', () => {
     const first = open([source.entry]);
     await first.ask(await sign({}, {}, STRANGER));
     source.respond = (response) => response.writeHead(503).end();
-    const { file, ask } = open([source.entry], {}, first.folder);
-    file.issuers.trust([{ ...source.entry, caFile: join(first.folder, 'ca.pem'), audience: 'new' }]);
+    const { access, file, ask } = open([source.entry], {}, first.folder);
+    access.follow({ ...file.policy, issuers: file.policy.issuers.map((issuer) => ({ ...issuer, audience: 'new' })) });
     expect(await ask(await sign({ aud: 'new' }))).toBe('allowed');
   });
 
@@ -311,10 +318,10 @@ describe('keys from an address', () => {
   });
 
   it('need a trusted certificate. Without keys, a node raises an alarm and has clients retry', async () => {
-    const { ask, lines, file } = open([(await serve()).entry], { 'ca.pem': UNTRUSTED_CA.cert });
+    const { ask, lines, access } = open([(await serve()).entry], { 'ca.pem': UNTRUSTED_CA.cert });
     expect(await ask(TOKEN)).toMatch(/^KEYS_UNAVAILABLE/);
     expect(lines.join()).toContain('not from a trusted CA');
-    expect(file.alarm).toContain('no keys of the issuer id');
+    expect(access.issuers.alarm).toContain('no keys of the issuer id');
   });
 });
 

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { connect } from '../../../src/client/index.js';
-import { hashOfToken } from '../../../src/server/access/policy.js';
+import { hashOfToken } from '../../../src/server/access/identity.js';
 import { issuedIn, SERVER, writeCertificateFiles } from '../../support/certificates.js';
 import { temporaryFolder } from '../../support/cleanup.js';
 import { ProcessCluster } from '../../support/processes/cluster.js';

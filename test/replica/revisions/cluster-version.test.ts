@@ -81,9 +81,9 @@ describe('the cluster version', () => {
     const { cluster, leader } = await scene();
     cluster.join('n4');
     cluster.kill('n4');
-    cluster.start('n4', { maxClusterVersion: 7 });
+    cluster.start('n4', { maxClusterVersion: 8 });
     const { reason, message } = failureOf(await addN4(cluster, leader));
     expect(reason).toBe('MEMBER_REFUSED');
-    expect(message).toContain('supports cluster version 7, but the cluster is at 8: upgrade it first');
+    expect(message).toContain('supports cluster version 8, but the cluster is at 9: upgrade it first');
   });
 });

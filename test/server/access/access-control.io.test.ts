@@ -6,8 +6,8 @@ import type { Reply } from '../../../src/client/rpc/channel.js';
 import { openPipelineChannel } from '../../../src/client/rpc/pipeline-channel.js';
 import { PLAIN } from '../../../src/client/rpc/tls.js';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
-import { AccessControl } from '../../../src/server/access/access-control.js';
-import type { Policy } from '../../../src/server/access/policy.js';
+import { AccessControl, type AccessControlOptions } from '../../../src/server/access/access-control.js';
+import type { Policy } from '../../../src/replica/access/policy.js';
 import { METHODS } from '../../../src/wire/public/messages.js';
 import { until } from '../../support/until.js';
 import {
@@ -41,13 +41,19 @@ function policyOf(holder: readonly string[], name = 'token:app'): Policy {
 
 async function serveWithAccessControl(script: Script | undefined, holder: readonly string[]) {
   const denials: unknown[] = [];
-  const access = new AccessControl({
-    policy: policyOf(holder),
+  const optionsOf = (policy: Policy): AccessControlOptions => ({
+    policy,
+    isCurrent: () => true,
+    isFinal: () => true,
     jwts: { verify: () => expect.unreachable() },
     encrypted: false,
     denied: (denial) => denials.push(denial),
   });
-  return { access, denials, ...(await serve(script, undefined, undefined, undefined, { access })) };
+  const access = new AccessControl(optionsOf(policyOf(holder)));
+  const replace = (policy: Policy): void => {
+    access.replace(optionsOf(policy));
+  };
+  return { replace, denials, ...(await serve(script, undefined, undefined, undefined, { access })) };
 }
 
 function clientWithToken(address: string): Client {
@@ -90,7 +96,7 @@ it('a node without an access file ignores the token', async () => {
 });
 
 it('a new policy fails the denied operations of a stream that wait, and lets the others go on', async () => {
-  const { address, access, events, calls } = await serveWithAccessControl(SILENT, ['a/', 'b/']);
+  const { address, replace, events, calls } = await serveWithAccessControl(SILENT, ['a/', 'b/']);
   const channel = openPipelineChannel(address, SECURITY);
   atEnd(() => {
     channel.close();
@@ -104,7 +110,7 @@ it('a new policy fails the denied operations of a stream that wait, and lets the
   }))
     channel.send(call, 60_000, (reply) => (replies[name] = reply));
   await until('the operations have started', () => calls.size === 3);
-  access.replace(policyOf(['b/']));
+  replace(policyOf(['b/']));
   await until('two results', () => Object.keys(replies).length === 2);
   expect(replies).toMatchObject({
     longPoll: { failure: { reason: 'PERMISSION_DENIED', outcome: 'unknown' } },
@@ -112,14 +118,14 @@ it('a new policy fails the denied operations of a stream that wait, and lets the
   });
   expect(events.map(({ type }) => type)).toEqual(['call', 'call', 'call', 'cancel']);
   // The token now belongs to another principal, so the streams of the old one end.
-  access.replace(policyOf(['a/', 'b/'], 'token:other'));
+  replace(policyOf(['a/', 'b/'], 'token:other'));
   await until('all results', () => Object.keys(replies).length === 4);
   const ended = { failure: { reason: 'UNAUTHENTICATED', outcome: 'unknown' } };
   expect([replies['allowed'], replies['inFlight'], calls.size]).toMatchObject([ended, ended, 0]);
 });
 
 it('a new policy ends a unary long poll, and does not check one that has ended', async () => {
-  const { address, access, calls, denials } = await serveWithAccessControl(
+  const { address, replace, calls, denials } = await serveWithAccessControl(
     (event, table) => {
       (event.id === 1 ? ANSWERING : SILENT)(event, table);
     },
@@ -129,7 +135,7 @@ it('a new policy ends a unary long poll, and does not check one that has ended',
   expect(await sendCall(client, CALLS.acquire)).toHaveProperty('response');
   const open = sendCall(client, CALLS.acquire);
   await until('the long poll', () => calls.size === 1);
-  access.replace(policyOf([]));
+  replace(policyOf([]));
   expect(await open).toMatchObject({ error: { code: status.PERMISSION_DENIED } });
   expect([calls.size, denials.length]).toEqual([0, 1]);
 });

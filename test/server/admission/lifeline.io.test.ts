@@ -114,12 +114,14 @@ it('gives one route only to principals with the same holder role, and ends a str
     tokens: new Map(tokens.map(({ hash }, at) => [hash, { principal: `p${at}`, expiresAt: Infinity }])),
     issuers: [],
   });
-  const access = new AccessControl({
-    policy: policyOf('a/', 'a/', 'b/'),
+  const options = {
     denied: ignore,
     jwts: { verify: () => expect.unreachable() },
     encrypted: false,
-  });
+    isCurrent: () => true,
+    isFinal: () => true,
+  };
+  const access = new AccessControl({ ...options, policy: policyOf('a/', 'a/', 'b/') });
   const { address, events } = await node(access);
   const errors: string[] = [];
   for (const { token } of tokens) {
@@ -138,6 +140,6 @@ it('gives one route only to principals with the same holder role, and ends a str
   }
   const routes = events.flatMap((event) => (event.type === 'call' && 'route' in event.call ? event.call.route : []));
   expect(routes.map((route) => route === routes[0])).toEqual([true, true, true, true, false, false]);
-  access.replace(policyOf('a/', 'a/', 'a/'));
+  access.replace({ ...options, policy: policyOf('a/', 'a/', 'a/') });
   expect(await until('the end', () => errors[0])).toContain('role of this lifeline has changed');
 });

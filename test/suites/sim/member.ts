@@ -1,4 +1,5 @@
 import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
+import type { AccessRules } from '../../../src/base/generated/internal.js';
 import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../src/base/ids.js';
 import { nextUint32 } from '../../../src/base/random.js';
 import type { Revision } from '../../../src/base/revision.js';
@@ -15,6 +16,7 @@ import type { Replacement } from '../../../src/storage/replace.js';
 import { retirementOfFailing } from '../../../src/storage/retired.js';
 import { isClientCall } from '../../../src/transport/snapshot-throttle.js';
 import type { Transport } from '../../../src/transport/transport.js';
+import { EVERYONE, fileOf } from './checkers/access.js';
 import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
 import { lifelineMeter } from './coverage.js';
 import { Listener } from './listener.js';
@@ -71,6 +73,8 @@ export class SimMember implements Server {
   mayBootstrap: boolean;
   /** The `requireHold` setting of the next process. */
   requireHold = false;
+  /** The contents of the node's access file. */
+  accessFile: AccessRules | undefined;
   /** The `autoRepair` setting of the next process. */
   autoRepair: boolean;
   /** The `formDelayMs` setting of the next process. */
@@ -103,6 +107,7 @@ export class SimMember implements Server {
     this.streams = ports.streams;
     this.addresses = ports.addresses;
     this.autoRepair = ports.parameters.replica.autoRepair ?? false;
+    this.accessFile = ports.parameters.accessFiles === true ? fileOf(0) : undefined;
     this.#ports = ports;
   }
 
@@ -394,6 +399,7 @@ export class SimMember implements Server {
       addresses: this.addresses,
       ...parameters.replica,
       autoRepair: this.autoRepair,
+      accessFile: this.accessFile,
       limits: parameters.limits,
       seed: nextUint32(this.streams('replica')),
     };
@@ -447,6 +453,7 @@ export class SimMember implements Server {
         configured: (members) => {
           state.bootstrap?.configured(members);
         },
+        access: () => undefined,
         retire: (need) => {
           executor.halt();
           this.corrupted = true;
@@ -478,7 +485,9 @@ export class SimMember implements Server {
       if (this.#state !== state) return;
       if (event.type === 'forwarded') state.processor.run(this.#ports.parameters.costs.messageMs);
       if (isClientCall(event)) state.lastCallAt = this.machine.monotonicMs;
-      this.dispatch(event);
+      const isOrdinary =
+        this.accessFile !== undefined && event.type === 'call' && event.principal.credential === undefined;
+      this.dispatch(isOrdinary ? { ...event, principal: EVERYONE } : event);
     };
   }
 

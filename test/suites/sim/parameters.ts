@@ -94,6 +94,8 @@ export interface Parameters {
   readonly checksPerSecond: number;
   readonly limits: StateLimits;
   readonly freezeMs: number;
+  /** Whether every node has an access file. Only scenarios set it. */
+  readonly accessFiles?: boolean;
   /** The maximum delay between the arrival of an event at a process and the executor turn that handles it. */
   readonly turnMs: number;
   /** The clock rate of each machine. The guarantees assume 0.99 to 1.01. */

@@ -101,6 +101,8 @@ function eventText(event: Event): string {
     }
     case 'written':
       return `fsync write ${event.seq}`;
+    case 'accessFile':
+      return `access file ${event.rules.digest}`;
     case 'tick':
     case 'cancel':
     case 'forwardCancelled':

@@ -114,13 +114,8 @@ export function describePostponed(action: Install, { plan }: Findings, path: Pat
   const skipped = `${host} is down, so ${isNode(action, plan) ? name : 'the host of the backups'} keeps its old files.`;
   if (!isNode(action, plan))
     return `${skipped} No backup is saved meanwhile. When it returns, run: ${deployLine(path, plan.task?.type === 'upgrade' ? 'upgrade' : 'sync')}`;
-  const { revoked, kept, tokens } = plan.clients;
-  const accepted = [...revoked.map((client) => client.name), ...kept.keys()].join(', ');
-  const rejected = [...tokens.keys()].join(', ');
   return [
     skipped,
-    ...(accepted === '' ? [] : [`If it returns, it still accepts the revoked bearer tokens of ${accepted}.`]),
-    ...(rejected === '' ? [] : [`It does not know the new bearer tokens of ${rejected}.`]),
     ...(plan.certified.some((node) => node.name === name) ? ['Its old certificates still expire.'] : []),
     `As soon as it is back, run: ${deployLine(path, 'sync')}`,
   ].join(' ');

@@ -1,5 +1,5 @@
 /** Generates the tables of docs/metrics.md. prometheus.full.system.test.ts checks that a real node has no further metric. */
-import { loadAccess } from '../../../../src/credentials/access/node-access.js';
+import { NodeAccess } from '../../../../src/credentials/access/node-access.js';
 import { createLog } from '../../../../src/log/log.js';
 import { addCertificateGauges, type PortCertificates } from '../../../../src/monitoring/metrics/certificates.js';
 import { Monitor } from '../../../../src/monitoring/monitor.js';
@@ -56,7 +56,7 @@ async function nodeMonitor(): Promise<Monitor> {
   // These gauges are never collected, so they read no certificate.
   addCertificateGauges(monitor.registry, [{} as PortCertificates]);
   addConnectionMetrics(monitor.registry, connections, { requests: 0, responses: 0 });
-  loadAccess(config, log).start(monitor.registry);
+  new NodeAccess(config, log).start(monitor.registry);
   // The histogram of calls has no series before its first observation.
   monitor.calls.operation('acquire').took(1, false);
   return monitor;

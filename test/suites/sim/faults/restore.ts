@@ -9,7 +9,7 @@ import { CarryOver } from '../../../../src/storage/backup/carry-over.js';
 import type { BackupHeader } from '../../../../src/storage/format/backup.js';
 import type { RestoredState } from '../../../../src/storage/format/restore.js';
 import { decodeStateRecord, encodeStateRecord } from '../../../../src/wire/record/state.js';
-import { encodeSummary } from '../../../../src/wire/record/cluster.js';
+import { encodeBackupSummary } from '../../../../src/wire/record/cluster.js';
 import { FREEZE_TTLS } from '../checkers/holds.js';
 import type { Coverage } from '../coverage.js';
 import type { SimMember } from '../member.js';
@@ -57,7 +57,7 @@ export async function saveBackup({ store, replica, machine, node }: SimMember): 
       savedAtUnixMs: Math.floor(machine.wallMs),
       freezeMs: first.summary.grantsFrozen ? genesis.freezeMs : 0,
       members: options.addresses,
-      summary: encodeSummary(first.summary),
+      summary: encodeBackupSummary(first.summary),
       leadUs: genesis.leadUs,
     },
     records: chunks.flatMap(({ records }) => records.map(({ key, value }) => decodeStateRecord(key, value))),

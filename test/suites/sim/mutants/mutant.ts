@@ -20,6 +20,7 @@ export interface Mutant extends Patch {
    * source names a specific failure, or if the rule is a feature that those codes do not cover, such as queue order.
    */
   readonly code?:
+    | 'ACCESS'
     | 'LIVE'
     | 'STORM'
     | 'KEEP'

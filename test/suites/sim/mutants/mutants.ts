@@ -1,3 +1,4 @@
+import { ACCESS_MUTANTS } from './access.js';
 import { BOOTSTRAP_MUTANTS } from './bootstrap.js';
 import { CLIENT_MUTANTS } from './client.js';
 import { FLEET_MUTANTS } from './fleet.js';
@@ -35,6 +36,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MIN_HOLD_MUTANTS,
   ...LIFELINE_MUTANTS,
   ...LIMITS_MUTANTS,
+  ...ACCESS_MUTANTS,
   ...SEMAPHORE_MUTANTS,
   ...SHARE_MUTANTS,
   ...WATCHING_MUTANTS,

@@ -75,6 +75,7 @@ export class PathCounter implements Observer {
         this.#count('hold ended');
         return;
       case 'raiseVersion':
+      case 'adoptAccess':
       case 'advance':
       case 'acquire':
       case 'release':
@@ -117,6 +118,7 @@ export class PathCounter implements Observer {
       case 'snapshotSent':
         if (!event.ok) this.#count('snapshot transfer failed');
         return;
+      case 'accessFile':
       case 'tick':
       case 'call':
       case 'cancel':
@@ -190,6 +192,9 @@ export class PathCounter implements Observer {
         }
         return;
       }
+      case 'accessRules':
+      case 'denied':
+        return;
       case 'log':
         if (effect.message.includes('brought back from a copy')) this.#count('log shrank alarm');
         return;

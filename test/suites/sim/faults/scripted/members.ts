@@ -56,7 +56,7 @@ function beginRemoval(stage: Stage, leader: SimMember, { node }: SimMember): Pro
 }
 
 /** Repeats a change until it is done. */
-async function complete(stage: Stage, leader: SimMember, change: MemberChange): Promise<void> {
+export async function complete(stage: Stage, leader: SimMember, change: MemberChange): Promise<void> {
   for (;;) {
     const response = await stage.call(leader, callOf(change));
     await stage.settle();

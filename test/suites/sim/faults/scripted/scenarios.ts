@@ -1,5 +1,6 @@
 import type { Random } from '../../../../../src/base/random.js';
 import type { World } from '../../world.js';
+import { ACCESS_SCENARIOS } from './access.js';
 import { BALANCER_SCENARIOS } from './balancer.js';
 import { BOOTSTRAP_SCENARIOS } from './bootstrap.js';
 import { DIVERGENCE_SCENARIO } from './divergence.js';
@@ -31,6 +32,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...MEMBER_SCENARIOS,
   ...OPERATOR_SCENARIOS,
   ...REBUILD_SCENARIOS,
+  ...ACCESS_SCENARIOS,
   ...REPAIR_SCENARIOS,
   ...FLEET_SCENARIOS,
   OVERLOAD_SCENARIO,

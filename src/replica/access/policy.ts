@@ -1,7 +1,7 @@
 /** The roles, and the role that each call needs. `docs/operations/access.md` summarizes them. */
-import { createHash } from 'node:crypto';
 import { BACKUP_DOMAIN } from '../../base/domain.js';
 import type { Call } from '../../base/api.js';
+import type { AccessIssuer, AccessRules } from '../../base/generated/internal.js';
 
 /** A prefix that ends with one of these says that it is meant for longer names. */
 const SEPARATORS = '/-_.:';
@@ -23,28 +23,16 @@ export interface ListedToken {
   readonly expiresAt: number;
 }
 
-/** An issuer of JSON Web Tokens. It has either `jwksFile` or `jwksUrl`. */
-export interface Issuer {
-  /** A part of its principals' names. */
-  readonly name: string;
-  /** The `iss` claim of its tokens. */
-  readonly issuer: string;
-  readonly audience: string;
-  readonly jwksFile?: string | undefined;
-  readonly jwksUrl?: string | undefined;
-  /** The CAs of `jwksUrl`, in place of the public ones. */
-  readonly caFile?: string | undefined;
-  /** The bearer token with which a node reads `jwksUrl`. */
-  readonly tokenFile?: string | undefined;
-}
+/** An issuer of JSON Web Tokens. */
+export type Issuer = AccessIssuer;
 
-/** The validated contents of an access file. */
+/** Access rules in the form in which calls are checked against them. */
 export interface Policy {
   /** The roles by principal name: a certificate's name, a {@link tokenPrincipal} or a {@link jwtPrincipal}. */
   readonly roles: ReadonlyMap<string, Roles>;
   /** The roles by the start of a principal's name, which ends with `:` or `/`. Absent if the file has no such entry. */
   readonly prefixRoles?: ReadonlyMap<string, Roles>;
-  /** The tokens by the result of {@link hashOfToken}. */
+  /** The tokens by their hashes. */
   readonly tokens: ReadonlyMap<string, ListedToken>;
   readonly issuers: readonly Issuer[];
 }
@@ -75,9 +63,32 @@ export function rolesOf({ roles, prefixRoles }: Policy, principal: string): Role
   return found;
 }
 
-/** Returns the hash of a bearer token as the access file lists it. A token is random, so the hash needs no salt. */
-export function hashOfToken(token: string): string {
-  return `sha256:${createHash('sha256').update(token).digest('hex')}`;
+/** Converts rules that are stored or sent. */
+export function policyOf({ entries, tokens, issuers }: AccessRules): Policy {
+  const [roles, prefixRoles] = [new Map<string, Roles>(), new Map<string, Roles>()];
+  for (const { name, isPrefix, ...granted } of entries) (isPrefix ? prefixRoles : roles).set(name, granted);
+  const listed = tokens.map(({ hash, principal, expiresAt = Infinity }) => [hash, { principal, expiresAt }] as const);
+  return { roles, tokens: new Map(listed), issuers, ...(prefixRoles.size > 0 && { prefixRoles }) };
+}
+
+/** The reverse of {@link policyOf}. */
+export function rulesOf({ roles, prefixRoles = new Map(), tokens, issuers }: Policy, digest: string): AccessRules {
+  const entriesOf = (named: ReadonlyMap<string, Roles>, isPrefix: boolean): AccessRules['entries'] =>
+    [...named].map(([name, granted]) => ({ name, isPrefix, ...granted }));
+  return {
+    digest,
+    entries: [...entriesOf(roles, false), ...entriesOf(prefixRoles, true)],
+    // A time before 1970 has no encoding, and has passed like 1 ms.
+    tokens: [...tokens].map(([hash, { principal, expiresAt }]) =>
+      expiresAt === Infinity ? { hash, principal } : { hash, principal, expiresAt: Math.max(1, expiresAt) },
+    ),
+    issuers,
+  };
+}
+
+/** Returns the credential of an issuer's tokens. It leaves out the keys, which each node gets in its own way. */
+export function issuerCredential({ name, issuer, audience }: Issuer): string {
+  return `issuer:${name} ${issuer} ${audience}`;
 }
 
 /** Returns the principal of the bearer tokens that are listed under `name`. It has no `=`, so no subject equals it. */

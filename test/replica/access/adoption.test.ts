@@ -1,0 +1,113 @@
+/** Which access file becomes the cluster's rules. The simulator checks that revocations hold under faults. */
+import { expect, it } from 'vitest';
+import type { AccessRules } from '../../../src/base/generated/internal.js';
+import type { NodeId } from '../../../src/base/ids.js';
+import { denialsAreFinal, rulesAreCurrent } from '../../../src/replica/access/state.js';
+import { statusResponse } from '../../../src/replica/reads/responses.js';
+import { MemoryCluster } from '../../support/memory-cluster.js';
+
+const NAMES = ['n1', 'n2', 'n3'];
+const fileOf = (digest: string): AccessRules => ({ digest, entries: [], tokens: [], issuers: [] });
+
+async function start(options = {}) {
+  const cluster = new MemoryCluster({ options: { accessFile: fileOf('a'), ...options } });
+  const leader = await cluster.untilLeader();
+  await cluster.run(1_000);
+  const inForce = (name: string = leader) => cluster.replica(name).context.lease.access?.rules.digest;
+  const give = async (digest: string, ...names: string[]): Promise<void> => {
+    for (const name of names) cluster.dispatchTo(cluster.node(name), { type: 'accessFile', rules: fileOf(digest) });
+    await cluster.run(2_000);
+  };
+  const isCurrent = (name: string): boolean => {
+    const { access, options: own, time } = cluster.replica(name).context;
+    return rulesAreCurrent(access, own, time.nowMs);
+  };
+  const [first = '', second = ''] = NAMES.filter((name) => name !== leader);
+  return { cluster, leader, first, second, inForce, give, isCurrent };
+}
+
+it('returns to earlier rules while a member is down, as the removal of a new client does', async () => {
+  const { cluster, leader, first, second, inForce, give } = await start();
+  cluster.kill(second);
+  await give('b', leader, first);
+  expect(inForce()).toBe('b');
+  await give('a', leader, first);
+  expect(inForce()).toBe('a');
+});
+
+it('counts a member that got the current file late as a witness of the next edit', async () => {
+  const { cluster, leader, first, second, give } = await start();
+  await give('b', leader, first);
+  await give('b', second);
+  expect(cluster.replica(leader).context.lease.access?.sources).toHaveLength(3);
+});
+
+it('ignores a report that predates the current rules', async () => {
+  const { cluster, leader, first, inForce, give } = await start();
+  const { context } = cluster.replica(leader);
+  const old = { digest: 'a', since: context.lease.access?.since ?? expect.unreachable(), sentAt: 0, rules: undefined };
+  await give('b', leader, first);
+  const envelope = { from: cluster.replica(first).context.options.self, to: context.options.self };
+  const message = {
+    type: 'heartbeatReply',
+    ...envelope,
+    term: context.raft.hard.term,
+    round: 0,
+    diskLow: false,
+  } as const;
+  cluster.dispatchTo(cluster.node(leader), { type: 'message', message: { ...message, access: old } });
+  await cluster.run(2_000);
+  expect([inForce(), context.lease.access?.replaced]).toEqual(['b', ['a']]);
+  expect(cluster.node(leader).logs.filter(({ message: text }) => text.includes('rules changed'))).toHaveLength(2);
+});
+
+it('tells an outdated file from one that a majority lacks', async () => {
+  const { cluster, leader, first, second, give } = await start();
+  const alarmsAt = (name: string): string => statusResponse(cluster.replica(name).context).alarms.join();
+  await give('b', leader, first);
+  await give('c', first);
+  expect([leader, first, second].map(alarmsAt)).toEqual([
+    '',
+    expect.stringContaining('(c) is not in force'),
+    expect.stringContaining('(a) is outdated'),
+  ]);
+});
+
+it("makes no denial final while a node's new file may be about to take effect", async () => {
+  const { cluster, first, give } = await start();
+  const { context } = cluster.replica(first);
+  const isFinal = (): boolean => denialsAreFinal(context.access, context.options, context.time.nowMs);
+  await give('b', first);
+  expect(isFinal()).toBe(false);
+  await cluster.run(2_000);
+  expect(isFinal()).toBe(true);
+});
+
+it('drops the rules once a majority runs without a file', async () => {
+  const { cluster, first, second, inForce } = await start();
+  for (const [name, expected] of [
+    [first, 'a'],
+    [second, undefined],
+  ] as [NodeId, string | undefined][]) {
+    cluster.kill(name);
+    cluster.start(name, { accessFile: undefined });
+    await cluster.run(3_000);
+    expect(inForce()).toBe(expected);
+  }
+});
+
+it('leaves each node its own file below cluster version 9', async () => {
+  const { cluster, first, inForce, give, isCurrent } = await start({ maxClusterVersion: 8 });
+  await give('b', first);
+  await cluster.run(5_000);
+  expect([inForce(), ...NAMES.map(isCurrent)]).toEqual([undefined, true, true, true]);
+});
+
+it("keeps the members' rules current through an election", async () => {
+  const { cluster, leader, first, second, isCurrent } = await start();
+  cluster.kill(leader);
+  for (let step = 0; step < 80; step++) {
+    await cluster.run(100);
+    expect([first, second].map(isCurrent)).toEqual([true, true]);
+  }
+});

@@ -1,0 +1,95 @@
+import type { Mutant } from './mutant.js';
+
+const COMMON = { area: 'lease', source: 'docs/internals/access.md', code: 'ACCESS' } as const;
+
+/** Mutants of the replicated access rules. */
+export const ACCESS_MUTANTS: readonly Mutant[] = [
+  {
+    ...COMMON,
+    name: 'leader-checks-only-the-name',
+    file: 'src/wire/peer/forward.ts',
+    text: 'credential: principal.credential,',
+    replacement: 'credential: undefined,',
+    rule: 'A forwarded call names its credential, so that the leader notices a revoked one.',
+  },
+  {
+    ...COMMON,
+    name: 'own-file-before-the-rules',
+    file: 'src/replica/access/state.ts',
+    text: 'return cluster ?? file;',
+    replacement: 'return file ?? cluster;',
+    rule: "The cluster's rules take precedence over a node's own file.",
+  },
+  {
+    ...COMMON,
+    name: 'one-file-changes-the-rules',
+    file: 'src/replica/access/adoption.ts',
+    text: 'return hasMajority && (',
+    replacement: 'return (',
+    rule: 'Only the file of a majority of the voters changes the rules.',
+  },
+  {
+    ...COMMON,
+    name: 'old-files-undo-a-revocation',
+    file: 'src/replica/access/adoption.ts',
+    text: ' || current.replaced.includes(digest);',
+    replacement: ';',
+    rule: 'Earlier rules return only through a member that has had the current ones.',
+  },
+  {
+    ...COMMON,
+    name: 'leader-adopts-only-its-own-file',
+    file: 'src/replica/access/heartbeats.ts',
+    text: 'access.owesRules ||= response.wantsRules;',
+    replacement: '',
+    rule: 'A leader with another file fetches the rules of the majority.',
+  },
+  {
+    ...COMMON,
+    name: 'backup-keeps-the-rules',
+    file: 'src/wire/record/cluster.ts',
+    text: 'encodeSummary({ ...summary, access: undefined })',
+    replacement: 'encodeSummary(summary)',
+    rule: 'A backup has no access rules.',
+  },
+  {
+    ...COMMON,
+    name: 'calls-before-the-first-rules',
+    file: 'src/replica/access/adoption.ts',
+    text: 'if (access.isSettled || awaitsFirstRules(context, leadership)) return false;',
+    replacement: 'if (access.isSettled && !awaitsFirstRules(context, leadership)) return false;',
+    rule: "The leader of a new or restored cluster waits for the majority's rules before it starts a call.",
+  },
+  {
+    ...COMMON,
+    name: 'another-file-confirmed',
+    file: 'src/replica/access/heartbeats.ts',
+    text: 'file.stored.digest !== digest && mayReplicate(context)',
+    replacement: 'file.stored.digest !== digest && !mayReplicate(context)',
+    rule: 'Until the cluster has rules, the leader confirms only a follower with its own file.',
+  },
+  {
+    ...COMMON,
+    name: 'heartbeat-confirms-older-rules',
+    file: 'src/replica/access/heartbeats.ts',
+    text: 'if (since === (lease.access?.since ?? ZERO_REVISION) && ',
+    replacement: 'if (since >= (lease.access?.since ?? ZERO_REVISION) && ',
+    rule: "A heartbeat confirms only the leader's own rules.",
+  },
+  {
+    ...COMMON,
+    name: 'delayed-heartbeat-confirms-now',
+    file: 'src/replica/access/heartbeats.ts',
+    text: 'Math.max(access.currentAt, currentAt)',
+    replacement: 'time.nowMs',
+    rule: 'A confirmation counts from the time of its evidence, and not from its arrival.',
+  },
+  {
+    ...COMMON,
+    name: 'confirmation-never-ends',
+    file: 'src/replica/access/state.ts',
+    text: 'nowMs - currentAt < CONFIRMED_TIMEOUTS * electionMaxMs',
+    replacement: 'nowMs - currentAt < 100 * CONFIRMED_TIMEOUTS * electionMaxMs',
+    rule: 'A node that is cut off stops relying on its rules.',
+  },
+];
