@@ -28,6 +28,8 @@ export class Checker {
   /** Leases that stay held. Each event adds some, so that no older copy of the data knows the latest. */
   #witnesses: { readonly domain: string; readonly token: string }[] = [];
   #domains = 0;
+  /** The hosts of a replaced cluster that cannot know it yet. */
+  #unaware: readonly Machine[] = [];
   #highestToken = 0n;
   /** The credentials that a task has dropped. */
   readonly dropped: ({ readonly token: string } | { readonly ca: string })[] = [];
@@ -35,7 +37,8 @@ export class Checker {
   constructor(site: Site) {
     this.#site = site;
     setInterval(() => {
-      for (const machine of site.network.machines) if (machine.runsNode) throwIfRejected(this.#compete(machine));
+      for (const machine of site.network.machines)
+        if (machine.runsNode && !this.#unaware.includes(machine)) throwIfRejected(this.#compete(machine));
     }, 4000);
   }
 
@@ -117,6 +120,43 @@ export class Checker {
       const response = await this.#compete(machine);
       assert.ok(response?.code, `${machine.address} is not a member, but serves: ${JSON.stringify(response)}`);
     }
+  }
+
+  /** Boots old hosts, and checks that their nodes retire. The rival asks them from their first moment to their last. */
+  async retireAtBoot(machines: readonly Machine[]): Promise<void> {
+    const booted = Promise.all(machines.map((machine) => machine.boot()));
+    const competeUntilRetired = (machine: Machine): Promise<boolean> =>
+      until(
+        `the old node at ${machine.address} to retire`,
+        async () => {
+          await this.#compete(machine);
+          return machine.hasRetired;
+        },
+        { everyMs: 50 },
+      );
+    await Promise.all([booted, ...machines.map(competeUntilRetired)]);
+  }
+
+  /**
+   * Boots a majority of a replaced cluster while it can reach no new node, and waits until it grants. Nothing can prevent
+   * that. Checks that its nodes retire once `reconnect` has brought a new node back.
+   */
+  async retireAfterRevival(machines: readonly Machine[], reconnect: () => Promise<void>): Promise<void> {
+    this.#unaware = machines;
+    await Promise.all(machines.map((machine) => machine.boot()));
+    const body = (): object => ({ domain: `billing/revived/${++this.#domains}`, holder: 'rival' });
+    for (const { address } of machines)
+      await this.#untilResponse(address, 'Acquire', body, (response) => 'granted' in response);
+    await reconnect();
+    await until('the revived nodes to retire', () => machines.every(({ hasRetired }) => hasRetired), POLLING);
+    this.#unaware = [];
+  }
+
+  /** Returns the alarms about nodes of another incarnation. */
+  async rivalAlarms(): Promise<{ readonly member: string; readonly rival: string }[]> {
+    const { stdout } = await this.#site.operator.try('fencepost health');
+    const alarms = [...stdout.matchAll(/(\w+): node (\w+) of the other incarnation/g)];
+    return alarms.map(([, member = '', rival = '']) => ({ member, rival }));
   }
 
   /** Checks that the members accept the application's credentials on new connections throughout `task`. */

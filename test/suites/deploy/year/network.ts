@@ -1,6 +1,7 @@
 /** Hosts with network namespaces of their own, on a bridge in this process's namespace, which has no other link. */
 import { execFileSync } from 'node:child_process';
 import {
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -70,6 +71,11 @@ export class Machine extends Host {
   /** How often its node has exited. systemd may have restarted it since. */
   get exits(): number {
     return this.log.split('systemd: fencepost.service exited').length - 1;
+  }
+
+  /** Whether its node has given up its data directory, and systemd has given up the node. */
+  get hasRetired(): boolean {
+    return existsSync(this.path('var/lib/fencepost/RETIRED')) && !this.runsNode;
   }
 
   /** The command line of its running node. */

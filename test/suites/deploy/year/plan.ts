@@ -4,6 +4,7 @@ import { pickSome } from '../../chaos/fault.js';
 import { chance, pick, skewedInt, stream, weighted } from '../../sim/random.js';
 
 const EVENTS = 12;
+const DARKNESSES: readonly Darkness['type'][] = ['dark during rebuild', 'dark during replacement'];
 
 /** How a node loses its data. After all but `host lost` and `reinstalled`, its service starts on the empty disk. */
 export type Loss = 'emptied while stopped' | 'emptied while running' | 'reinstalled' | 'host lost';
@@ -41,7 +42,24 @@ type Mishap =
   | { readonly type: 'certificates run out'; readonly expired: boolean }
   | { readonly type: 'replace wrong node' };
 
-export type Event = (Occurrence | Mishap) & { readonly interruption?: Interruption };
+/** A task succeeds while hosts are dark. They then boot with their old disks, folders and enabled services. */
+type Darkness =
+  | {
+      readonly type: 'dark during rebuild';
+      readonly task: Rebuild['type'];
+      readonly losses: Losses;
+      /** Whether the dark hosts first find no new node, and thus revive their own cluster. */
+      readonly successorsAreDown: boolean;
+    }
+  | { readonly type: 'dark during replacement'; readonly losses: Losses };
+
+export interface Rebuild {
+  readonly type: 'restore' | 'recover' | 'bootstrap';
+  readonly losses: Losses;
+  readonly floorAhead: boolean;
+}
+
+export type Event = (Occurrence | Mishap | Darkness) & { readonly interruption?: Interruption };
 
 type Occurrence =
   | { readonly type: PlainTask }
@@ -54,7 +72,7 @@ type Occurrence =
   | { readonly type: 'install old folder'; readonly node: string; readonly age: number }
   | { readonly type: 'rotate token'; readonly name: string; readonly leaked: boolean }
   | { readonly type: 'add operator' | 'add client' | 'revoke'; readonly name: string }
-  | { readonly type: 'restore' | 'recover' | 'bootstrap'; readonly losses: Losses; readonly floorAhead: boolean };
+  | Rebuild;
 
 type Type = Occurrence['type'];
 
@@ -101,9 +119,11 @@ export function drawYear(seed: number): Event[] {
   };
   let last: Occurrence = { type: 'deploy', nodes, lastRelease };
   const events: Event[] = [last];
-  // With a stream of their own, the mishaps leave the other events of a seed as they are.
+  // With streams of their own, the mishaps and the dark hosts leave the other events of a seed as they are.
   const luck = stream(seed, 'mishaps');
   const mishaps = drawMishaps(luck);
+  const dusk = stream(seed, 'dark hosts');
+  const darknesses = pickSome(dusk, DARKNESSES, DARKNESSES.length);
   for (let left = EVENTS; left > 0; left--) {
     const sequels: readonly Type[] = SEQUELS[last.type] ?? [];
     const choices = weights(state).map(([type, weight]) => [type, weight * (sequels.includes(type) ? 4 : 1)] as const);
@@ -112,8 +132,23 @@ export function drawYear(seed: number): Event[] {
     const isInterrupted = !state.lastRelease && chance(luck, 350);
     events.push(isInterrupted ? { ...last, interruption: drawInterruption(last, luck) } : last);
     if (!state.lastRelease && chance(luck, (1000 * mishaps.length) / left)) events.push(...mishaps.splice(0, 1));
+    const canGoDark = !state.lastRelease && state.nodes.length > 1;
+    if (canGoDark && chance(dusk, (1000 * darknesses.length) / left))
+      events.push(...darknesses.splice(0, 1).map((type) => drawDarkness(type, state.nodes, dusk)));
   }
   return events;
+}
+
+function drawDarkness(type: Darkness['type'], nodes: readonly string[], random: Random): Darkness {
+  if (type === 'dark during replacement') return { type, losses: { [pick(random, nodes)]: 'host lost' } };
+  const task = pick<Rebuild['type']>(random, ['restore', 'recover', 'bootstrap']);
+  const majority = pickSome(random, nodes, Math.floor(nodes.length / 2) + 1);
+  const losses: Record<string, Loss> = {};
+  for (const node of nodes) {
+    if (majority.includes(node)) losses[node] = 'host lost';
+    else if (task === 'bootstrap') losses[node] = 'emptied while stopped';
+  }
+  return { type, task, losses, successorsAreDown: chance(random, 400) };
 }
 
 /** `at` is the event's place in the year. */

@@ -42,7 +42,7 @@ afterAll(async () => {
 
 test.concurrent.for(YEARS)(
   'a cluster survives the year of seed $seed with $way steps',
-  { timeout: 1_800_000 },
+  { timeout: 2_400_000 },
   async ({ seed, way, variable }, context) => {
     const name = `${way}-${seed}`;
     const cwd = join(folder, name);
@@ -78,8 +78,14 @@ test.concurrent.for(YEARS)(
       rmSync(cwd, { recursive: true });
     });
     const { code, stderr } = await child.result();
-    if (code === 0) return;
-    const end = readFileSync(transcript, 'utf8').split('\n').slice(-40).join('\n');
+    const lines = readFileSync(transcript, 'utf8').split('\n');
+    if (code === 0) {
+      console.log(
+        [`The events of ${variable}=${seed}:`, ...lines.filter((line) => line.includes('EVENT {'))].join('\n'),
+      );
+      return;
+    }
+    const end = lines.slice(-40).join('\n');
     throw new Error(`${variable}=${seed}: ${stderr}\nThe end of ${transcript}:\n${end}`);
   },
 );

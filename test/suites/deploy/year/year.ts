@@ -11,7 +11,7 @@ import { type Machine, Network } from './network.js';
 import { note } from './note.js';
 import { Operator, type Program, SHOP } from './operator.js';
 import { Outages } from './outages.js';
-import type { Accidents, Event, Losses } from './plan.js';
+import type { Accidents, Event, Losses, Rebuild } from './plan.js';
 import { certificateExpiry, credentialsIn } from './probe.js';
 import type { Sshd } from './sshd.js';
 
@@ -98,7 +98,10 @@ export class Year implements Site {
       case 'boot old hosts':
         return this.#bootOldHosts(event.successorIsDown);
       case 'restart':
-        for (const node of members.keys()) await this.#restart(node);
+        for (const node of members.keys()) {
+          await this.#restart(node);
+          await operator.run('fencepost health --wait 1m');
+        }
         return;
       case 'upgrade':
         return this.#upgrade();
@@ -137,6 +140,10 @@ export class Year implements Site {
       case 'recover':
       case 'bootstrap':
         return this.#rebuild(event);
+      case 'dark during rebuild':
+        return this.#rebuildInDarkness(event);
+      case 'dark during replacement':
+        return this.#replaceInDarkness(event.losses);
       case 'move':
         this.#isolateOldHosts();
         this.#oldHosts.push({ machines: [...members.values()], informants: [], successors: [] });
@@ -212,7 +219,47 @@ export class Year implements Site {
       if (isInformed && successors.every((node) => this.members.has(node)))
         await until('the replaced nodes to stop for good', () => !machines.some(({ runsNode }) => runsNode));
       for (const machine of machines) machine.powerOff();
+      await this.#endRivalAlarms();
     }
+  }
+
+  async #rebuildInDarkness({ task, losses, successorsAreDown }: Extract<Event, { task: string }>): Promise<void> {
+    const nodes = lostNodes(losses);
+    const dark = nodes.map((node) => this.#hostOf(node));
+    const successors = [...this.members.values()].filter((machine) => !dark.includes(machine));
+    await this.#rebuild({ type: task, losses, floorAhead: false });
+    await this.#checker.whole();
+
+    note(`the dark hosts of ${nodes.join(', ')} boot`);
+    if (successorsAreDown) {
+      for (const machine of successors) await machine.ssh('systemctl stop fencepost');
+      await this.#checker.retireAfterRevival(dark, async () => {
+        await Promise.all(successors.map((machine) => machine.boot()));
+      });
+    } else await this.#checker.retireAtBoot(dark);
+    const areNamed = async (): Promise<boolean> => {
+      const alarms = await this.#checker.rivalAlarms();
+      return nodes.every((node) => alarms.some(({ rival }) => rival === node));
+    };
+    await until(`an alarm about each of ${nodes.join(', ')}`, areNamed, { everyMs: 1000 });
+    for (const machine of dark) machine.powerOff();
+    await this.#endRivalAlarms();
+  }
+
+  async #replaceInDarkness(losses: Losses): Promise<void> {
+    const dark = lostNodes(losses).map((node) => this.#hostOf(node));
+    await this.#replace(losses);
+    await this.#checker.whole();
+    note(`the dark host of ${lostNodes(losses).join(', ')} boots`);
+    await this.#checker.retireAtBoot(dark);
+    for (const machine of dark) machine.powerOff();
+  }
+
+  /** Such an alarm lasts for ten minutes, and fails `health`. A restart ends it sooner. */
+  async #endRivalAlarms(): Promise<void> {
+    const alarms = await this.#checker.rivalAlarms();
+    for (const node of new Set(alarms.map(({ member }) => member))) await this.#restart(node);
+    await this.operator.run('fencepost health --wait 1m');
   }
 
   async #restart(node: string, meanwhile?: () => Promise<void>): Promise<void> {
@@ -222,7 +269,6 @@ export class Year implements Site {
     await meanwhile?.();
     await this.#checker.unhealthy();
     await machine.boot();
-    await this.operator.run('fencepost health --wait 1m');
     await this.#checker.serves(machine);
   }
 
@@ -267,10 +313,10 @@ export class Year implements Site {
     await this.operator.run(`scp root@${machine.address}:/${BACKUPS}/${added.at(-1) ?? ''} ${BACKUP}`);
   }
 
-  async #rebuild({ type, losses, floorAhead }: Extract<Event, { floorAhead: boolean }>): Promise<void> {
+  async #rebuild({ type, losses, floorAhead }: Rebuild): Promise<void> {
     const lost = await this.#suffer(losses);
     this.#isolateOldHosts();
-    // The steps forbid starting a majority of the old cluster.
+    // A later event may leave no new node at an old address, and only such a node can stop a majority of the old cluster.
     const successors = lost.slice(0, Math.floor((this.members.size - 1) / 2));
     if (successors.length > 0)
       this.#oldHosts.push({ machines: successors.map((node) => this.#hostOf(node)), informants: [], successors });
@@ -305,7 +351,7 @@ export class Year implements Site {
     for (const machine of repaired) await this.#checker.serves(machine);
     await this.#checker.idle(remaining.filter((machine) => !repaired.includes(machine)));
     if (repaired.length < Object.keys(losses).length) await this.#checker.unhealthy();
-    return Object.keys(losses).filter((node) => losses[node] === 'host lost');
+    return lostNodes(losses);
   }
 
   /** Returns the nodes that must repair themselves, without a command. */
@@ -345,6 +391,10 @@ export class Year implements Site {
   }
 }
 
+function lostNodes(losses: Losses): string[] {
+  return Object.keys(losses).filter((node) => losses[node] === 'host lost');
+}
+
 function keepsHost(event: Event, node = ''): boolean {
   return event.type === 'grow' || ('losses' in event && !(node in event.losses));
 }
@@ -352,6 +402,7 @@ function keepsHost(event: Event, node = ''): boolean {
 function interruptsClients(event: Event): boolean {
   if (event.type === 'rotate token') return event.leaked && event.name === 'billing';
   if (event.type === 'certificates run out') return event.expired;
+  if (event.type === 'dark during rebuild') return true;
   return ['deploy', 'use older copy', 'restore', 'recover', 'bootstrap', 'move', 'readdress'].includes(event.type);
 }
 
