@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../client/client.js';
 import { ResourceError } from '../../guard/admin/resource-error.js';
 import { outboxDomain } from '../../guard/postgres/outbox.js';
+import { mayPass } from '../../guard/postgres/outbox/exchange.js';
 import type { Pool } from './pool.js';
 
 const POLL_MS = 5_000;
@@ -13,9 +14,13 @@ const POLL_MS = 5_000;
 /** The same for a database and its standbys. */
 const IDENTITY = "select concat(system_identifier, '/', current_database()) as database from pg_control_system()";
 
-/** Returns the metadata for the sender's lease. It is empty if the database is down, or hides its identity. */
-export async function senderMetadata(pool: Pool): Promise<{ readonly database?: string }> {
-  const result = await pool.query(IDENTITY).catch(() => undefined);
+export type SenderMetadata = Readonly<Partial<Record<'database', string>>>;
+
+/** Returns the metadata for the sender's lease. It is empty if the database hides its identity. Rejects if it is down. */
+export async function senderMetadata(pool: Pool): Promise<SenderMetadata> {
+  const result = await pool.query(IDENTITY).catch((error: unknown) => {
+    if (mayPass(error)) throw error;
+  });
   const database = result?.rows[0]?.['database'];
   return typeof database === 'string' ? { database } : {};
 }

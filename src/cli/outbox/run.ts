@@ -27,7 +27,7 @@ import { type Obstacle, OutboxMetrics } from './metrics.js';
 import { openPool, type Pool } from './pool.js';
 import { post, type Receiver } from './receiver.js';
 import { withoutExcerpt } from './response.js';
-import { findRival, senderMetadata } from './rival.js';
+import { findRival, type SenderMetadata, senderMetadata } from './rival.js';
 import { openRoute, proxyNote, readRoute, type Route, ROUTE_OPTIONS } from './route.js';
 import { Throttle } from './throttle.js';
 import { readWebhook, type Webhook, WEBHOOK_OPTIONS } from './webhook.js';
@@ -35,11 +35,14 @@ import { readWebhook, type Webhook, WEBHOOK_OPTIONS } from './webhook.js';
 /** A sender that has been without its database for this long resigns, because another copy may reach it. */
 const RESIGN_MS = 30_000;
 const STALE_PAUSE_MS = 1_000;
+const DATABASE_POLL_MS = 1_000;
 /** The time for the requests in flight after a signal. Docker sends SIGKILL after ten seconds. */
 const STOP_GRACE_MS = 5_000;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const DENIAL_ADVICE =
   'a client of fencepost deploy may run only the queues under its own prefixes, such as billing/mail for the prefix billing/';
+const HIDDEN_IDENTITY =
+  'this role cannot call pg_control_system(), so the sender will not notice a queue of the same name in another database';
 
 export const RUN_OPTIONS: readonly OptionSpec[] = [
   ...WEBHOOK_OPTIONS,
@@ -172,9 +175,26 @@ function report({ queue, pool, log, metrics }: Sender, obstacle: Obstacle, messa
   if (log.sayRarely(obstacle, message)) leaveNote(pool, queue, message).catch(() => undefined);
 }
 
+/**
+ * Waits for the database, and returns the metadata of the lease, or undefined if `signal` aborts first. Without that
+ * metadata, neither this copy nor a rival could notice the other.
+ */
+async function awaitDatabase(sender: Sender, signal: AbortSignal): Promise<SenderMetadata | undefined> {
+  while (!signal.aborted) {
+    try {
+      await checkSchema(sender.pool);
+      return await senderMetadata(sender.pool);
+    } catch (error) {
+      if (!mayPass(error)) throw sender.failure(error);
+      report(sender, 'database', sender.failure(error).message);
+    }
+    await sleep(DATABASE_POLL_MS, undefined, { signal }).catch(() => undefined);
+  }
+  return undefined;
+}
+
 async function campaign(sender: Sender, where: ConnectionSettings): Promise<void> {
-  const { queue, ttlMs, pool, log } = sender;
-  const metadata = await senderMetadata(pool);
+  const { queue, ttlMs, log } = sender;
   const quit = new AbortController();
   const onSignal = (): void => {
     log.say('stopping', `any requests in flight have ${STOP_GRACE_MS} ms to finish`);
@@ -188,12 +208,16 @@ async function campaign(sender: Sender, where: ConnectionSettings): Promise<void
   const onRetry = ({ message }: FencepostError): void => {
     report(sender, 'cluster', message);
   };
-  const options = { ...(ttlMs !== undefined && { ttlMs }), metadata, signal: quit.signal, onRetry };
-  const rival = metadata.database === undefined ? undefined : findRival(client, queue, metadata.database, quit.signal);
-  const rivalError = rival?.finally(() => {
-    quit.abort();
-  });
   try {
+    const metadata = await awaitDatabase(sender, quit.signal);
+    if (metadata === undefined) return;
+    const { database } = metadata;
+    if (database === undefined) log.say('unchecked', HIDDEN_IDENTITY);
+    const rival = database === undefined ? undefined : findRival(client, queue, database, quit.signal);
+    const rivalError = rival?.finally(() => {
+      quit.abort();
+    });
+    const options = { ...(ttlMs !== undefined && { ttlMs }), metadata, signal: quit.signal, onRetry };
     log.say('standby', `waiting for the lease on ${outboxDomain(queue)}`);
     while (!quit.signal.aborted)
       await client.elect(outboxDomain(queue), options, (lease, stop) => lead(sender, lease, stop));

@@ -262,16 +262,18 @@ describeEach(POSTGRES)('$name', (kind) => {
       expect((await outbox('status')).out).toBe('the outbox is empty');
     });
 
-    it('exits while the queue of another database has the lease', async () => {
-      await db.pool.query('create database other');
-      const other = new URL('other', at('postgres')).href;
-      await fence(`migrate --at ${other}`);
+    it('exits while the queue of another database has the lease, also if its own was down at the start', async () => {
+      await db.pool.query('create database other connection limit 0');
+      await fence(`migrate --grant app --at ${new URL('other', at('postgres')).href}`);
+      const other = new URL('other', at('app')).href;
       using shop = await receiver(() => [204]);
       await using first = sender(shop.url);
       await first.until('the lease', () => first.stderr.includes('sending'));
       await using second = fencepost(['outbox', 'run', 'pay', '--at', other, '--post', shop.url], {
         env: { FENCEPOST_ENDPOINTS: node.endpoints.join() },
       });
+      await second.until('the outage', () => second.stderr.includes('unsigned'));
+      await db.pool.query('alter database other connection limit -1');
       await first.until('the exit of the second', () => second.exit !== undefined);
       expect([second.exit, second.stderr]).toEqual([3, expect.stringContaining('a queue pay in another database')]);
       await first.kill('SIGTERM');
