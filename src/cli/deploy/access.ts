@@ -33,7 +33,7 @@ export function writeAccess(changes: Changes, { before, after, clients }: Plan, 
     if (stored === undefined) continue;
     const current = parsePolicy(path, Buffer.from(stored));
     const editable = edits && 'policy' in current;
-    const text = editable ? edited(withOutboxes(stored, current, gainOutboxes), clients) : stored;
+    const text = editable ? edited(withOutboxes(stored, current, gainOutboxes, changes), clients) : stored;
     const parsed = parsePolicy(path, Buffer.from(text));
     const conflict = editable ? conflictIn(current, clients) : undefined;
     if (conflict !== undefined) problems.push(`${path} ${conflict}`);
@@ -81,7 +81,7 @@ function edited(text: string, { added, revoked, tokens, kept }: ClientChanges): 
 }
 
 /** Goes by the prefixes that the file grants, because an edit may have taken some away. */
-function withOutboxes(text: string, current: ParsedPolicy, clients: readonly Client[]): string {
+function withOutboxes(text: string, current: ParsedPolicy, clients: readonly Client[], { warnings }: Changes): string {
   const document = parseYaml(text);
   let isChanged = false;
   for (const entry of listOf(document.get('principals')).items.filter(isMap)) {
@@ -89,12 +89,18 @@ function withOutboxes(text: string, current: ParsedPolicy, clients: readonly Cli
     if (!clients.some((client) => client.name === name)) continue;
     const held = holderPrefixesOf(current, name);
     const lacking = outboxPrefixes(held);
+    if (lacking.length === 0) continue;
     const holder = entry.get('holder');
-    // An addition to a list with an anchor would reach other principals too.
+    // An addition to a shared list would reach other principals too, and a copy would miss a later revocation in that list.
     const isOwnList = isSeq(holder) && holder.anchor === undefined;
-    if (!isOwnList || held.length + lacking.length > MAX_PREFIXES) continue;
-    for (const prefix of lacking) holder.add(prefix);
-    isChanged ||= lacking.length > 0;
+    if (isOwnList && held.length + lacking.length <= MAX_PREFIXES) {
+      for (const prefix of lacking) holder.add(prefix);
+      isChanged = true;
+      continue;
+    }
+    const reason = isOwnList ? `would exceed ${MAX_PREFIXES} prefixes` : 'has a YAML anchor or alias';
+    const warning = `${name} got no prefix for outbox queues, because its holder list ${reason}; if it runs a queue, add outbox/QUEUE to that list in every access.yaml`;
+    if (!warnings.includes(warning)) warnings.push(warning);
   }
   return isChanged ? document.toString(LAYOUT) : text;
 }

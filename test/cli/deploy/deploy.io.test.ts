@@ -119,4 +119,16 @@ describe('the outbox', () => {
     await deploy('upgrade');
     expect(queues()).toEqual([]);
   });
+
+  it.each([
+    ['has a YAML anchor or alias', '&shared [billing/]'],
+    ['would exceed 100 prefixes', `[billing/, ${Array.from({ length: 50 }, (_, at) => `team${at}/`).join(', ')}]`],
+  ])('is not granted by an upgrade, which says so once, if the holder list %s', async (reason, list) => {
+    const { deploy, edit, read } = await deployed();
+    edit('cluster.json', '"outboxes": true,', '');
+    for (const node of NODES) edit(`${node}/access.yaml`, /holder:\s+- billing\/\n.*/, `holder: ${list}`);
+    const { err } = await deploy('upgrade');
+    expect(err.split('\n')).toEqual([expect.stringMatching(`billing got no prefix .* ${reason};`)]);
+    expect(mayRun(read('n3/access.yaml'), 'billing/mail')).toBe(false);
+  });
 });
