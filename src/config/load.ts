@@ -8,7 +8,7 @@ import { environmentName, type Field, FIELD_NAMES, FIELDS, flagName, unitlessNam
 import { checkRelations, type Valid } from './relations.js';
 import { type ConfigSources, expandPath, type Findings, isBlank, mergeSources, type RawValue } from './sources.js';
 import type { NodeConfig } from './types.js';
-import { unknownVariables } from './unknown-variables.js';
+import { mistakenCaVariable, unknownVariables } from './unknown-variables.js';
 import { UsageError } from './usage-error.js';
 import { type Kind, parseSetting, UNITS } from './values.js';
 
@@ -68,6 +68,7 @@ export function examineConfig(sources: ConfigSources): ExaminedConfig {
     const origins = settings.flatMap((name) => given[name]?.locate([]) ?? []);
     problems.push(`${origins.join(' and ')}: ${problem}`);
   });
+  problems.push(...mistakenCaVariable(sources.environment, valid));
   const config = isComplete(valid) ? deepFreeze({ ...valid, dataDir: resolve(valid.dataDir) }) : undefined;
   return { config, given, problems, warnings };
 }

@@ -1,6 +1,7 @@
 /** Finds `FENCEPOST_*` variables that nothing reads. A misspelt one would silently leave a protection off. */
 import { distance } from 'fastest-levenshtein';
 import { environmentName, SPELLINGS } from './fields.js';
+import type { Valid } from './relations.js';
 import { KNOWN_KEYS } from './sources.js';
 
 const PREFIX = 'FENCEPOST_';
@@ -33,6 +34,19 @@ export function unknownVariables(environment: Readonly<Record<string, string | u
     if (KUBERNETES_NAME.test(name) || (name.endsWith('_PORT') && KUBERNETES_PORT.test(value))) return [];
     return [`${name} is not a setting; did you mean ${nearest(name)}? Otherwise unset the variable`];
   });
+}
+
+/**
+ * Returns a problem if the clients' variable may be a slip for the node's, and nothing else would keep a stranger out.
+ * With an access file, a caller without a certificate needs a bearer token.
+ */
+export function mistakenCaVariable(environment: Readonly<Record<string, string | undefined>>, valid: Valid): string[] {
+  const admitsEveryone = valid.clientCaFile === '' && valid.accessFile === '';
+  const hasTls = valid.clientCertFile !== undefined && valid.clientCertFile !== '';
+  if (environment['FENCEPOST_CA_FILE'] === undefined || !hasTls || !admitsEveryone) return [];
+  return [
+    'FENCEPOST_CA_FILE applies only to clients, so this node would admit callers without a certificate; did you mean FENCEPOST_CLIENT_CA_FILE? Otherwise unset the variable for the node',
+  ];
 }
 
 function nearest(name: string): string {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { examineConfig } from '../../src/config/load.js';
 import { unknownVariables } from '../../src/config/unknown-variables.js';
 
 it.each([
@@ -25,4 +26,15 @@ it("settings, other programs' variables and those of a Kubernetes service are no
   };
   expect(unknownVariables(environment)).toEqual([]);
   expect(unknownVariables({ FENCEPOST_PORT: '7101' })).toHaveLength(1);
+});
+
+it.each([
+  [{}, 1],
+  [{ FENCEPOST_ACCESS_FILE: 'access.json' }, 0],
+  [{ FENCEPOST_CLIENT_CA_FILE: 'ca.pem' }, 0],
+  [{ FENCEPOST_CLIENT_CERT_FILE: undefined }, 0],
+])("the clients' FENCEPOST_CA_FILE is a problem only where TLS admits everyone: %j", (others, count) => {
+  const environment = { FENCEPOST_CA_FILE: 'ca.pem', FENCEPOST_CLIENT_CERT_FILE: 'server.pem', ...others };
+  const { problems } = examineConfig({ file: undefined, environment, flags: {} });
+  expect(problems.filter((problem) => problem.includes('did you mean FENCEPOST_CLIENT_CA_FILE'))).toHaveLength(count);
 });
