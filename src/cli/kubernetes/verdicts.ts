@@ -10,29 +10,37 @@ const PAGE = z.object({
 });
 
 /**
- * Returns the verdicts by node id. Warns and returns none if the leader may be a pod that gives no verdicts, because it
- * runs a release before 0.8.0 or a network policy blocks its port. Rejects if all pods respond and none of them leads.
+ * Returns the verdicts by node id. Rejects if no pod gives any, because a ready member may still be unable to stand in for
+ * another. Only if no pod has an address to ask does it warn and return none.
  */
 export async function fetchVerdicts(
   pods: readonly Pod[],
   warn: (warning: string) => void,
 ): Promise<ReadonlyMap<string, Verdict>> {
+  if (pods.every((pod) => urlOf(pod) === undefined)) {
+    warn('judging the members by readiness alone, because no pod has an address with a port named http');
+    return new Map();
+  }
   const pages = await Promise.all(pods.map((pod) => fetchPage(pod).catch(() => undefined)));
   const verdicts = pages.find((page) => page !== undefined && page.verdicts.length > 0)?.verdicts;
   if (verdicts !== undefined) return new Map(verdicts.map(({ node, ...verdict }) => [node, verdict]));
   const unknown = pods.filter((_, at) => pages[at] === undefined).map(({ metadata }) => metadata.name);
   if (unknown.length === 0) throw new Error('no member leads');
-  warn(
-    `judging the members by readiness alone, because /verdicts cannot be read from ${unknown.join(', ')}; if they run 0.8.0 or later, let the updater reach their port http`,
+  throw new Error(
+    `/verdicts cannot be read from ${unknown.join(', ')}; let the updater reach their port http, or delete the outdated pods yourself, each after fencepost member can-stop`,
   );
-  return new Map();
 }
 
-async function fetchPage({ spec, status: { podIP } }: Pod): Promise<z.infer<typeof PAGE> | undefined> {
+function urlOf({ spec, status: { podIP } }: Pod): string | undefined {
   const port = spec.containers.flatMap(({ ports }) => ports).find(({ name }) => name === 'http');
   if (podIP === undefined || port === undefined) return undefined;
   const host = isIPv6(podIP) ? `[${podIP}]` : podIP;
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const response = await fetch(`http://${host}:${port.containerPort}/verdicts`, { signal });
+  return `http://${host}:${port.containerPort}/verdicts`;
+}
+
+async function fetchPage(pod: Pod): Promise<z.infer<typeof PAGE> | undefined> {
+  const url = urlOf(pod);
+  if (url === undefined) return undefined;
+  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
   return PAGE.parse(JSON.parse(await response.text()));
 }
