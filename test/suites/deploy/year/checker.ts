@@ -152,6 +152,32 @@ export class Checker {
     this.#unaware = [];
   }
 
+  /**
+   * Boots a member that has missed the revocation of `token`. Checks that it serves no call with that token, from its first
+   * moment until it rejects one, and that `health` reports its outdated access file.
+   */
+  async rejectsAtBoot(node: string, token: string): Promise<void> {
+    const { members, application, operator } = this.#site;
+    const returning = members.get(node) ?? assert.fail(`${node} is not a member`);
+    // A node that knows no leader yet can still serve a local read.
+    const body = { domain: 'billing/run', freshness: 'FRESHNESS_LOCAL' };
+    for (const { address } of [...members.values()].filter((machine) => machine !== returning))
+      await this.#untilResponse(address, 'Get', () => body, isRejection, { token });
+
+    const rejects = async (): Promise<boolean> => {
+      const response = await call(returning.address, { ...application.credentials, token }, 'Get', body);
+      assert.ok(response.code !== undefined, `${node} has accepted a leaked token: ${JSON.stringify(response)}`);
+      return isRejection(response);
+    };
+    await Promise.all([returning.boot(), until(`${node} to reject the leaked token`, rejects, { everyMs: 50 })]);
+
+    const isReported = async (): Promise<boolean> => {
+      const { code, stdout } = await operator.try('fencepost health');
+      return code === 1 && stdout.split('\n').some((line) => line.includes(node) && line.includes('access'));
+    };
+    await until(`health to report the access file of ${node}`, isReported, POLLING);
+  }
+
   /** Returns the alarms about nodes of another incarnation. */
   async rivalAlarms(): Promise<{ readonly member: string; readonly rival: string }[]> {
     const { stdout } = await this.#site.operator.try('fencepost health');

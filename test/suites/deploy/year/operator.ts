@@ -45,6 +45,8 @@ export class Operator {
   typo: Typo | undefined;
   /** What strikes the attempts at the next task through ssh. */
   plannedOutages: readonly Outage[] = [];
+  /** A host that the operator knows to be down. */
+  #darkHost: string | undefined;
   /** A copy of the directory from after each run, oldest first. */
   readonly #copies: string[] = [];
   readonly #giveFolders: (restart: boolean) => Promise<void>;
@@ -80,6 +82,13 @@ export class Operator {
     const command = this.command(SHOP, [...words, ...corrections].join(' '), this.usesSsh ? 'ssh' : 'printed');
     if (this.usesSsh) note(`TASK ${await this.#throughSsh(command)} commands: ${command}`);
     else note(`TASK ${await this.#byPrintedSteps(command)} printed commands: ${command}`);
+  }
+
+  /** Does a task while `host` is down. Of the printed steps, the operator leaves out those that need it. */
+  async taskWithout(host: string, ...words: string[]): Promise<void> {
+    this.#darkHost = host;
+    await this.task(...words);
+    this.#darkHost = undefined;
   }
 
   /** Checks that a task through ssh is refused with `reason` in its error, and records nothing. */
@@ -206,6 +215,7 @@ export class Operator {
         await this.#giveFolders(title.includes('restart'));
         continue;
       }
+      if (this.#darkHost !== undefined && needsHost(command, this.#darkHost)) continue;
       count++;
       if (command.startsWith(TASK)) count += await this.#follow(shell, actionsIn(await this.#runTask(shell, command)));
       else {
@@ -215,6 +225,10 @@ export class Operator {
     }
     return count;
   }
+}
+
+function needsHost(command: string, host: string): boolean {
+  return command.startsWith('fencepost health') || command.split(/[\s@:]/).includes(host);
 }
 
 function mayFail(title: string, code: Result['code']): boolean {

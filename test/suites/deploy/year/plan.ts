@@ -4,7 +4,7 @@ import { pickSome } from '../../chaos/fault.js';
 import { chance, pick, skewedInt, stream, weighted } from '../../sim/random.js';
 
 const EVENTS = 12;
-const DARKNESSES: readonly Darkness['type'][] = ['dark during rebuild', 'dark during replacement'];
+const DARKNESSES: readonly Darkness['type'][] = ['dark during rebuild', 'dark during replacement', 'dark during leak'];
 
 /** How a node loses its data. After all but `host lost` and `reinstalled`, its service starts on the empty disk. */
 export type Loss = 'emptied while stopped' | 'emptied while running' | 'reinstalled' | 'host lost';
@@ -51,7 +51,9 @@ type Darkness =
       /** Whether the dark hosts first find no new node, and thus revive their own cluster. */
       readonly successorsAreDown: boolean;
     }
-  | { readonly type: 'dark during replacement'; readonly losses: Losses };
+  | { readonly type: 'dark during replacement'; readonly losses: Losses }
+  /** `name` is the principal whose bearer token has leaked. */
+  | { readonly type: 'dark during leak'; readonly node: string; readonly name: string };
 
 export interface Rebuild {
   readonly type: 'restore' | 'recover' | 'bootstrap';
@@ -141,6 +143,7 @@ export function drawYear(seed: number): Event[] {
 
 function drawDarkness(type: Darkness['type'], nodes: readonly string[], random: Random): Darkness {
   if (type === 'dark during replacement') return { type, losses: { [pick(random, nodes)]: 'host lost' } };
+  if (type === 'dark during leak') return { type, node: pick(random, nodes), name: pick(random, ['billing', 'admin']) };
   const task = pick<Rebuild['type']>(random, ['restore', 'recover', 'bootstrap']);
   const majority = pickSome(random, nodes, Math.floor(nodes.length / 2) + 1);
   const losses: Record<string, Loss> = {};

@@ -144,6 +144,8 @@ export class Year implements Site {
         return this.#rebuildInDarkness(event);
       case 'dark during replacement':
         return this.#replaceInDarkness(event.losses);
+      case 'dark during leak':
+        return this.#rotateInDarkness(event.node, event.name);
       case 'move':
         this.#isolateOldHosts();
         this.#oldHosts.push({ machines: [...members.values()], informants: [], successors: [] });
@@ -253,6 +255,18 @@ export class Year implements Site {
     note(`the dark host of ${lostNodes(losses).join(', ')} boots`);
     await this.#checker.retireAtBoot(dark);
     for (const machine of dark) machine.powerOff();
+  }
+
+  async #rotateInDarkness(node: string, name: string): Promise<void> {
+    const machine = this.#hostOf(node);
+    const { token } = credentialsIn(`${SHOP}/${name}`);
+    this.#dropToken(name);
+    note(`the host of ${node} goes dark`);
+    machine.powerOff();
+    await this.operator.taskWithout(machine.address, `rotate-token ${name} --leaked`);
+    note(`the dark host of ${node} boots`);
+    await this.#checker.rejectsAtBoot(node, token);
+    await this.operator.task('sync');
   }
 
   /** Such an alarm lasts for ten minutes, and fails `health`. A restart ends it sooner. */
@@ -402,6 +416,7 @@ function keepsHost(event: Event, node = ''): boolean {
 function interruptsClients(event: Event): boolean {
   if (event.type === 'rotate token') return event.leaked && event.name === 'billing';
   if (event.type === 'certificates run out') return event.expired;
+  if (event.type === 'dark during leak') return event.name === 'billing';
   if (event.type === 'dark during rebuild') return true;
   return ['deploy', 'use older copy', 'restore', 'recover', 'bootstrap', 'move', 'readdress'].includes(event.type);
 }
