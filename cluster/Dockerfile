@@ -17,6 +17,8 @@ COPY --from=assembly /assembled/program /opt/fencepost
 COPY --from=assembly /assembled/bin /usr/local/bin
 # A new volume takes its owner from this directory.
 COPY --from=assembly --chown=65532:65532 /assembled/data /var/lib/fencepost
+# The same for the nodes' volumes that compose.yaml first mounts in its service first-start.
+COPY --from=assembly --chown=65532:65532 /assembled/nodes /nodes
 
 # These addresses are reachable from outside, so the node needs certificates and an access file, or FENCEPOST_INSECURE=true.
 ENV FENCEPOST_DATA_DIR=/var/lib/fencepost \

@@ -6,8 +6,6 @@
 x-settings: &settings
   FENCEPOST_CLUSTER: compose
   FENCEPOST_MEMBERS: n1=n1:7201,n2=n2:7201,n3=n3:7201
-  # Three empty volumes start a new cluster. To keep one for good, add FENCEPOST_REQUIRE_HOLD: 'true' once it runs.
-  FENCEPOST_FORM: 'true'
   # A node whose volume is damaged or deleted gets its data back from the others.
   FENCEPOST_AUTO_REPAIR: 'true'
   FENCEPOST_INSECURE: 'true'
@@ -18,6 +16,8 @@ x-settings: &settings
 x-node: &node
   image: ${FENCEPOST_IMAGE:-fencepost}
   restart: unless-stopped
+  depends_on:
+    first-start: { condition: service_completed_successfully }
   # Allows time to transfer leadership and finish the open calls.
   stop_grace_period: 30s
   read_only: true
@@ -34,6 +34,20 @@ x-node: &node
     start_period: 60s
 
 services:
+  # Lets the nodes bootstrap at the first `up`, and records that in its own volume. Lost volumes thus start no new cluster.
+  first-start:
+    image: ${FENCEPOST_IMAGE:-fencepost}
+    command: [allow-bootstrap, --once, /var/lib/fencepost/started, /nodes/n1, /nodes/n2, /nodes/n3]
+    network_mode: none
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ['no-new-privileges:true']
+    healthcheck: { disable: true }
+    volumes:
+      - first-start:/var/lib/fencepost
+      - n1:/nodes/n1
+      - n2:/nodes/n2
+      - n3:/nodes/n3
   n1:
     <<: *node
     environment:
@@ -69,6 +83,7 @@ services:
       - n3:/var/lib/fencepost
 
 volumes:
+  first-start:
   n1:
   n2:
   n3:

@@ -16,7 +16,8 @@ imagePullSecrets: []
 cluster: ''
 # The number of pods. Changing it does not change the membership; see docs/operations/by-hand.md.
 replicas: 3
-# Lets empty members bootstrap a cluster. Once it has existed, they also need a restored backup or a grant freeze.
+# Lets the updater permit the first bootstrap of this release. It never permits a second one. Set it to false when you
+# install the chart again in place of a lost cluster.
 form: true
 # Listens on IPv6 as well as IPv4.
 ipv6: false

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: fencepost
     app.kubernetes.io/name: fencepost
   annotations:
-    checksum/members: 60de09fefd595fa591beba5b2932e2cd5952f7393956bb03cd0022f82503bbd7
+    checksum/members: a98f5eb49b46c4e5fa53146c4d3d86226e79f62e01fee9ec1627750907194984
 spec:
   serviceName: fencepost
   # Changing this number does not change the membership. See docs/operations/by-hand.md.
@@ -71,12 +71,8 @@ spec:
                 fencepost-0=fencepost-0.fencepost:7201,
                 fencepost-1=fencepost-1.fencepost:7201,
                 fencepost-2=fencepost-2.fencepost:7201
-            # Does nothing once the cluster exists.
-            - { name: FENCEPOST_FORM, value: "true" }
-            # Keeps members that have all lost their volumes from granting beside old holders. The updater sets the key.
-            - name: FENCEPOST_REQUIRE_HOLD
-              valueFrom:
-                configMapKeyRef: { name: fencepost-bootstrap, key: bootstrapped, optional: true }
+            # The updater lists the first data directories here. A new volume has another id, so it starts no second cluster.
+            - { name: FENCEPOST_BOOTSTRAP_PERMIT_FILE, value: /etc/fencepost/bootstrap/directories }
             # A member whose volume is damaged or empty gets its data back from the others.
             - { name: FENCEPOST_AUTO_REPAIR, value: 'true' }
             - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
@@ -124,6 +120,7 @@ spec:
             - { name: tls-1, mountPath: /etc/fencepost/fencepost-1, readOnly: true }
             - { name: tls-2, mountPath: /etc/fencepost/fencepost-2, readOnly: true }
             - { name: access, mountPath: /etc/fencepost/access, readOnly: true }
+            - { name: bootstrap, mountPath: /etc/fencepost/bootstrap, readOnly: true }
       volumes:
         - name: tls-0
           secret:
@@ -135,6 +132,7 @@ spec:
           secret:
             secretName: fencepost-2
         - { name: access, secret: { secretName: "fencepost-access" } }
+        - { name: bootstrap, configMap: { name: fencepost-bootstrap, optional: true } }
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -7,7 +7,8 @@ metadata:
     app.kubernetes.io/instance: fencepost
     app.kubernetes.io/name: fencepost
 ---
-# The updater records here that the cluster exists. The manifest names no data, so applying it again keeps the record.
+# The updater permits one bootstrap here, and records that. The manifest does not name its keys, so applying it again
+# keeps them.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -118,7 +119,7 @@ spec:
                   https.get(call, async (response) => {
                     const { metadata, spec, status, message } = await require('stream/consumers').json(response);
                     const done =
-                      metadata.annotations?.['checksum/members'] === '60de09fefd595fa591beba5b2932e2cd5952f7393956bb03cd0022f82503bbd7' &&
+                      metadata.annotations?.['checksum/members'] === 'a98f5eb49b46c4e5fa53146c4d3d86226e79f62e01fee9ec1627750907194984' &&
                       status.observedGeneration === metadata.generation &&
                       status.updatedReplicas === spec.replicas &&
                       status.availableReplicas === spec.replicas;

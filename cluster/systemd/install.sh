@@ -1,7 +1,8 @@
 #!/bin/sh
 # Installs this folder, which `fencepost deploy` wrote, under systemd. Run it as root:
 #
-#     sh install.sh [fencepost-VERSION-linux-ARCH.tar.gz] [--no-start | --restart] [--empty | --bootstrap=N | -- COMMAND…]
+#     sh install.sh [fencepost-VERSION-linux-ARCH.tar.gz] [--no-start | --restart]
+#                   [--form | --empty | --bootstrap=N | -- COMMAND…]
 #     sh install.sh --check
 #
 # It unpacks the archive into /opt, and copies a node's folder to /etc/fencepost. A later run updates both. The folder of
@@ -9,9 +10,11 @@
 #
 #     --no-start     leaves a stopped node stopped.
 #     --restart      restarts a running node. Only one member may be down at a time, so this is not the default.
+#     --form         lets the node bootstrap a new cluster, if this is the first installation on the host.
 #     --empty        sets the data of a stopped node aside.
-#     --bootstrap=N  does so only once for the token floor N.
-#     -- COMMAND     does so only once, after `fencepost COMMAND --data-dir …` has written the new data.
+#     --bootstrap=N  does so only once for the token floor N, and lets the node bootstrap.
+#     -- COMMAND     does so only once, after `fencepost COMMAND --data-dir …` has written the new data. After a restore or a
+#                    recovery, the node may bootstrap.
 #     --check        only checks that this folder is not older than the installed one.
 #
 # An interrupted run can be repeated.
@@ -40,9 +43,12 @@ target() {
 }
 # The first line of a certificate contains its random serial number.
 roots() { sed -n '/BEGIN CERTIFICATE/{n;p;}' "$1"; }
-# The settings of a bootstrap matter only to the next start, so their change needs no restart.
+# The settings of a bootstrap matter only to the next start, so their change needs no restart. Only the folders of
+# 0.8.0 have form and requireHold.
 settings() { grep -sEv '^(members|form|requireHold|holdMs):' "$1" || true; }
 same() { ! grep -qs "^$1:" $config/node.yaml || grep "^$1:" $config/node.yaml | grep -qFxf - "$here/node.yaml"; }
+# This is the permit of `fencepost allow-bootstrap`. The node deletes it when it becomes a member.
+allow_bootstrap() { install -o $name -g $name -m 600 /dev/null "$1/BOOTSTRAP"; }
 running() { systemctl is-active --quiet fencepost; }
 move_contents() { find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$2" {} +; }
 
@@ -111,13 +117,14 @@ place_new_data() {
   rmdir $data.placing
 }
 
-archive='' start=yes new_data='' writer='' only_check=''
+archive='' start=yes new_data='' writer='' only_check='' form=''
 while [ $# -gt 0 ]; do
   word=$1
   shift
   case $name:$word in
     fencepost:--no-start) start=no ;;
     fencepost:--restart) start=again ;;
+    fencepost:--form) form=yes ;;
     fencepost:--empty) new_data=empty ;;
     fencepost:--bootstrap=?*) new_data=empty writer=$word ;;
     fencepost:--check) only_check=yes ;;
@@ -201,10 +208,17 @@ if [ -n "$new_data" ]; then
   # The command may have opened the old data as root.
   chown -R $name:$name $data/ "$fresh"
   [ $status = 0 ] || { discard_incomplete_data "$@" && fail 'The old data is still in place.'; }
+  case $writer in --bootstrap=* | 'snapshot restore '* | 'recover '*) allow_bootstrap "$fresh" ;; esac
   install -d $config
   printf '%s\n' "$writer" >$config/installed.pending
   mv -T "$fresh" $data.written
   place_new_data
+fi
+
+# On a host that was installed before, an empty data directory may be a lost disk.
+if [ -n "$form" ] && [ ! -e $config/installed.sha256 ] && [ ! -e $data/MARK ]; then
+  install -d -o $name -g $name -m 700 $data
+  allow_bootstrap $data
 fi
 
 if [ -n "$archive" ]; then

@@ -18,7 +18,6 @@ import { decideGenesis, disagreement, termsOf } from './agreement.js';
 import {
   dialledByMember,
   dialledByStranger,
-  freezeRequired,
   notAddedYet,
   notAdmitted,
   oldClusterAlive,
@@ -35,6 +34,8 @@ export type { BootstrapOptions };
 const REQUEST_INTERVAL_MS = 200;
 /** The same for a node that waits for an operator, maybe for hours. Each request costs a TLS handshake. */
 const WAITING_INTERVAL_MS = 2_000;
+/** A node that may not bootstrap counts as waiting for an operator after this long. */
+const WAITING_AFTER_MS = 60_000;
 /** After a failed bootstrap the node keeps responding for this long, so that its peers detect the problem too. */
 const EXIT_DELAY_MS = 1_000;
 /** A waiting node repeats its log line this often. */
@@ -43,6 +44,8 @@ const LOG_INTERVAL_MS = 10_000;
 /** The inputs of the state machine. */
 export type BootstrapEvent =
   | { readonly type: 'tick' }
+  /** An operator has given this directory a permit, which has the effect of `--form`. */
+  | { readonly type: 'permitted' }
   /** A peer responded to a request. */
   | { readonly type: 'answered'; readonly peer: MemberAddress; readonly response: FormResponse }
   /** A request to a peer failed. */
@@ -93,6 +96,8 @@ interface Peer {
 
 interface Machine {
   readonly options: BootstrapOptions;
+  /** Whether this node was started with `--form`, or has a permit. */
+  isPermitted: boolean;
   peers: readonly Peer[];
   /** The other addresses of the restored backup's cluster. They are asked only whether that cluster still runs. */
   readonly former: readonly Peer[];
@@ -126,7 +131,8 @@ interface Machine {
 export function createBootstrap(options: BootstrapOptions): Bootstrap {
   const { genesis } = options;
   const machine: Machine = {
-    options: { ...options, form: options.form && !lacksFreeze(options) && options.replacement?.hasOldFiles !== true },
+    options,
+    isPermitted: options.form,
     peers: peersAt(options, options.members),
     former: formerPeers(options),
     listed: genesis?.members ?? [],
@@ -183,6 +189,9 @@ function handleEvent(machine: Machine, event: BootstrapEvent): void {
   switch (event.type) {
     case 'tick':
       tick(machine);
+      return;
+    case 'permitted':
+      machine.isPermitted = true;
       return;
     case 'answered':
       onResponse(machine, event.peer, event.response);
@@ -274,8 +283,7 @@ function tick(machine: Machine): void {
     }
     return;
   }
-  const intervalMs =
-    state.type === 'seeking' && lacksFreeze(machine.options) ? WAITING_INTERVAL_MS : REQUEST_INTERVAL_MS;
+  const intervalMs = waitsForOperator(machine) ? WAITING_INTERVAL_MS : REQUEST_INTERVAL_MS;
   for (const peer of askedPeers(machine)) {
     if (peer.asking || time.nowMs - peer.askedAt < intervalMs) continue;
     // A member stops asking a peer once that peer is known to hold a record.
@@ -306,7 +314,7 @@ function respond(machine: Machine, id: number, { hello, stateDigest }: FormReque
   const { state, options, former } = machine;
   // A version without restores ignores this node's digest. Only this flag keeps it from creating an empty cluster.
   const agrees = stateDigest === ownDigest(machine) && former.every(({ tried }) => tried);
-  const bootstrapping = state.type === 'seeking' && options.form && agrees && isAlone(machine);
+  const bootstrapping = state.type === 'seeking' && mayBootstrap(machine) && agrees && isAlone(machine);
   const response = { ...ownRequest(machine, hello.node, hello.directory), bootstrapping };
   const repairCause = state.type === 'seeking' ? options.replacement?.cause : undefined;
   machine.out.push({
@@ -341,9 +349,14 @@ function ownRequest(machine: Machine, node: NodeId, directory: DirectoryId | und
   };
 }
 
-/** Whether a bootstrap would grant beside the holders of a lost cluster. A restore chooses its own grant freeze. */
-function lacksFreeze({ requireHold = false, freezeMs, restored }: BootstrapOptions): boolean {
-  return requireHold && freezeMs === 0 && restored === undefined;
+/** The files of a damaged member prove that the cluster exists. */
+function mayBootstrap({ isPermitted, options }: Machine): boolean {
+  return isPermitted && options.replacement?.hasOldFiles !== true;
+}
+
+function waitsForOperator(machine: Machine): boolean {
+  const { state, time, startedAt = time.nowMs } = machine;
+  return state.type === 'seeking' && !mayBootstrap(machine) && time.nowMs - startedAt >= WAITING_AFTER_MS;
 }
 
 function ownDigest({ options }: Machine): string {
@@ -428,7 +441,7 @@ function evaluateResponses(machine: Machine): void {
     return;
   }
   const smallest = peers.every(({ address }) => options.self.node < address.node);
-  if (!options.form || !smallest || !isAlone(machine)) return;
+  if (!mayBootstrap(machine) || !smallest || !isAlone(machine)) return;
   if (responses.length === peers.length && responses.every(({ bootstrapping }) => bootstrapping))
     createGenesis(machine, responses);
 }
@@ -441,7 +454,7 @@ function responseProblem(machine: Machine, response: FormResponse): string | und
     return `${hello.node} belongs to cluster "${hello.cluster}", but this node belongs to "${options.cluster}": correct "cluster" or "members" in the configuration`;
   }
   // The remaining checks apply only to members that create an incarnation together.
-  return options.form && machine.caller === undefined && holderOf(machine) === undefined
+  return mayBootstrap(machine) && machine.caller === undefined && holderOf(machine) === undefined
     ? disagreement(options, time, response)
     : undefined;
 }
@@ -480,8 +493,7 @@ function waitReason(machine: Machine): string {
   const { caller: hello } = machine;
   if (hello !== undefined)
     return options.restored === undefined ? dialledByMember(options, hello) : oldClusterAlive({ hello });
-  if (lacksFreeze(options)) return freezeRequired();
-  if (!options.form) return options.restored === undefined ? notAddedYet(options) : restoredWithoutForm();
+  if (!mayBootstrap(machine)) return options.restored === undefined ? notAddedYet(options) : restoredWithoutForm();
   if (!hasListened(machine)) return machine.heardStranger ? dialledByStranger() : '';
   return waitingForPeers(
     peers.filter(({ response }) => response === undefined).map(({ address }) => address.node),

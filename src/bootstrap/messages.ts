@@ -5,6 +5,9 @@ import { describeCause, type RepairNeed } from '../base/repair.js';
 import type { Member, MemberAddress } from '../raft/types.js';
 import type { FormRequest, Genesis, Hello } from '../replica/types.js';
 
+const ALLOW_BOOTSTRAP =
+  'start all members with --form, or run "fencepost allow-bootstrap DATA-DIR" for each service or container';
+
 /** The settings of the waiting node. */
 export interface WaitingNode {
   readonly self: Member;
@@ -66,12 +69,7 @@ export function dialledByStranger(): string {
 
 /** Explains the wait of a restored node that was started without `--form`. */
 export function restoredWithoutForm(): string {
-  return 'the data directory holds a restored backup, but this node was started without --form: start all members with --form';
-}
-
-/** Explains why an empty directory does not bootstrap a cluster that has existed before. */
-export function freezeRequired(): string {
-  return 'the data directory is empty and no member with data responds, but requireHold says that the cluster has existed, so its holders may still run. If all disks are lost, restore a backup, or start all members with --form and with --hold-ms (FENCEPOST_HOLD_MS) set to the longest TTL in use. With a directory of fencepost deploy, use its task restore or bootstrap';
+  return `the data directory holds a restored backup, but this node was started without --form: ${ALLOW_BOOTSTRAP}`;
 }
 
 /**
@@ -103,7 +101,8 @@ export function notAdmitted(waiting: WaitingNode, holder: FormRequest, responses
 export function notAddedYet(waiting: WaitingNode): string {
   return (
     `the data directory is empty and this node was started without --form, so it waits to be added to a cluster: run "${addCommand(waiting)}" against any running member. ` +
-    'To bootstrap a new cluster, start all members with --form'
+    'If all members have lost their disks, the old holders may still run: see docs/operations/troubleshooting.md#recovery. ' +
+    `For the first start of a new cluster, ${ALLOW_BOOTSTRAP}`
   );
 }
 
@@ -144,7 +143,7 @@ export function waitingForPeers(unresponsive: readonly NodeId[], notBootstrappin
   const waits = [
     ...(unresponsive.length > 0 ? [`for ${unresponsive.join(', ')} to respond`] : []),
     ...(notBootstrapping.length > 0
-      ? [`for ${notBootstrapping.join(', ')} to be started with --form, and to find no running cluster`]
+      ? [`for ${notBootstrapping.join(', ')} to get --form or a permit, and to find no running cluster`]
       : []),
   ];
   return waits.length === 0 ? '' : `bootstrap is waiting ${waits.join(' and ')}`;

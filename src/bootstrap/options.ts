@@ -12,15 +12,13 @@ export interface BootstrapOptions {
   readonly cluster: string;
   readonly members: readonly MemberAddress[];
   /**
-   * Whether `--form` allows this start to create an incarnation. Without it an empty directory waits to be added.
-   * Otherwise members that lost their disks could silently start a second cluster beside the surviving members.
+   * Whether `--form` allows this start to create an incarnation. Without it, an empty directory waits for a permit or
+   * to be added. Otherwise members that lost their disks could start a second cluster beside the old one's holders.
    */
   readonly form: boolean;
   /** An operator's lower bound for tokens: the first revision must exceed it. */
   readonly floor: Revision | undefined;
   readonly freezeMs: number;
-  /** Whether the cluster has existed before, so that holders of its leases may still run. */
-  readonly requireHold?: boolean;
   /** How long an empty directory listens for a running cluster before it takes part in a bootstrap. */
   readonly formDelayMs?: number;
   readonly limits: StateLimits;

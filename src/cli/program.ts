@@ -84,6 +84,11 @@ const COMMANDS_BY_TASK: Readonly<Record<string, readonly Entry[]>> = {
     },
     { name: 'config', about: "check a node's configuration", load: () => import('./node/config.js') },
     { name: 'start', about: 'run one node', load: () => import('./node/start.js') },
+    {
+      name: 'allow-bootstrap',
+      about: 'let a service or container start a new cluster',
+      load: () => import('./node/allow-bootstrap.js'),
+    },
   ],
   'Operate a cluster': [
     { name: 'status', about: 'show the leader, members and alarms', load: () => import('./cluster/status.js') },

@@ -5,7 +5,7 @@ import { checkedNode } from './options.js';
 
 /** A change for {@link Client.changeMembers}. `peerAddress` is the node's `host:port` for peer traffic. */
 export type MembersChange =
-  /** Adds a learner. The node must be running at `peerAddress` with an empty data directory and without `form`. */
+  /** Adds a learner. The node must be running at `peerAddress` with an empty data directory and without `--form`. */
   | { readonly type: 'add'; readonly node: string; readonly peerAddress: string }
   /** Promotes a learner to a voter once it has caught up. */
   | { readonly type: 'promote'; readonly node: string }

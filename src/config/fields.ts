@@ -179,12 +179,9 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     about:
       'names and peer addresses of all nodes of a new cluster; a node that joins an existing cluster may list only itself',
   },
-  form: {
-    kind: 'boolean',
-    schema: boolean,
-    fallback: false,
-    about: 'allow a node with an empty data directory to bootstrap a new cluster with the other members',
-  },
+  bootstrapPermitFile: optionalFile(
+    "a file with the ids of the empty data directories that may bootstrap a new cluster; the Helm chart's updater writes it once",
+  ),
   formDelayMs: {
     kind: 'duration',
     schema: integer(0, DAY_MS),
@@ -208,14 +205,6 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
     fallback: 0,
     about:
       'at bootstrap: how long the new cluster grants no lease, so that the leases of the cluster that it replaces can expire',
-    protective: true,
-  },
-  requireHold: {
-    kind: 'boolean',
-    schema: boolean,
-    fallback: false,
-    about:
-      'refuse to bootstrap a cluster without a grant freeze or a restored backup, so that nodes with empty disks cannot start a second cluster; turn this on once the cluster exists',
     protective: true,
   },
   autoRepair: {

@@ -41,16 +41,14 @@ export interface NodeConfig {
    * may list only itself, because the cluster contacts it. Required.
    */
   readonly members: readonly MemberConfig[];
-  /** Whether a node with an empty data directory may bootstrap a new cluster. Default false. */
-  readonly form: boolean;
+  /** A file with the ids of the empty data directories that may bootstrap. It need not exist. Default '', none. */
+  readonly bootstrapPermitFile: string;
   /** How long an empty node listens for a running cluster before a bootstrap. From 0 to one day. Default 3 000. */
   readonly formDelayMs: number;
   /** At bootstrap: all tokens will be higher than this revision. A string in JSON. Default 0, no floor. */
   readonly floor: Revision;
   /** At bootstrap: the length of the grant freeze in milliseconds, 0–86 400 000. Default 0. */
   readonly holdMs: number;
-  /** Whether a bootstrap needs `holdMs` or a restored backup, because the cluster has existed before. Default false. */
-  readonly requireHold: boolean;
   /** Whether the node repairs a damaged or empty data directory without an operator. Default false. */
   readonly autoRepair: boolean;
   /** The cluster version does not rise above this while this node is a member. Default: the latest version. */
@@ -109,4 +107,10 @@ export interface NodeConfig {
   readonly auditGrants: boolean;
   /** Whether this node, while it leads, writes an audit line for each release and withdrawal. Default false. */
   readonly auditReleases: boolean;
+}
+
+/** The settings, and what the command line allows this one start. */
+export interface StartConfig extends NodeConfig {
+  /** Whether `--form` lets a node without data bootstrap. It is no setting, because a setting would outlive the data. */
+  readonly form: boolean;
 }

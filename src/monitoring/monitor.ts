@@ -41,6 +41,8 @@ import { Warnings } from './warnings.js';
 export interface NodeView {
   /** The conditions that the node is waiting for before it can bootstrap or join a cluster. */
   readonly waitingFor: readonly string[];
+  /** The id of the data directory, while it holds no member. */
+  readonly emptyDirectory?: string | undefined;
   readonly stopping: boolean;
   /** The alarms about files that could not be loaded. */
   readonly alarms?: readonly string[];
@@ -142,6 +144,7 @@ export class Monitor {
       ['/readyz', () => this.#readyz(false)],
       ['/readyz/voter', () => this.#readyz(true)],
       ['/verdicts', () => this.#verdicts()],
+      ['/empty-directory', () => emptyDirectoryPage(view())],
       ['/metrics', () => this.#metrics()],
     ]);
     this.#server = createHttpServer(address, pool, pages, (error) => {
@@ -306,4 +309,11 @@ function addComparisonMetrics(registry: Registry, comparison: StateComparison): 
     'Number of members that this node had to skip in each of its last five state comparisons.',
     () => comparison.unchecked.count,
   );
+}
+
+/** The Helm chart's updater reads this page, to name the directory in its permit to bootstrap. */
+function emptyDirectoryPage({ emptyDirectory }: NodeView): Page {
+  if (emptyDirectory === undefined)
+    return { status: 409, body: 'the data directory holds a member, or is not open yet\n' };
+  return { status: 200, body: `${emptyDirectory}\n` };
 }

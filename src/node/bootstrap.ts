@@ -50,6 +50,11 @@ export class BootstrapDriver {
     this.#updateTimer();
   }
 
+  /** Reports an operator's permit to bootstrap. */
+  permit(): void {
+    this.#step({ type: 'permitted' });
+  }
+
   /** Responds to a peer's bootstrap request. */
   respond(request: FormRequest): Promise<FormResponse> {
     return new Promise((resolve) => {

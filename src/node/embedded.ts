@@ -23,7 +23,7 @@ import { expireNow } from '../replica/expiry/clock.js';
 import type { Store } from '../replica/ports.js';
 import type { Replica } from '../replica/replica.js';
 import type { Event, Genesis } from '../replica/types.js';
-import { NO_HTTP, type NodeConfig } from '../config/types.js';
+import { NO_HTTP, type StartConfig } from '../config/types.js';
 import type { Log } from '../log/log.js';
 import { type Ending, Node } from './node.js';
 import { type NodePorts, systemPorts } from './ports.js';
@@ -138,7 +138,7 @@ function errorOf(ending: Ending): Error | undefined {
   }
 }
 
-function configOf(cluster: string): NodeConfig {
+function configOf(cluster: string): StartConfig {
   const peerAddress = '127.0.0.1:0';
   return {
     cluster,
@@ -155,7 +155,7 @@ function configOf(cluster: string): NodeConfig {
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
-    requireHold: false,
+    bootstrapPermitFile: '',
     autoRepair: false,
     formDelayMs: 0,
     maxClusterVersion: LATEST_CLUSTER_VERSION,

@@ -34,11 +34,10 @@ import type { Issuers } from '../credentials/jwt/issuers.js';
 import { loadAccess } from '../credentials/access/node-access.js';
 import { backupSource } from '../backup/source.js';
 import { BackupWatch } from './backup-watch.js';
-import { BootstrapRisk, type SettingsFile } from './bootstrap-risk.js';
 import { BootstrapDriver } from './bootstrap.js';
 import type { PolledFiles } from '../config/polled-files.js';
 import { addressesOf, limitsOf, replicaOptions } from '../config/replica-options.js';
-import { NO_HTTP, type NodeConfig } from '../config/types.js';
+import { NO_HTTP, type NodeConfig, type StartConfig } from '../config/types.js';
 import { UsageError } from '../config/usage-error.js';
 import { Connections } from './connections.js';
 import { startDashboard } from '../monitoring/dashboard/pages.js';
@@ -51,6 +50,7 @@ import type { Log } from '../log/log.js';
 import { addCertificateGauges } from '../monitoring/metrics/certificates.js';
 import { addConnectionMetrics } from './connection-metrics.js';
 import { Monitor } from '../monitoring/monitor.js';
+import { PermitWatch } from './permit-watch.js';
 import { directorySteps, type NodePorts, systemPorts } from './ports.js';
 import { watchReplacement } from './replacement-watch.js';
 import { Rivals } from './rivals.js';
@@ -81,7 +81,7 @@ const CLOSE_GRACE_MS = 500;
  * and shuts down in order. This class only wires the components together and makes no protocol decisions.
  */
 export class Node {
-  readonly #config: NodeConfig;
+  readonly #config: StartConfig;
   readonly #log: Log;
   readonly #end: (ending: Ending) => void;
   readonly #ports: NodePorts;
@@ -93,7 +93,7 @@ export class Node {
   readonly #transport: Transport;
   readonly #monitor: Monitor;
   readonly #files: readonly PolledFiles[];
-  readonly #risk: BootstrapRisk;
+  readonly #permit: PermitWatch;
   readonly #rivals: Rivals;
   readonly #issuers: Issuers | undefined;
   #bootstrap: BootstrapDriver | undefined;
@@ -118,12 +118,12 @@ export class Node {
 
   /** `end` is called once. Status reports `version`. Throws {@link UsageError} if a TLS or access file is invalid. */
   constructor(
-    config: NodeConfig,
+    config: StartConfig,
     version: string,
     log: Log,
     end: (ending: Ending) => void,
     ports: NodePorts = systemPorts,
-    settingsFile?: SettingsFile,
+    settingsFile?: string,
   ) {
     this.#config = config;
     this.#ports = ports;
@@ -139,14 +139,15 @@ export class Node {
     const tls = loadTls(config, log);
     const access = loadAccess(config, log);
     this.#issuers = access.file?.issuers;
-    this.#risk = new BootstrapRisk(config, settingsFile);
+    this.#permit = new PermitWatch(config, log);
     this.#rivals = new Rivals(log, ports.time);
-    const run = settingsFile && new InstalledRun(settingsFile.path);
-    const backups = settingsFile && new BackupWatch(settingsFile.path);
-    this.#files = [...tls.certificates, access.file, this.#risk, run, backups].filter((each) => each !== undefined);
+    const run = settingsFile === undefined ? undefined : new InstalledRun(settingsFile);
+    const backups = settingsFile === undefined ? undefined : new BackupWatch(settingsFile);
+    this.#files = [...tls.certificates, access.file, run, backups].filter((each) => each !== undefined);
     const connections = new Connections(log);
     this.#monitor = new Monitor(config.httpAddress, connections.pools.http, version, log, () => ({
       waitingFor: this.#waitingFor,
+      emptyDirectory: this.#permit.emptyDirectory,
       stopping: this.#stopping,
       alarms: [...this.#files.flatMap(({ alarm }) => alarm ?? []), ...this.#rivals.alarms],
       accessDigest: access.file?.digest,
@@ -185,8 +186,6 @@ export class Node {
     addConnectionMetrics(this.#monitor.registry, connections, this.#server.backlog);
     this.#timers.push(tls.watch(), access.start(this.#monitor.registry));
     this.#monitor.warnings.add(tls.warnings);
-    this.#monitor.warnings.add(() => this.#risk.warnings);
-    this.#timers.push(this.#risk.watch(log));
     for (const file of [run, backups]) if (file !== undefined) this.#timers.push(file.watch(log));
     const dispatchIfAllowed = checkForwarded(access.control, {
       leadership: () => this.#replica?.context.leadership,
@@ -249,6 +248,7 @@ export class Node {
     else this.#log.error(UNUSABLE_DIRECTORY, { cause: opened.replacement.cause, detail: opened.replacement.detail });
     this.#timers.push(this.#monitor.warnings.keepLogging(this.#log));
     this.#bootstrap = this.#createBootstrapDriver(opened);
+    if (opened.store === undefined) await this.#permit.watch(opened.directory, () => this.#bootstrap?.permit());
     this.#bootstrap.start();
   }
 
@@ -304,7 +304,7 @@ export class Node {
   }
 
   #createBootstrapDriver({ directory, restored, replacement }: DataDirectory): BootstrapDriver {
-    const { cluster, nodeId: node, dataDir, form, floor, holdMs, requireHold, formDelayMs } = this.#config;
+    const { cluster, nodeId: node, dataDir, form, floor, holdMs, formDelayMs } = this.#config;
     const machine = createBootstrap({
       self: { node, directory },
       boot: this.#boot,
@@ -313,7 +313,6 @@ export class Node {
       form,
       floor: floor === 0 ? undefined : floor,
       freezeMs: holdMs,
-      requireHold,
       formDelayMs,
       limits: limitsOf(this.#config),
       incarnation: hexId() as Incarnation,
@@ -335,6 +334,7 @@ export class Node {
         return this.#opening;
       },
       formed: (record) => {
+        this.#permit.useUp();
         this.#run(record, directory);
       },
       refused: (message) => {
@@ -411,7 +411,6 @@ export class Node {
         },
         configured: (members) => {
           this.#bootstrap?.configured(members);
-          this.#risk.members = members.map(({ node: name }) => name);
           this.#compareMembers(members);
         },
         retire: (need) => {
@@ -498,6 +497,7 @@ export class Node {
     const closing = async (): Promise<void> => {
       await Promise.allSettled([this.#opening]);
       this.#bootstrap?.stop();
+      this.#permit.stop();
       await this.#server.close(CLOSE_GRACE_MS);
       await this.#transport.close();
       for (const stop of this.#timers) stop();

@@ -51,7 +51,7 @@ export interface FormRequest extends Omit<stored.FormRequest, 'genesis'> {
 
 /** The recipient's state, in response to a bootstrap message. */
 export interface FormResponse extends FormRequest {
-  /** True if the node was started with `--form`, has no Genesis and knows of no existing incarnation. */
+  /** True if the node has `--form` or a permit, has no Genesis and knows of no existing incarnation. */
   readonly bootstrapping: boolean;
   /** Set while the node waits to replace itself. It is a `RepairCause`, or one that only a newer release knows. */
   readonly repairCause?: string | undefined;

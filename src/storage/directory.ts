@@ -22,6 +22,8 @@ import { RETIRED_FILE } from './retired.js';
 export const IDENTITY_FILE = 'IDENTITY';
 /** Name of the file that holds the log's high-water mark. */
 export const MARK_FILE = 'MARK';
+/** Name of the file that allows one bootstrap. See `bootstrap-permit.ts`. */
+export const PERMIT_FILE = 'BOOTSTRAP';
 /** Name of the LevelDB database. */
 export const DATABASE = 'database';
 /** Names of the two databases of a rewrite, while they are not in use. See `rewrite.ts`. */
@@ -55,9 +57,10 @@ export type DirectoryState =
       readonly restored?: undefined;
     };
 
-/** Names that an empty directory may contain: the file system's own, those of a repair, and half-written files. */
+/** Names that an empty directory may contain: the file system's own, a permit, those of a repair, and half-written files. */
 const IGNORED_NAMES = new Set([
   'lost+found',
+  PERMIT_FILE,
   SET_ASIDE_FOLDER,
   REPAIRS_FILE,
   ...[IDENTITY_FILE, REPAIRS_FILE, SETTING_ASIDE_FILE].map((name) => `${name}.tmp`),
@@ -65,6 +68,7 @@ const IGNORED_NAMES = new Set([
 
 const MEMBER_NAMES = new Set([
   IDENTITY_FILE,
+  PERMIT_FILE,
   DATABASE,
   NEW_DATABASE,
   OLD_DATABASE,

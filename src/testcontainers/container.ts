@@ -49,7 +49,7 @@ export class FencepostContainer extends GenericContainer {
     if (typeof image !== 'string' || image.trim() === '')
       throw new TypeError(`FencepostContainer needs the name of an image, such as 'fencepost', not ${inspect(image)}.`);
     super(image);
-    this.withEnvironment({ FENCEPOST_CLUSTER: 'testing', FENCEPOST_FORM: 'true', FENCEPOST_INSECURE: 'true' });
+    this.withEnvironment({ FENCEPOST_CLUSTER: 'testing', FENCEPOST_INSECURE: 'true' });
     // A node cannot become ready before its peers run, so `start` waits for all nodes together.
     this.withWaitStrategy(Wait.forAll([]));
     // Otherwise the engine would ask the host's resolver for the name of a killed node.
@@ -79,6 +79,7 @@ export class FencepostContainer extends GenericContainer {
     try {
       const host = await publishingHost(runtime, network);
       const nodes = await withHostPorts((nextPort) => this.#startNodes(runtime, { label, network, host, nextPort }));
+      await Promise.all(nodes.values().map((node) => allowBootstrap(node)));
       const timeoutMs = this.startupTimeoutMs ?? DEFAULT_TIMEOUT_MS;
       await untilReady(nodes, timeoutMs);
       return new StartedCluster(nodes, host, ownNetwork, timeoutMs);
@@ -145,6 +146,12 @@ export class FencepostContainer extends GenericContainer {
     }
     return copy;
   }
+}
+
+/** The permit is given once, so a test that empties all volumes sees what production would. */
+async function allowBootstrap(node: StartedTestContainer): Promise<void> {
+  const { exitCode, output } = await node.exec(['fencepost', 'allow-bootstrap']);
+  if (exitCode !== 0) throw new Error(`fencepost allow-bootstrap exited with ${exitCode}: ${output.trim()}`);
 }
 
 /** Replaces each host port 0, which the engine would choose again at every restart. */

@@ -9,7 +9,7 @@ import type { Domain, NodeId, RequestId } from '../../src/base/ids.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import type { CallResponse } from '../../src/cli/connection/cluster.js';
 import { connect } from '../../src/cli/connection/connect.js';
-import type { NodeConfig } from '../../src/config/types.js';
+import type { StartConfig } from '../../src/config/types.js';
 import { createLog } from '../../src/log/log.js';
 import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
@@ -34,12 +34,12 @@ afterEach(async () => {
 });
 
 class TestNode {
-  config: NodeConfig;
+  config: StartConfig;
   log = '';
   context: Context | undefined;
   stop: () => Promise<void> = () => Promise.resolve();
 
-  constructor(config: NodeConfig) {
+  constructor(config: StartConfig) {
     this.config = config;
   }
 
@@ -83,7 +83,7 @@ class TestNode {
 
 /** Configures one cluster on new ports. The data directories are named after `generation` and the nodes. */
 async function nodes<const Names extends readonly string[]>(generation: string, ...names: Names) {
-  const configs: NodeConfig[] = [];
+  const configs: StartConfig[] = [];
   for (const name of names) {
     const [peer, client] = [await freeAddress(), await freeAddress()];
     configs.push(configOf(name as NodeId, join(home, `${generation}-${name}`), peer, client));

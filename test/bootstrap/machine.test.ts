@@ -85,6 +85,19 @@ describe('bootstrap', () => {
     expect([third.refused, alone.refused]).toEqual([undefined, undefined]);
   });
 
+  it('waits without --form until every member has a permit', () => {
+    const fixture = new BootstrapFixture(['n1', 'n2', 'n3'], { form: false });
+    const members = [...fixture.members.values()];
+    for (const member of members) {
+      fixture.run(70_000);
+      expect(members.map(({ genesis }) => genesis)).toEqual([undefined, undefined, undefined]);
+      expect(member.logs.at(-1)).toMatch(/old holders may still run.*fencepost allow-bootstrap/);
+      fixture.step(member, { type: 'permitted' });
+    }
+    fixture.run(1_000);
+    for (const { formed } of members) expect(formed).toBeDefined();
+  });
+
   it('fails when the clocks of two members differ by a minute, on both members', () => {
     const fixture = new BootstrapFixture();
     fixture.member('n2').wallAheadMs = -60_000;

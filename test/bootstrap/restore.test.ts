@@ -210,20 +210,3 @@ it('the floor and the freeze survive the wire', () => {
   expect(decodeFormRequest(encodeFormRequest(request))).toEqual(request);
   expect(decodeFormResponse(encodeFormResponse(response))).toEqual(response);
 });
-
-describe('members that require a grant freeze', () => {
-  it.each(NAMES)('do not bootstrap from empty directories while %s lacks one', (name) => {
-    const fixture = new BootstrapFixture([]);
-    for (const each of NAMES) fixture.add(each, NAMES, { requireHold: each === name });
-    expect(outcome(fixture)).toBeUndefined();
-    expect(fixture.member(name).logs.at(-1)).toMatch(/restore a backup, or .* --hold-ms/);
-  });
-
-  it.each([
-    [{ freezeMs: 5_000 }, 5_000],
-    [{ restored: BACKUP }, BACKUP.freezeMs],
-    [{ restored: { ...BACKUP, freezeMs: 0 } }, 0],
-  ])('bootstrap with the freeze that the operator chose (%#)', (options, freezeMs) => {
-    expect(outcome(new BootstrapFixture(NAMES, { requireHold: true, ...options }))?.freezeMs).toBe(freezeMs);
-  });
-});

@@ -121,7 +121,7 @@ function judgeGood(config: NodeConfig): void {
   expect([heartbeatMs % tickMs, electionMinMs % tickMs, electionMaxMs % tickMs]).toEqual([0, 0, 0]);
   expect(electionMinMs >= 3 * heartbeatMs && electionMaxMs >= 1.5 * electionMinMs).toBe(true);
   expect(defaultTtlMs >= 3 * electionMaxMs).toBe(true);
-  expect([typeof config.form, typeof config.insecure]).toEqual(['boolean', 'boolean']);
+  expect([typeof config.autoRepair, typeof config.insecure]).toEqual(['boolean', 'boolean']);
   expect(['debug', 'info', 'warn', 'error']).toContain(config.logLevel);
   const { queueLimit, leasesPerPrincipal, waitersPerPrincipal, prefixQuotas } = config;
   const quotas = prefixQuotas.flatMap(({ leases, waiters }) => [leases, waiters]);

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../src/base/ids.js';
 import { ZERO_REVISION } from '../../src/base/revision.js';
-import type { NodeConfig } from '../../src/config/types.js';
+import type { StartConfig } from '../../src/config/types.js';
 
 /** Returns the configuration of a node that bootstraps a single-member cluster on loopback. */
-export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, clientAddress: string): NodeConfig {
+export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, clientAddress: string): StartConfig {
   return {
     cluster: 'test',
     nodeId,
@@ -19,7 +19,7 @@ export function configOf(nodeId: NodeId, dataDir: string, peerAddress: string, c
     form: true,
     floor: ZERO_REVISION,
     holdMs: 0,
-    requireHold: false,
+    bootstrapPermitFile: '',
     autoRepair: false,
     formDelayMs: 0,
     maxClusterVersion: 8,

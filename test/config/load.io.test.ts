@@ -51,10 +51,9 @@ describe('a valid configuration', () => {
       apiHosts: [],
       monitoredDomains: [],
       drainMs: 0,
-      form: false,
+      bootstrapPermitFile: '',
       floor: 0,
       holdMs: 0,
-      requireHold: false,
       autoRepair: false,
       formDelayMs: 3_000,
       maxClusterVersion: LATEST_CLUSTER_VERSION,
@@ -108,13 +107,13 @@ describe('a valid configuration', () => {
         FENCEPOST_NODE_ID: 'n2',
         FENCEPOST_DATA_DIR: '/data',
         FENCEPOST_MEMBERS: 'n1=a.example:7201, n2=[::1]:7202',
-        FENCEPOST_FORM: 'true',
+        FENCEPOST_AUTO_REPAIR: 'true',
         FENCEPOST_FLOOR: '1796000000000041',
       },
     });
     expect(config).toMatchObject({
       nodeId: 'n2',
-      form: true,
+      autoRepair: true,
       floor: 1_796_000_000_000_041,
       members: [
         { nodeId: 'n1', peerAddress: 'a.example:7201' },
@@ -139,8 +138,17 @@ describe('a valid configuration', () => {
     expect(load({ file: file({ ...GOOD, prefixQuotas }) }).prefixQuotas).toEqual(prefixQuotas);
   });
 
-  it('accepts --form without a value', () => {
-    expect(load({ file: file(GOOD), flags: { form: true } }).form).toBe(true);
+  it('accepts a boolean flag without a value', () => {
+    expect(load({ file: file(GOOD), flags: { autoRepair: true } }).autoRepair).toBe(true);
+  });
+
+  it('names each setting that would outlive a first start, in the file and in a variable', () => {
+    const environment = { FENCEPOST_FORM: 'true', FENCEPOST_REQUIRE_HOLD: 'true' };
+    expect(faultsOf({ file: file({ ...GOOD, form: true }), environment })).toEqual([
+      expect.stringMatching(/: form is no longer a setting: .*start --form/),
+      expect.stringMatching(/^FENCEPOST_FORM: form is no longer/),
+      expect.stringMatching(/^FENCEPOST_REQUIRE_HOLD: requireHold is no longer/),
+    ]);
   });
 });
 

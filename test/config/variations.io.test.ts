@@ -14,7 +14,7 @@ const CLEAN = {
   dataDir: '/data',
   httpAddress: 'none',
   members: [{ nodeId: '010', peerAddress: '127.0.0.1:7201' }],
-  form: true,
+  autoRepair: true,
   floor: '1796000000000041',
   defaultTtlMs: 30_000,
   diskFloorBytes: 1_073_741_824,
@@ -31,7 +31,7 @@ httpAddress: None
 members:
   - nodeId: *self
     peerAddress: 127.0.0.1:7201
-form: yes
+autoRepair: yes
 floor: 1796000000000041
 defaultTtl: 30s
 diskFloor: 1GiB
@@ -71,11 +71,11 @@ describe('a file', () => {
     ],
     ['YAML without an extension', 'a', YAML_TEXT],
     ['JSON under a YAML name', 'a.yaml', JSON_TEXT.replaceAll('  ', '\t')],
-    ['comments', 'a.conf', `// One.\n${JSON_TEXT.replace('"form"', '/* Two. */ "form"')}`],
+    ['comments', 'a.conf', `// One.\n${JSON_TEXT.replace('"autoRepair"', '/* Two. */ "autoRepair"')}`],
     ['trailing commas', 'a.json', JSON_TEXT.replace(/\n *[}\]]/g, ',$&')],
     ['a BOM', 'a.json', `\ufeff${JSON_TEXT}`],
     ['$schema', 'a.json', changed({ $schema: './config.schema.json' })],
-    ['quoted scalars', 'a.json', changed({ defaultTtlMs: '30000', form: 'TRUE', logLevel: 'Warn' })],
+    ['quoted scalars', 'a.json', changed({ defaultTtlMs: '30000', autoRepair: 'TRUE', logLevel: 'Warn' })],
     ['units', 'a.json', changed({ defaultTtlMs: '0.5m', diskFloorBytes: '1024MiB' })],
     ['lists as strings', 'a.json', changed({ members: '010=127.0.0.1:7201,', prefixQuotas: '7=5/0' })],
     ['lists of strings', 'a.json', changed({ members: ['010=127.0.0.1:7201'], prefixQuotas: ['7=5/0'] })],
@@ -97,14 +97,18 @@ describe('a file', () => {
     ['a.json', changed({ cluster: 7 }), 'not 7; put the name in quotes'],
     ['a.json', changed({ members: 'localhost:7201' }), 'members[0] must be {"nodeId"'],
     ['a.yaml', ' \n', 'a.yaml is empty'],
-    ['a.yaml', 'form: no\rcluster:\u00a0a', 'a.yaml:2:9: unexpected character U+00A0 (a no-break space)'],
+    ['a.yaml', 'autoRepair: no\rcluster:\u00a0a', 'a.yaml:2:9: unexpected character U+00A0 (a no-break space)'],
     ['a.yaml', 'members:\n\u00a0\u00a0- a', 'a.yaml:2:1: unexpected character U+00A0'],
     ['a.yaml', 'dataDir: /data\u00a0# mine', 'a.yaml:1:15: unexpected character U+00A0'],
     ['a.yaml', 'hold: 30\u202fs', 'a.yaml:1:9: unexpected character U+202F'],
     ['a.yaml', '- a', 'a.yaml:1:1: the file must contain one JSON object or YAML mapping'],
     ['a.yaml', 'members:\n\t- a', 'a.yaml:2:1: the file is not valid YAML: Tabs'],
-    ['a.yaml', 'form: no\nform: yes', 'a.yaml:2:1: the file is not valid YAML: Map keys must be unique'],
-    ['a.yaml', 'form: no\n---\nform: yes', 'a.yaml:2:1: the file is not valid YAML: it contains more than one'],
+    ['a.yaml', 'autoRepair: no\nautoRepair: yes', 'a.yaml:2:1: the file is not valid YAML: Map keys must be unique'],
+    [
+      'a.yaml',
+      'autoRepair: no\n---\nautoRepair: yes',
+      'a.yaml:2:1: the file is not valid YAML: it contains more than one',
+    ],
     ['a.yaml', 'cluster: !env NAME', 'a.yaml:1:10: the file is not valid YAML: Unresolved tag: !env'],
     ['a.yaml', 'cluster: *name', 'a.yaml cannot be parsed: Unresolved alias'],
     ['a.yaml', `${YAML_TEXT}hold: &a [*a]`, 'a.yaml:17:1: hold must be a number with a unit'],
@@ -122,7 +126,7 @@ describe('a file', () => {
   });
 
   it('in JSON may not repeat a key, at any depth', () => {
-    const text = JSON_TEXT.replace('{', '{"form": true,').replace('"leases"', '"leases": 1, "leases"');
+    const text = JSON_TEXT.replace('{', '{"autoRepair": true,').replace('"leases"', '"leases": 1, "leases"');
     expect(problemsOf('a.json', text)).toEqual([
       expect.stringContaining(':12:3: this field is repeated'),
       expect.stringMatching(/:\d+:20: this field is repeated/),
@@ -169,9 +173,13 @@ describe('an alias', () => {
 
 describe('variables and flags', () => {
   it('take units and any letter case, and override either spelling', () => {
-    const environment = { FENCEPOST_DISK_FLOOR: '1kB', FENCEPOST_FORM: 'FALSE\r', FENCEPOST_PREFIX_QUOTAS: 'None' };
+    const environment = {
+      FENCEPOST_DISK_FLOOR: '1kB',
+      FENCEPOST_AUTO_REPAIR: 'FALSE\r',
+      FENCEPOST_PREFIX_QUOTAS: 'None',
+    };
     const { config, warnings } = explain('a.yaml', YAML_TEXT, { environment, flags: { defaultTtlMs: '1m' } });
-    expect(config).toMatchObject({ diskFloorBytes: 1_000, form: false, prefixQuotas: [], defaultTtlMs: 60_000 });
+    expect(config).toMatchObject({ diskFloorBytes: 1_000, autoRepair: false, prefixQuotas: [], defaultTtlMs: 60_000 });
     expect(warnings).toEqual([]);
   });
 

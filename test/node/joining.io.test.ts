@@ -6,7 +6,7 @@ import { afterEach, expect, it } from 'vitest';
 import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
 import { writeCertificates } from '../../src/cli/cert/folder.js';
-import type { NodeConfig } from '../../src/config/types.js';
+import type { StartConfig } from '../../src/config/types.js';
 import { createLog } from '../../src/log/log.js';
 import { Node } from '../../src/node/node.js';
 import { systemPorts } from '../../src/node/ports.js';
@@ -24,18 +24,18 @@ afterEach(async () => {
 
 /** A node that the test starts, stops and asks for membership changes. */
 class TestNode {
-  readonly config: NodeConfig;
+  readonly config: StartConfig;
   log = '';
   replica: Replica | undefined;
   #dispatch: (event: Event) => void = () => undefined;
   #stop: () => Promise<void> = () => Promise.resolve();
   #calls = 1_000;
 
-  constructor(config: NodeConfig) {
+  constructor(config: StartConfig) {
     this.config = config;
   }
 
-  async start(more: Partial<NodeConfig> = {}): Promise<void> {
+  async start(more: Partial<StartConfig> = {}): Promise<void> {
     let ends: () => void = () => undefined;
     const ended = new Promise<void>((resolve) => (ends = resolve));
     this.log = '';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../src/base/ids.js';
-import type { NodeConfig } from '../../src/config/types.js';
+import type { StartConfig } from '../../src/config/types.js';
 import { createLog } from '../../src/log/log.js';
 import { type Ending, Node } from '../../src/node/node.js';
 import { nodeFiles } from '../../src/storage/files.js';
@@ -17,14 +17,14 @@ afterEach(async () => {
   for (const directory of directories.splice(0)) await rm(directory, { recursive: true });
 });
 
-async function loneNode(): Promise<NodeConfig> {
+async function loneNode(): Promise<StartConfig> {
   const directory = await mkdtemp(join(tmpdir(), 'fencepost-node-'));
   directories.push(directory);
   return configOf('n1' as NodeId, join(directory, 'data'), await freeAddress(), await freeAddress());
 }
 
 /** Creates a node, with promises that resolve when it serves and when it ends. */
-function makeNode(config: NodeConfig): { node: Node; serving: Promise<void>; ended: Promise<Ending> } {
+function makeNode(config: StartConfig): { node: Node; serving: Promise<void>; ended: Promise<Ending> } {
   let serves: () => void = () => undefined;
   let ends: (ending: Ending) => void = () => undefined;
   const serving = new Promise<void>((resolve) => (serves = resolve));
@@ -99,7 +99,7 @@ describe('a node whose disk fails at startup', () => {
   const eio = Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
 
   /** Starts a node, waits for it to end, and releases its ports. */
-  async function endingOf(config: NodeConfig): Promise<Ending> {
+  async function endingOf(config: StartConfig): Promise<Ending> {
     const { node, ended } = makeNode(config);
     await node.start();
     const ending = await ended;

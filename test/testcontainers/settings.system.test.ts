@@ -24,7 +24,9 @@ beforeEach(() => {
   pull.mockClear();
   const start = vi.spyOn(GenericContainer.prototype, 'start').mockImplementation(function (this: GenericContainer) {
     bindings = this.hostConfig.PortBindings as object;
-    const started = { getId: () => 'id', exec: () => Promise.resolve({ exitCode, output: '' }) };
+    const exec = (words: string[]) =>
+      Promise.resolve({ exitCode: words.includes('allow-bootstrap') ? 0 : exitCode, output: '' });
+    const started = { getId: () => 'id', exec };
     return Promise.resolve(started as unknown as StartedTestContainer);
   });
   return () => {

@@ -155,7 +155,7 @@ describe('leaving nothing behind, the module', () => {
   });
 
   it('names the nodes that are not ready in time', FULL, async () => {
-    const start = container().withEnvironment({ FENCEPOST_FORM: 'false' }).withStartupTimeout(1).start();
+    const start = container().withEnvironment({ FENCEPOST_FORM_DELAY: '1h' }).withStartupTimeout(1).start();
     await expect(start).rejects.toThrow(/ready after 1 ms.*\nn1: /);
   });
 

@@ -93,6 +93,7 @@ spec:
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+        - { name: bootstrap, mountPath: /etc/fencepost/bootstrap, readOnly: true }
   volumes:
     {{- range $ordinals }}
     - name: tls-{{ . }}
@@ -122,6 +123,7 @@ spec:
     {{- with .Values.extraVolumes }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+    - { name: bootstrap, configMap: { name: {{ $name }}-bootstrap, optional: true } }
 {{- end }}
 
 {{/* Changes with every update. It omits the placeholder image, whose version a release edits in the plain manifests. */}}
@@ -142,12 +144,8 @@ spec:
     {{- range $ordinals }}
     {{ $name }}-{{ . }}={{ $name }}-{{ . }}.{{ $name }}:7201{{ if ne . (last $ordinals) }},{{ end }}
     {{- end }}
-# Does nothing once the cluster exists.
-- { name: FENCEPOST_FORM, value: {{ .Values.form | quote }} }
-# Keeps members that have all lost their volumes from granting beside old holders. The updater sets the key.
-- name: FENCEPOST_REQUIRE_HOLD
-  valueFrom:
-    configMapKeyRef: { name: {{ $name }}-bootstrap, key: bootstrapped, optional: true }
+# The updater lists the first data directories here. A new volume has another id, so it starts no second cluster.
+- { name: FENCEPOST_BOOTSTRAP_PERMIT_FILE, value: /etc/fencepost/bootstrap/directories }
 {{- /* A release that was installed without the setting gets it only through `env`. */}}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | toJson }}
 {{- if or .Release.IsInstall (contains `"name":"FENCEPOST_AUTO_REPAIR","value":"true"` $running) }}

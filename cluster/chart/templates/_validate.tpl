@@ -10,6 +10,11 @@
 {{- if not (or .Values.accessSecret .Values.insecure (.Values.env).FENCEPOST_ACCESS_FILE) }}
 {{- fail "the members need access rules: set accessSecret to a secret with the key access.json (docs/operations/kubernetes.md#roles), or set insecure=true if every client that can connect may end any lease and remove members" }}
 {{- end }}
+{{- range list "FENCEPOST_FORM" "FENCEPOST_REQUIRE_HOLD" }}
+{{- if hasKey (default dict $.Values.env) . }}
+{{- fail (printf "%s is no longer a setting, because members with empty volumes never bootstrap by themselves: remove it from env" .) }}
+{{- end }}
+{{- end }}
 {{- if and .Values.tls.clientIssuerRef (not .Values.tls.issuerRef) }}
 {{- fail "tls.clientIssuerRef needs tls.issuerRef, the issuer for the peer port" }}
 {{- end }}

@@ -96,9 +96,14 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-up
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}-updater }
 ---
-# The updater records here that the cluster exists. The manifest names no data, so applying it again keeps the record.
+# The updater permits one bootstrap here, and records that. The manifest does not name its keys, so applying it again
+# keeps them.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-bootstrap
   {{- include "fencepost.labels" (list $) | nindent 2 }}
+{{- if not .Values.form }}
+data:
+  form: 'false'
+{{- end }}

@@ -85,7 +85,7 @@ export class Fencepost {
   #startNode({ clientAddress, dataDir }, config, runtime) {
     const file = `${dataDir}.json`;
     writeFileSync(file, config);
-    const command = [...runtime, this.command, 'start', '--config', file];
+    const command = [...runtime, this.command, 'start', '--form', '--config', file];
     return new Server(clientAddress, command, ['ignore', 'ignore', 'ignore', 'ipc']);
   }
 }

@@ -60,7 +60,7 @@ const deployment = z.object({
   floor: z.int().positive().optional(),
   /** When that floor was chosen, in Unix milliseconds. A rebuild before 0.9.0 has no such time, and keeps no lead. */
   floorUnixMs: z.int().positive().optional(),
-  /** The grant freeze of a bootstrap that is pending after a total loss. */
+  /** The grant freeze of the latest rebuild, if that was a bootstrap without data. */
   freezeMs: z.int().positive().optional(),
   /** The latest stage of an unfinished change of the CAs. */
   caChange: z.enum(['rotate-ca', 'switch-ca']).optional(),

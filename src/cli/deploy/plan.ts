@@ -39,8 +39,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
   checkGivenNames(problems, [...nodes.given, ...clients.given]);
   const task = directory && (await planTask(request, problems, directory, nodes));
   const oldHosts = planOldHosts(before, nodes, task);
-  const isStarted = request.started === true;
-  const pendingFreezeMs = isStarted || isRebuild(task) ? undefined : before?.freezeMs;
+  const keptFreezeMs = isRebuild(task) ? undefined : before?.freezeMs;
   const after: Deployment = {
     cluster,
     nodes: nodes.all,
@@ -50,7 +49,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
     outboxes: before === undefined || task?.type === 'upgrade' ? true : before.outboxes,
     floor: isRebuild(task) ? task.floor : before?.floor,
     floorUnixMs: isRebuild(task) ? Date.now() : before?.floorUnixMs,
-    freezeMs: task?.type === 'bootstrap' ? task.freezeMs : pendingFreezeMs,
+    freezeMs: task?.type === 'bootstrap' ? task.freezeMs : keptFreezeMs,
     caChange: nextStage(problems, before?.caChange, task),
     backup: clients.backup,
     former: [...nodes.former, ...nodes.earlier],
@@ -59,11 +58,7 @@ export async function readPlan(request: Request, problems: Problems, directory: 
   };
   const renews = request.renews === true;
   const certified = renews || task?.type === 'switch-ca' ? nodes.all : nodes.changed;
-  const restartsAll = task?.type === 'upgrade' || task?.type === 'apply';
-  const overruled = [
-    ...(isRebuild(task) ? ['members', 'form', 'floor'] : []),
-    ...(isRebuild(task) || isStarted || restartsAll ? ['requireHold', 'holdMs', 'grantFreezeMs'] : []),
-  ];
+  const overruled = isRebuild(task) ? ['members', 'floor', 'holdMs', 'grantFreezeMs'] : [];
   const schedules = request.backup !== undefined;
   return { request, before, after, nodes, clients, oldHosts, task, renews, certified, overruled, schedules };
 }

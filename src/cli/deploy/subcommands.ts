@@ -223,7 +223,7 @@ export const SUBCOMMANDS: readonly Subcommand[] = [
   },
   {
     name: 'mark-started',
-    about: 'the last printed step of create: keep empty nodes from starting a second cluster',
+    about: 'the last printed step of create: record that the cluster runs, so that create is rejected',
     plan: () => ({ started: true }),
   },
   {

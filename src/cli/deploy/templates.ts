@@ -8,10 +8,10 @@ import { addressOf, type Client, type Deployment, isLocal, membersOf, type Node 
 export type Settings = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /**
- * Returns the settings of `node.yaml`. A bootstrap needs all `members` to be empty, so none can start beside a live
- * member. Nothing on an empty host tells a first start from a total loss, so `requireHold` carries that fact.
+ * Returns the settings of `node.yaml`. They allow no bootstrap, because nothing on an empty host tells a first start from
+ * a total loss. Only the steps of `create` and of a rebuild do.
  */
-export function nodeSettings({ cluster, nodes, started, repairs, floor, freezeMs }: Deployment, node: Node): Settings {
+export function nodeSettings({ cluster, nodes, repairs, floor, freezeMs }: Deployment, node: Node): Settings {
   const members = node.joins ? [node] : nodes.filter(({ joins }) => !joins);
   const [host] = node.hosts;
   // A host's own name may resolve to a loopback address there, and a public address may be on no interface.
@@ -21,7 +21,6 @@ export function nodeSettings({ cluster, nodes, started, repairs, floor, freezeMs
     cluster,
     nodeId: node.name,
     members: membersOf(members),
-    form: !node.joins,
     autoRepair: repairs,
     clientAddress: addressOf(node, 'client', open),
     peerAddress: addressOf(node, 'peer', open),
@@ -34,7 +33,6 @@ export function nodeSettings({ cluster, nodes, started, repairs, floor, freezeMs
     peerCaFile: `${CONFIG_DIR}/peer-ca.pem`,
     peerCertFile: `${CONFIG_DIR}/peer.pem`,
     peerKeyFile: `${CONFIG_DIR}/peer-key.pem`,
-    requireHold: started === true ? true : undefined,
     floor: floor?.toString(),
     holdMs: freezeMs,
     // An edit may have used this other name of holdMs.

@@ -59,6 +59,12 @@ export function updateSettings(
   const file = `${name}/node.yaml`;
   changes.create(file, nodeConfig(after));
   const document = parseYaml(changes.read(file) ?? '');
+  // A node of 0.8.0 cannot bootstrap without `form`, so every task may remove both, also before an upgrade.
+  for (const key of ['form', 'requireHold']) {
+    if (document.errors.length > 0 || !document.has(key)) continue;
+    document.delete(key);
+    changes.write(file, document.toString({ lineWidth: 0 }));
+  }
   for (const [key, value] of Object.entries(after)) {
     const stored = document.get(key);
     if (stored === value || (value === before[key] && !overruled.includes(key))) continue;

@@ -1,5 +1,5 @@
 /** Reads and creates the configuration files of `fencepost dev`. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorMessage } from '../../base/error-message.js';
@@ -37,6 +37,7 @@ export async function loadNodes(directory: string): Promise<LocalNode[]> {
 export async function loadOrCreateNodes(directory: string, count: number): Promise<LocalNode[]> {
   const configs = join(directory, 'config');
   if (existsSync(configs)) {
+    removeFormSetting(configs);
     const nodes = await loadNodes(configs);
     if (nodes.length !== count)
       throw new UsageError('The data directory does not match --nodes', [
@@ -53,4 +54,14 @@ export async function loadOrCreateNodes(directory: string, count: number): Promi
   const settings = { cluster: 'dev', autoRepair: count > 1 ? true : undefined };
   for (const place of places) writeFileSync(join(configs, `${place.name}.json`), configText(place, places, settings));
   return await loadNodes(configs);
+}
+
+/** Up to 0.8.0, this command wrote the setting `form`. Nobody should have to edit its files to keep their data. */
+function removeFormSetting(configs: string): void {
+  for (const name of readdirSync(configs).filter((each) => each.endsWith('.json'))) {
+    const file = join(configs, name);
+    const text = readFileSync(file, 'utf8');
+    const converted = text.replace(/,\s*"form": true/, '');
+    if (converted !== text) writeFileSync(file, converted);
+  }
 }

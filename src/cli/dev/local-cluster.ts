@@ -9,6 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { parseAddress } from '../../base/address.js';
 import { NO_HTTP, type NodeConfig } from '../../config/types.js';
 import { UsageError } from '../../config/usage-error.js';
+import { findMember } from '../../node/give-permits.js';
 import { packageRoot } from '../../testing/package-root.cjs';
 import { Launcher, spawnNode } from '../../testing/processes/launcher.js';
 import { leaderOf, type NodeStatus, queryEndpoints } from '../cluster/survey.js';
@@ -54,13 +55,14 @@ export async function runLocalCluster(
   stop: AbortSignal,
 ): Promise<number> {
   await checkPortsFree(nodes);
+  const first = await firstNodes(nodes);
   io.out(`Starting ${nodeCount(nodes.length)} …`);
   const log = new ClusterLog((line) => {
     io.out(line);
   });
   const folder = retention.temporary === true ? retention.folder : undefined;
   const launcher = new Launcher({ stopSignal: 'SIGTERM', killAfterMs: STOP_MS, folder });
-  const running = nodes.map((node) => start(node, launcher, io, log, stop));
+  const running = nodes.map((node) => start(node, first.includes(node), launcher, io, log, stop));
   const allEnded = Promise.all(running.map((one) => one.ended));
   const stopped = new Promise<void>((resolve) => {
     stop.addEventListener('abort', () => {
@@ -83,6 +85,14 @@ export async function runLocalCluster(
   });
   const codes = await allEnded;
   return stop.aborted ? 0 : Math.max(...codes.map((code) => (code < 0 ? 1 : code)));
+}
+
+/** Returns the nodes that bootstrap the cluster: none if it exists, and never one that lists only itself in order to join. */
+async function firstNodes(nodes: readonly LocalNode[]): Promise<readonly LocalNode[]> {
+  const member = await findMember(nodes.map(({ config }) => config.dataDir));
+  if (member !== undefined) return [];
+  const listingOthers = nodes.filter(({ config }) => config.members.length > 1);
+  return listingOthers.length > 0 ? listingOthers : nodes.slice(0, 1);
 }
 
 function nodeCount(count: number): string {
@@ -126,8 +136,15 @@ export function isFree(address: string): Promise<boolean> {
   });
 }
 
-function start(node: LocalNode, launcher: Launcher, io: Io, log: ClusterLog, stop: AbortSignal): NodeProcess {
-  const child = spawnNode(packageRoot(), ['start', '--config', node.file], io.environment);
+function start(
+  node: LocalNode,
+  form: boolean,
+  launcher: Launcher,
+  io: Io,
+  log: ClusterLog,
+  stop: AbortSignal,
+): NodeProcess {
+  const child = spawnNode(packageRoot(), ['start', '--config', node.file, ...(form ? ['--form'] : [])], io.environment);
   const name = node.config.nodeId;
   if (child.stderr !== null)
     createInterface({ input: child.stderr }).on('line', (line) => {

@@ -32,12 +32,18 @@ const POD = z.object({
     podIP: z.string().optional(),
   }),
 });
-const CONFIG_MAP = z.object({ data: z.record(z.string(), z.string()).default({}) });
+const CONFIG_MAP = z.object({
+  metadata: z.object({ resourceVersion: z.string() }),
+  data: z.record(z.string(), z.string()).default({}),
+});
 
 /** The fields of a StatefulSet that an update depends on. */
 export type StatefulSet = z.infer<typeof STATEFUL_SET>;
 /** The fields of a pod that an update depends on. */
 export type Pod = z.infer<typeof POD>;
+
+/** A ConfigMap, as it was read. */
+export type ConfigMap = z.infer<typeof CONFIG_MAP>;
 
 /** The location of the API server, and the directory with a service account's `token`, `ca.crt` and `namespace`. */
 export interface ApiAccess {
@@ -83,12 +89,15 @@ export async function completeUpdate(access: ApiAccess, name: string, { status }
   await call(access, '/apis/apps/v1', `statefulsets/${name}/status`, [], { method: 'PATCH', body });
 }
 
-/** Records outside the members' volumes that the cluster exists. A member reads this as `requireHold` at each start. */
-export async function recordBootstrap(access: ApiAccess, name: string): Promise<void> {
-  const path = `configmaps/${name}-bootstrap`;
-  const { body } = await call(access, '/api/v1', path, []);
-  if (CONFIG_MAP.parse(JSON.parse(body)).data['bootstrapped'] === 'true') return;
-  await call(access, '/api/v1', path, [], { method: 'PATCH', body: { data: { bootstrapped: 'true' } } });
+/** Returns the ConfigMap. Rejects if it does not exist or cannot be read. */
+export async function getConfigMap(access: ApiAccess, name: string): Promise<ConfigMap> {
+  const { body } = await call(access, '/api/v1', `configmaps/${name}`, []);
+  return CONFIG_MAP.parse(JSON.parse(body));
+}
+
+/** Sets the keys of `changed.data`. Rejects if the ConfigMap is no longer at the version in `changed.metadata`. */
+export async function patchConfigMap(access: ApiAccess, name: string, changed: ConfigMap): Promise<void> {
+  await call(access, '/api/v1', `configmaps/${name}`, [], { method: 'PATCH', body: changed });
 }
 
 async function call(

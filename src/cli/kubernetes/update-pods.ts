@@ -3,8 +3,9 @@ import { errorMessage } from '../../base/error-message.js';
 import type { CommandSpec } from '../arguments/command.js';
 import { EXIT } from '../io.js';
 import { printable } from '../output/printable.js';
-import { type ApiAccess, completeUpdate, evict, getPod, getStatefulSet, recordBootstrap } from './api.js';
-import { isReady, nextUpdate, UP_TO_DATE } from './next-update.js';
+import { type ApiAccess, completeUpdate, evict, getPod, getStatefulSet } from './api.js';
+import { permitFirstStart } from './first-start.js';
+import { nextUpdate, UP_TO_DATE } from './next-update.js';
 import { fetchVerdicts } from './verdicts.js';
 
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -22,9 +23,9 @@ export const spec: CommandSpec = {
   ],
   notes: `The Helm chart runs this command in a pod, where it keeps running until it is stopped. The command evicts the
 outdated pods of a StatefulSet whose update strategy is OnDelete. It evicts one pod at a time, and only while the
-others are available and a majority of the members works without it. Once a pod is ready, the command records in the
-ConfigMap <stateful-set>-bootstrap that the cluster exists, so that pods with empty volumes do not bootstrap a second
-cluster.`,
+others are available and a majority of the members works without it. The command also permits the first
+bootstrap, and records that in the ConfigMap <stateful-set>-bootstrap. Pods that lose their volumes get no second
+permit.`,
   exitCodes: 'Exit codes: 0 stopped by SIGTERM or SIGINT; 2 usage error, or not in a pod.',
   async run(input, io) {
     const name = input.operand('stateful-set');
@@ -62,18 +63,16 @@ cluster.`,
 async function updateOnce(access: ApiAccess, name: string, warn: (warning: string) => void): Promise<string> {
   const set = await getStatefulSet(access, name);
   const pods = await Promise.all(Array.from({ length: set.spec.replicas }, (_, at) => getPod(access, `${name}-${at}`)));
-  if (pods.some((pod) => pod !== undefined && isReady(pod))) {
-    // Older manifests lack the ConfigMap and the permission. Their updates must still go on.
-    await recordBootstrap(access, name).catch((error: unknown) => {
-      warn(
-        `cannot record that the cluster exists; check that this release's chart or manifests are applied: ${errorMessage(error)}`,
-      );
-    });
-  }
+  // Older manifests lack the ConfigMap and the permission. Their updates must still go on.
+  const firstStart = await permitFirstStart(access, name, pods).catch((error: unknown): undefined => {
+    warn(
+      `cannot permit or record the bootstrap; check that this release's chart or manifests are applied: ${errorMessage(error)}`,
+    );
+  });
   const next = await nextUpdate(set, pods, (present) => fetchVerdicts(present, warn));
   if ('wait' in next) {
     if (next.wait === UP_TO_DATE) await completeUpdate(access, name, set);
-    return next.wait;
+    return firstStart ?? next.wait;
   }
   const pod = next.evict.metadata.name;
   return (await evict(access, next.evict))

@@ -1,10 +1,9 @@
 /** Reads the leader's verdicts from the HTTP ports of the pods. The updater has no credentials for the client port. */
-import { isIPv6 } from 'node:net';
 import { z } from 'zod';
 import type { Verdict } from '../../base/verdict.js';
 import type { Pod } from './api.js';
+import { fetchFromPod } from './http-port.js';
 
-const TIMEOUT_MS = 3_000;
 const PAGE = z.object({
   verdicts: z.array(z.object({ node: z.string(), condition: z.string(), reason: z.string() })),
 });
@@ -28,11 +27,7 @@ export async function fetchVerdicts(
   return new Map();
 }
 
-async function fetchPage({ spec, status: { podIP } }: Pod): Promise<z.infer<typeof PAGE> | undefined> {
-  const port = spec.containers.flatMap(({ ports }) => ports).find(({ name }) => name === 'http');
-  if (podIP === undefined || port === undefined) return undefined;
-  const host = isIPv6(podIP) ? `[${podIP}]` : podIP;
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const response = await fetch(`http://${host}:${port.containerPort}/verdicts`, { signal });
+async function fetchPage(pod: Pod): Promise<z.infer<typeof PAGE>> {
+  const response = await fetchFromPod(pod, '/verdicts');
   return PAGE.parse(JSON.parse(await response.text()));
 }

@@ -26,9 +26,17 @@ const VALUES: Readonly<Record<Kind, string | undefined>> = {
   boolean: undefined,
 };
 
-/** `--config`, and a flag for each spelling of each setting. Help lists one spelling. */
+/** The flag of a first start. It has the name of a removed setting, but stays valid. */
+export const FORM = 'form';
+
+/** `--config`, `--form`, and a flag for each spelling of each setting. Help lists one spelling. */
 export const SETTING_OPTIONS: readonly OptionSpec[] = [
   { flag: 'config', value: 'FILE', about: 'YAML or JSON file with these settings' },
+  {
+    flag: FORM,
+    about:
+      'for a first start from a shell: allow a node without data to bootstrap a new cluster with the other members; a service or a container needs fencepost allow-bootstrap instead',
+  },
   ...[...SPELLINGS].map(([key, name]): OptionSpec => {
     const flag = flagName(key).slice(2);
     const { alias, about, kind } = FIELDS[name];
@@ -38,7 +46,9 @@ export const SETTING_OPTIONS: readonly OptionSpec[] = [
     const value = VALUES[kind];
     return value === undefined ? option : { ...option, value };
   }),
-  ...[...REMOVED_SETTINGS].map(([key, about]) => ({ flag: flagName(key).slice(2), about, hidden: true })),
+  ...[...REMOVED_SETTINGS]
+    .filter(([key]) => key !== FORM)
+    .map(([key, about]) => ({ flag: flagName(key).slice(2), about, hidden: true })),
 ];
 
 /** The help text about the sources and the units. */
@@ -47,7 +57,8 @@ A SIZE has a unit, as in 512MiB or 2GB.`;
 
 /** Reads the configuration, with its problems and those of the command line. Call this after reading all operands. */
 export function examineSettings(file: string | undefined, input: Input, io: Io): ExaminedConfig {
-  const flags = Object.fromEntries(KNOWN_KEYS.map((key) => [key, givenValue(input, flagName(key).slice(2))]));
+  const keys = KNOWN_KEYS.filter((key) => key !== FORM);
+  const flags = Object.fromEntries(keys.map((key) => [key, givenValue(input, flagName(key).slice(2))]));
   input.rejectExtraOperands();
   const repetitions = input.repeatedFlags.map((flag) => `--${flag} is repeated; give it only once`);
   return examineConfig({

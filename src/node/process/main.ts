@@ -7,8 +7,7 @@ import { isDiskFull } from '../../storage/database.js';
 import { NOT_OWNER } from '../../storage/files.js';
 import { CHECK_DISK, DirectoryRefused, START_NEWER_VERSION } from '../../storage/refused.js';
 import { NewerFormat } from '../../wire/codec/corrupt.js';
-import type { SettingsFile } from '../bootstrap-risk.js';
-import type { NodeConfig } from '../../config/types.js';
+import type { StartConfig } from '../../config/types.js';
 import { formatMembers, formatQuotas } from '../../config/values.js';
 import { createLog, type Log } from '../../log/log.js';
 import { type Ending, Node } from '../node.js';
@@ -37,7 +36,7 @@ const NO_ACCESS = 'this user may not read and write the data directory';
  *
  * @throws `UsageError` if an address cannot be bound or the certificate files cannot be used.
  */
-export async function runNode(config: NodeConfig, warnings: readonly string[], file?: SettingsFile): Promise<never> {
+export async function runNode(config: StartConfig, warnings: readonly string[], file?: string): Promise<never> {
   // grpc-js would write plain text between our JSON lines. Its callbacks report the same errors.
   setLogVerbosity(logVerbosity.NONE);
   // LevelDB takes no mode for its files, and the data directory itself may belong to another user.
@@ -76,13 +75,13 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
     stopping.abort();
     stop();
   });
-  const createNode = async (): Promise<Node> => {
-    const created = await awaitClock(log, () => new Node(config, ownVersion(), log, end, undefined, file));
+  const createNode = async (form: boolean): Promise<Node> => {
+    const created = await awaitClock(log, () => new Node({ ...config, form }, ownVersion(), log, end, undefined, file));
     reload = created.reload.bind(created);
     stop = created.stop.bind(created);
     return created;
   };
-  let node = await createNode().catch((error: unknown) => {
+  let node = await createNode(config.form).catch((error: unknown) => {
     offSignals();
     throw error;
   });
@@ -107,7 +106,8 @@ export async function runNode(config: NodeConfig, warnings: readonly string[], f
     // A repair needs no supervisor.
     while ((await ended).type === 'repair' && !stopping.signal.aborted) {
       stop = exitNow;
-      node = await createNode();
+      // `--form` was given for the first start, and the cluster exists by now.
+      node = await createNode(false);
       ended = nextEnding();
       await node.start();
     }

@@ -34,7 +34,7 @@ export async function placeNodes(
   return places;
 }
 
-/** Returns the configuration file with which `node` bootstraps a cluster of `members`. `settings` take precedence. */
+/** Returns the configuration file of `node`, in a cluster of `members`. `settings` take precedence. */
 export function configText(node: NodePlace, members: readonly NodePlace[], settings: Settings): string {
   const { name, dataDir, clientAddress, peerAddress, httpAddress, apiAddress } = node;
   const config = {
@@ -45,7 +45,6 @@ export function configText(node: NodePlace, members: readonly NodePlace[], setti
     httpAddress,
     apiAddress,
     members: members.map((member) => ({ nodeId: member.name, peerAddress: member.peerAddress })),
-    form: true,
     ...settings,
   };
   return `${JSON.stringify(config, undefined, 2)}\n`;

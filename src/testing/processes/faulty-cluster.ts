@@ -33,7 +33,7 @@ export class FaultyCluster extends NodeProcesses {
     for (const from of this.nodes) {
       const members = this.nodes.map(async (to) => ({ nodeId: to.name, peerAddress: await this.#route(from, to) }));
       await this.configure(from, { members: await Promise.all(members) });
-      this.start(from);
+      this.start(from, '--form');
     }
     await this.#until('the first leader', this.nodes, () => this.leader(this.nodes, count));
   }

@@ -29,7 +29,7 @@ describe('the first run', () => {
     mkdirSync(moved);
     for (const name of ['n2', 'billing']) renameSync(path(name), join(moved, name));
     const config = configAt(join(moved, 'n2'));
-    expect(config).toMatchObject({ dataDir: join(moved, 'n2/data'), apiAddress: '0.0.0.0:7401', form: true });
+    expect(config).toMatchObject({ dataDir: join(moved, 'n2/data'), apiAddress: '0.0.0.0:7401' });
     expect(checkNamedFiles(config)).toEqual({ problems: [], warnings: [] });
     for (const shell of ['sh', 'bash']) {
       const script = '. "$1" && printenv FENCEPOST_BEARER_TOKEN_FILE';
@@ -75,7 +75,7 @@ describe('a later run', () => {
   it('renews only the certificates, and readmits no revoked client', async () => {
     const { deploy, edit, read } = await deployed();
     for (const node of NODES) edit(`${node}/access.yaml`, / {2}- name: billing.*/s, '');
-    edit('n1/node.yaml', 'form: true', 'form: false');
+    edit('n1/node.yaml', 'autoRepair: true', 'autoRepair: false');
     edit('n1/fencepost.service', 'TasksMax=256', 'TasksMax=512');
     const files = ['peer-key', 'peer', 'server-key', 'server'];
     expect((await deploy('renew')).changed).toEqual(

@@ -10,30 +10,36 @@ const sha256 = (text: string): string => createHash('sha256').update(text).diges
 
 describe('bootstrap settings', () => {
   it('allow a first start after several runs, until mark-started', async () => {
-    const { deploy, path } = await deployed();
-    for (const flags of ['renew', 'add-client a=a/', 'add-node n4=d.test'])
-      expect((await deploy(flags)).out).toContain('mark-started');
-    expect(configAt(path('n1')).requireHold).toBe(false);
-    expect((await deploy('mark-started')).out).not.toContain('mark-started');
-    await deploy('add-node n5=e.test');
-    for (const node of ['n1', 'n5']) expect(configAt(path(node)).requireHold).toBe(true);
+    const { deploy, first } = await deployed();
+    expect(first.out.match(/install.sh \S+ --form$/gm)).toHaveLength(3);
+    for (const flags of ['renew', 'add-client a=a/']) expect((await deploy(flags)).out).toContain('mark-started');
+    expect((await deploy('add-node n4=d.test')).out).toMatch(/n4\/install.sh \S+ --form\n.*mark-started/s);
+    for (const flags of ['mark-started', 'add-node n5=e.test', 'replace-host n5=f.test', 'reinstall n1', 'upgrade'])
+      expect((await deploy(flags)).out, flags).not.toMatch(/mark-started|--form/);
+  });
+
+  it('of 0.8.0 are removed by an upgrade, without a warning', async () => {
+    const { deploy, edit, read } = await deployed();
+    const converted = read('n1/node.yaml');
+    for (const node of NODES) edit(`${node}/node.yaml`, /autoRepair.*/s, 'form: true\n$&requireHold: true\n');
+    expect(await deploy('upgrade')).toMatchObject({ code: 0, err: '' });
+    expect(read('n1/node.yaml')).toBe(converted);
   });
 
   it('are repaired in a directory that 0.4.0 has grown, beside an edit', async () => {
     const { deploy, edit, path, read } = await deployed('--node n1=a.test --node n2=b.test');
     edit('cluster.json', /(b\.test.*"joins": )false/s, '$1true');
-    edit('n1/node.yaml', ',n2=b.test:7201', '\nlogLevel: warn # quiet\ngrantFreezeMs: 1m');
-    edit('n2/node.yaml', /n1=a.test:7201,(.*\nform:) true/, '$1 false');
+    edit('n1/node.yaml', ',n2=b.test:7201', '\nlogLevel: warn # quiet');
+    edit('n2/node.yaml', /n1=a.test:7201,(.*)/, '$1\nform: false');
     await deploy('mark-started');
-    for (const node of ['n1', 'n2'])
-      expect(configAt(path(node))).toMatchObject({ form: true, requireHold: true, holdMs: 0, members: [{}, {}] });
+    for (const node of ['n1', 'n2']) expect(configAt(path(node))).toMatchObject({ members: [{}, {}] });
     expect(read('n1/node.yaml')).toContain('logLevel: warn # quiet');
   });
 
   it('get a floor above the base of every earlier attempt, and above an edited floor', async () => {
     const { deploy, edit, path } = await deployed();
     const edited = Date.now() * 1_000 + 30 * DAY_US;
-    edit('n2/node.yaml', 'form: true', `form: false\nfloor: "${edited}"`);
+    edit('n2/node.yaml', /$/, `floor: "${edited}"\n`);
     onTestFinished(() => void vi.useRealTimers());
     const start = Date.now();
     // The tokens of the first attempt keep their lead through the ten days.
@@ -44,10 +50,8 @@ describe('bootstrap settings', () => {
       vi.setSystemTime(start + (elapsedDays * DAY_US) / 1_000);
       await deploy('bootstrap --grant-freeze 1m');
       for (const node of NODES)
-        expect(configAt(path(node))).toMatchObject({ form: true, floor: edited + days * DAY_US, holdMs: 60_000 });
+        expect(configAt(path(node))).toMatchObject({ floor: edited + days * DAY_US, holdMs: 60_000 });
     }
-    await deploy('mark-started');
-    expect(configAt(path('n1'))).toMatchObject({ holdMs: 0, requireHold: true });
   });
 
   it('are not installed on new hosts for a majority, and a move still knows the old hosts', async () => {
@@ -135,10 +139,10 @@ it('prints a token floor as a date', async () => {
 it('edits files whose lines end with a bare CR', async () => {
   const { deploy, edit, read, path } = await deployed();
   for (const file of ['n1/access.yaml', 'n1/node.yaml']) edit(file, /\n/g, '\r');
-  for (const words of ['revoke billing', 'mark-started'])
+  for (const words of ['revoke billing', 'add-node n4=d.test'])
     expect(await deploy(words)).toMatchObject({ code: 0, err: '' });
   expect(read('n1/access.yaml')).toBe(read('n2/access.yaml'));
-  expect(configAt(path('n1'))).toMatchObject({ nodeId: 'n1', requireHold: true });
+  expect(configAt(path('n1'))).toMatchObject({ nodeId: 'n1', members: [{}, {}, {}, {}] });
 });
 
 it('names the work of a grant freeze before it waits for the whole freeze', async () => {

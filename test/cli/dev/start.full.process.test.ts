@@ -139,7 +139,7 @@ describe('fencepost start', () => {
     const file = join(temporaryFolder(), 'node.json');
     writeFileSync(file, JSON.stringify({ cluster: 'c', nodeId: 'n1', port: 7101 }));
     const { code, stdout, stderr } = await run(['start', '--config', file, '--bogus', '--tick-ms', 'fast'], {
-      FENCEPOST_FORM: 'perhaps',
+      FENCEPOST_AUTO_REPAIR: 'perhaps',
     });
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
     for (const text of [
@@ -147,7 +147,7 @@ describe('fencepost start', () => {
       'unknown setting port',
       'dataDir is missing',
       'members is missing',
-      'FENCEPOST_FORM: form must be true or false',
+      'FENCEPOST_AUTO_REPAIR: autoRepair must be true or false',
       '--tick-ms: tickMs must be an integer',
     ])
       expect(stderr).toContain(text);

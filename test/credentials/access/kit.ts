@@ -7,7 +7,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import { type CertificateSpec, issue } from '../../../src/cli/cert/authority.js';
 import { connect } from '../../../src/client/index.js';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
-import type { NodeConfig } from '../../../src/config/types.js';
+import type { StartConfig } from '../../../src/config/types.js';
 import { createLog, type LogFields } from '../../../src/log/log.js';
 import { Node } from '../../../src/node/node.js';
 import { freeAddress } from '../../../src/testing/processes/ports.js';
@@ -28,11 +28,11 @@ export const ADMIN = newBearerToken();
 
 /** One node of an {@link AccessCluster}. */
 export class AccessNode {
-  readonly config: NodeConfig;
+  readonly config: StartConfig;
   readonly lines: LogFields[] = [];
   #stop: () => Promise<unknown> = () => Promise.resolve();
 
-  constructor(config: NodeConfig) {
+  constructor(config: StartConfig) {
     this.config = config;
   }
 
@@ -89,7 +89,7 @@ export async function startCluster(
   principals: readonly object[],
   otherPrincipals: readonly object[] | undefined,
   tls = false,
-  settings: Partial<NodeConfig> = {},
+  settings: Partial<StartConfig> = {},
 ): Promise<AccessCluster> {
   const folder = mkdtempSync(join(tmpdir(), 'fencepost-access-'));
   const filesOf = async (name: string, spec: CertificateSpec): Promise<Files> => {

@@ -41,7 +41,7 @@ function render(values: object, ...flags: string[]) {
 }
 
 function environmentOf({ spec }: Rendered): Record<string, string> {
-  const referenced: Record<string, string> = { FENCEPOST_NODE_ID: 'locks-4', FENCEPOST_REQUIRE_HOLD: 'true' };
+  const referenced: Record<string, string> = { FENCEPOST_NODE_ID: 'locks-4' };
   return Object.fromEntries(
     spec.template.spec.containers[0].env.map(({ name, value }) => [name, value ?? referenced[name] ?? '']),
   );
@@ -56,17 +56,14 @@ async function members() {
   await writeCertificates(secrets, hosts, ['admin']);
   const env = { FENCEPOST_ENDPOINTS: cluster.endpoints.join(), FENCEPOST_CA_FILE: 'admin/ca.pem' };
   const run = (line: string) => fencepost(line.split(' '), { cwd: secrets, env }).result();
-  /** Sets what the members get at their next start. `bootstrapped` is the updater's record. */
-  const upgrade = (values: object, bootstrapped = true) => {
+  /** Sets what the members get at their next start. */
+  const upgrade = (values: object) => {
     const settings = Object.entries(environmentOf(render(values).one('StatefulSet'))).filter(
       ([variable]) => !/_(NODE_ID|MEMBERS|DATA_DIR|ADDRESS)$/.test(variable),
     );
     for (const { name } of cluster.nodes) {
       const expand = (value: string) => value.replace('/etc/fencepost', secrets).replace('$(FENCEPOST_NODE_ID)', name);
-      environment[name] = {
-        ...Object.fromEntries(settings.map(([variable, value]) => [variable, expand(value)])),
-        FENCEPOST_REQUIRE_HOLD: String(bootstrapped),
-      };
+      environment[name] = Object.fromEntries(settings.map(([variable, value]) => [variable, expand(value)]));
     }
   };
   const untilReady = (nodes = cluster.nodes) => {
@@ -125,7 +122,7 @@ it('gives a node settings that it accepts, and a heap within the memory limit', 
     accessFile: '/etc/fencepost/access/access.json',
     diskFloorBytes: 2_000_000_000,
     auditGrants: true,
-    requireHold: true,
+    bootstrapPermitFile: '/etc/fencepost/bootstrap/directories',
     logLevel: 'warn',
   });
   expect(config.members.at(-1)).toEqual({ nodeId: 'locks-4', peerAddress: 'locks-4.locks:7201' });
@@ -141,7 +138,7 @@ it('gives a node settings that it accepts without access rules, if insecure is s
 it('sets a variable once if both the chart and env name it', () => {
   const env = {
     NODE_OPTIONS: '--title=a,b',
-    FENCEPOST_FORM: 'false',
+    FENCEPOST_AUTO_REPAIR: 'false',
     FENCEPOST_MEMBERS: 'a=a:1',
     FENCEPOST_PEER_KEY_FILE: 'key',
   };
@@ -347,30 +344,13 @@ it.each([
   [{ tls: { issuerRef: { name: 'ca' }, clientIssuerRef: { name: 'ca', kind: 'Issuer' } } }, /with another CA/],
   [{ cluster: '' }, /set cluster to a name/],
   [{ accessSecret: '' }, /need access rules/],
+  [{ env: { FENCEPOST_FORM: 'true' } }, /FENCEPOST_FORM is no longer a setting/],
   [{ replica: 5 }, /replica/],
   [{ replicas: 2 }, /replicas/],
   [{ memoryMiB: '2Gi' }, /memoryMiB/],
   [{ backup: { schedule: '@daily' } }, /needs backup.claim/],
 ])('rejects the values %j', (values, says) => {
   expect(() => render(values)).toThrow(says);
-});
-
-it('lets empty members bootstrap again only until the grant freeze is set to 0s', { tags: [FULL_TAG] }, async () => {
-  const { cluster, run, upgrade, untilReady, startEmpty, update } = await members();
-  const floor = Date.now() * 1_000;
-  upgrade({ ...NO_ACCESS_RULES, form: true, env: { FENCEPOST_GRANT_FREEZE: '1s', FENCEPOST_FLOOR: String(floor) } });
-  await startEmpty();
-  await untilReady();
-  const { stdout: token } = await run(`acquire job --ttl 1h --wait 1m --token-only ${AS_ADMIN}`);
-
-  upgrade({ ...NO_ACCESS_RULES, form: true, env: { FENCEPOST_GRANT_FREEZE: '0s', FENCEPOST_FLOOR: String(floor) } });
-  await update();
-  expect(await run(`verify job ${token.trim()} ${AS_ADMIN}`)).toMatchObject({ code: 0 });
-
-  await startEmpty();
-  const allReject = () => cluster.nodes.every(({ log }) => log.includes('requireHold says'));
-  await until('every member to reject the bootstrap', allReject, { more: () => cluster.logs() });
-  for (const node of cluster.nodes) expect(await probe(node, '/readyz/voter')).toMatch(/^503/);
 });
 
 it("keeps the operator's access by a bearer token when client certificates end", { tags: [FULL_TAG] }, async () => {
@@ -383,7 +363,7 @@ it("keeps the operator's access by a bearer token when client certificates end",
   ];
   mkdirSync(join(secrets, 'access'));
   writeFileSync(join(secrets, 'access/access.json'), JSON.stringify({ principals }));
-  upgrade({ accessSecret: 'access' }, false);
+  upgrade({ accessSecret: 'access' });
   await startEmpty();
   await untilReady();
   // Only the operators have a role, so nobody else may acquire.

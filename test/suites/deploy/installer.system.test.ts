@@ -1,6 +1,6 @@
 /** Runs `install.sh` out of order, twice and with interruptions. A script stands in for the server, and no node starts. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, type TestContext } from 'vitest';
 import { deployed } from '../../cli/deploy/kit.js';
@@ -91,6 +91,26 @@ test('a host of 0.5.0 takes a new folder, and then rejects the access file of it
   rmSync(path('n1/install.sh'));
   await deploy('renew');
   await expect(install()).rejects.toThrow('out of date');
+});
+
+test('only the first installation and a rebuild let a node bootstrap', async (context) => {
+  const { install, host } = await site(context);
+  const permit = host.path('var/lib/fencepost/BOOTSTRAP');
+  for (const [words, permits] of [
+    ['--form', true],
+    ['--form', false],
+    ['', false],
+    ['--empty', false],
+    ['--bootstrap=5', true],
+    ['-- recover --from old', true],
+    ['-- snapshot restore backup', true],
+    ['-- snapshot restore backup', false],
+    ['-- move there', false],
+  ] as const) {
+    await install(words);
+    expect(existsSync(permit), words).toBe(permits);
+    rmSync(permit, { force: true });
+  }
 });
 
 test('the steps of an earlier rebuild keep the data after later tasks, but a cluster can move back', async (context) => {

@@ -30,7 +30,6 @@ test('one node is marked as started, backed up, moved, restored and recovered by
     Number(await sh('fencepost acquire job --ttl 1h --wait 1m --token-only'));
 
   await follow(`create --cluster shop --node n1=${network}1`);
-  expect(await sh('fencepost health')).toContain('deploy mark-started');
   await follow('mark-started');
   await follow(`schedule-backups ${network}1`);
   await until('the warning ends without a restart', async () => !(await sh('fencepost health')).includes('warning'));
@@ -55,7 +54,7 @@ test('a node that boots before its clock is set waits, and then serves', async (
   writeFileSync(join(cwd, 'clock.cjs'), clock);
   const env = { NODE_OPTIONS: '--require ./clock.cjs', FENCEPOST_FORM_DELAY_MS: '1', FENCEPOST_DISK_FLOOR_BYTES: '0' };
   const boot = async (): Promise<Child> => {
-    const node = endWithTest(fencepost(['start', '--config', 'shop/n1/node.yaml'], { cwd, env }));
+    const node = endWithTest(fencepost(['start', '--form', '--config', 'shop/n1/node.yaml'], { cwd, env }));
     await node.until('the wait', () => node.output.includes('waiting until the certificates are valid'));
     return node;
   };

@@ -1,6 +1,7 @@
 /** Installs the chart on a real control plane, and runs its updater and its runbook. The test plays the kubelet. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { LAST_RELEASE } from '../compat/releases.js';
@@ -8,6 +9,7 @@ import { commandOf, fencepost } from '../../support/processes/package.js';
 import { ControlPlane, helm, NO_KUBERNETES } from '../../support/third-party/control-plane.js';
 import { parseManifests } from '../../support/third-party/kubernetes.js';
 import { endWithTest, temporaryFolder } from '../../support/cleanup.js';
+import { loopbackNetwork } from '../../support/loopback.js';
 import { until } from '../../support/until.js';
 
 /** With `--reuse-values`, a cluster keeps the values of this commit's chart through every upgrade. */
@@ -81,11 +83,20 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
     return () => spawnSync(process.execPath, probe, { env }).status === 0;
   };
   const record = () => plane.call('GET', '/api/v1/namespaces/default/configmaps/locks-bootstrap');
-  await untilSaid('waiting until all pods are available');
+  await untilSaid('to report an empty data directory at the port http');
   expect(await record()).not.toHaveProperty('data');
+  const network = loopbackNetwork();
+  const directories = [0, 1, 2].map((at) => String(at).repeat(32));
+  for (const [at, directory] of directories.entries()) {
+    const podIP = `${network}${at + 1}`;
+    endWithTest(createServer((_, response) => response.end(directory)).listen(7301, podIP));
+    await plane.call('PATCH', `${PODS}/locks-${at}/status`, { status: { podIP, podIPs: [{ ip: podIP }] } });
+  }
+  await untilSaid('waiting until all pods are available');
+  const permit = { bootstrapped: 'true', directories: directories.join('\n') };
+  expect(await record()).toHaveProperty('data', permit);
   for (const at of [0, 1, 2]) await setReady(at, true);
   await untilSaid('all pods are up to date');
-  expect(await record()).toHaveProperty('data.bootstrapped', 'true');
   const firstProbe = await probeOf();
   expect(firstProbe()).toBe(true);
 
@@ -138,7 +149,7 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   updater.signal('SIGTERM');
   expect(await updater.exited).toBe(0);
   install('four');
-  expect(await record()).toHaveProperty('data.bootstrapped', 'true');
+  expect(await record()).toHaveProperty('data', permit);
 });
 
 test('releases of earlier charts upgrade with their names and volumes', { timeout: 600_000 }, async (context) => {
@@ -171,7 +182,7 @@ test('releases of earlier charts upgrade with their names and volumes', { timeou
         spec: { volumeClaimTemplates: spec.volumeClaimTemplates },
       });
       expect(upgraded).toHaveProperty('spec.template.spec.securityContext.fsGroup', 65532);
-      expect(JSON.stringify(upgraded)).toContain('FENCEPOST_REQUIRE_HOLD');
+      expect(JSON.stringify(upgraded)).not.toContain('FENCEPOST_FORM');
       expect(() => upgrade('cluster/chart', flag, '--set=nameOverride=other')).toThrow('would start an empty cluster');
     }
   }

@@ -16,7 +16,7 @@ it('the JSON Schema accepts the examples and their variations, and rejects mista
   const schema = z.fromJSONSchema(settingsSchema());
   const accepts = (content: unknown): boolean => schema.safeParse(content).success;
   expect(FILES.filter((file) => !accepts(parse(readFileSync(file, 'utf8'))))).toEqual([]);
-  const good = [{ $schema: 'x' }, { hold: '1h30m' }, { holdMs: '5000' }, { logLevel: 'INFO' }, { form: 'Yes' }];
+  const good = [{ $schema: 'x' }, { hold: '1h30m' }, { holdMs: '5000' }, { logLevel: 'INFO' }, { autoRepair: 'Yes' }];
   expect(good.filter((content) => !accepts(content))).toEqual([]);
   const bad = [{ port: 1 }, { hold: 5 }, { tickMs: 0 }, { diskFloor: '1M' }, { logLevel: 'loud' }, { members: [{}] }];
   expect(bad.filter(accepts)).toEqual([]);

@@ -123,7 +123,9 @@ test('deploy checks all hosts first, keeps three addresses apart, and removes wh
 test('one command deploys and records the start, and a task that cannot work changes nothing', async (context) => {
   const { folder, hosts, read, deploy, deployment, starts } = await site(context);
   expect(deployment.out).toMatch(/a.test has no node.*Left for you:\n\nGive each client its own folder.*task is done/s);
-  expect(read('b.test/etc/fencepost/node.yaml')).toMatch(/nodeId: n2.*requireHold: true/s);
+  expect(read('b.test/etc/fencepost/node.yaml')).toContain('nodeId: n2');
+  expect(readdirSync(hosts.b.path('var/lib/fencepost'))).toContain('BOOTSTRAP');
+  expect(JSON.parse(read('shop/cluster.json'))).toHaveProperty('started', true);
   expect(readdirSync(hosts.b.path('root')), 'no key stays in the home directory').toEqual([]);
 
   const refuses = async (words: string, problem: RegExp, result?: string): Promise<void> => {

@@ -134,7 +134,7 @@ it('serves TLS in the process that was started, and stops at its signal', async 
     clientKeyFile: join(home, 'certs/n1/server-key.pem'),
   };
   await using cluster = await ProcessCluster.create({ nodes: 1 });
-  await using node = start(['start', '--config', writeConfig(cluster, config)]);
+  await using node = start(['start', '--form', '--config', writeConfig(cluster, config)]);
   await node.until('the node to serve', () => node.output.includes('"serving"'));
   expect(readlinkSync(`/proc/${String(node.process.pid)}/exe`)).toBe(join(server, 'runtime/bin/node'));
   const acquire = 'acquire orders --wait 1m --ca-file certs/app/ca.pem --endpoints';

@@ -69,8 +69,6 @@ export class SimMember implements Server {
   corrupted = false;
   /** The process starts with `--form`. Without that flag, a node with an empty disk waits to be added. */
   mayBootstrap: boolean;
-  /** The `requireHold` setting of the next process. */
-  requireHold = false;
   /** The `autoRepair` setting of the next process. */
   autoRepair: boolean;
   /** The `formDelayMs` setting of the next process. */
@@ -303,7 +301,6 @@ export class SimMember implements Server {
       form: this.mayBootstrap,
       floor: this.floor,
       freezeMs: parameters.freezeMs,
-      requireHold: this.requireHold,
       formDelayMs: this.formDelayMs,
       limits: parameters.limits,
       incarnation: hexId(this.streams('incarnations')) as Incarnation,

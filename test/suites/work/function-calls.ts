@@ -62,7 +62,7 @@ class CountedNode implements AsyncDisposable {
   private constructor(home: string) {
     this.#home = home;
     const counter = join(import.meta.dirname, 'counter.mjs');
-    const args = ['--import', counter, commandOf(), 'start', '--config', join(home, 'node.json')];
+    const args = ['--import', counter, commandOf(), 'start', '--form', '--config', join(home, 'node.json')];
     this.#child = new Child(process.execPath, args, {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: { UV_THREADPOOL_SIZE: '1' },
@@ -73,7 +73,7 @@ class CountedNode implements AsyncDisposable {
     const home = await mkdtemp(join(tmpdir(), 'fencepost-work-'));
     const self = { nodeId: 'n1', peerAddress: await freeAddress() };
     const listeners = { clientAddress: await freeAddress(), apiAddress: await freeAddress(), httpAddress: 'none' };
-    const cluster = { cluster: 'work', members: [self], form: true, dataDir: join(home, 'data') };
+    const cluster = { cluster: 'work', members: [self], dataDir: join(home, 'data') };
     await writeFile(join(home, 'node.json'), JSON.stringify({ ...self, ...listeners, ...cluster, ...SLOW_TICKS }));
     const node = new CountedNode(home);
     try {

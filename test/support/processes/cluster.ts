@@ -4,6 +4,7 @@ import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
 import type { Answer, Call, GetStatusAnswer, Header } from '../../../src/base/api.js';
 import { METHOD_OF } from '../../../src/wire/public/methods.js';
 import type { PublicResponse } from '../../../src/wire/public/response-encode.js';
+import type { Settings } from '../../../src/testing/processes/config.js';
 import { NodeProcesses, type ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { type Polling, until } from '../until.js';
 import { fencepost, ROOT } from './package.js';
@@ -33,6 +34,8 @@ export interface Reply<T extends Call> {
  */
 export class ProcessCluster extends NodeProcesses {
   readonly #settings: ProcessSettings;
+  /** The nodes that start without `--form`. */
+  readonly #withoutForm = new Set<ProcessNode>();
   readonly #clients = new Map<string, Client>();
 
   private constructor(settings: ProcessSettings) {
@@ -62,9 +65,16 @@ export class ProcessCluster extends NodeProcesses {
     }
   }
 
+  /** A node starts with `--form`, which every release has, unless its latest settings have `form: false`. */
+  override async configure(node: ProcessNode, { form, ...settings }: Settings = {}): Promise<void> {
+    if (form === false) this.#withoutForm.add(node);
+    else this.#withoutForm.delete(node);
+    await super.configure(node, settings);
+  }
+
   protected override spawn(node: ProcessNode, words: readonly string[]): ChildProcess {
     const { openFiles } = this.#settings;
-    return fencepost(words, {
+    return fencepost(this.#withoutForm.has(node) ? words : [...words, '--form'], {
       root: node.package,
       wrapper: openFiles === undefined ? [] : ['sh', '-c', `ulimit -n ${openFiles} && exec "$0" "$@"`],
       env: {

@@ -16,7 +16,8 @@ export type Source =
 export interface Hosts {
   /** Gives running nodes their new files. With `starts`, a node that has exited on an expired certificate starts again. */
   update(nodes: readonly Node[], starts: boolean): Step[];
-  start(nodes: readonly Node[]): Step[];
+  /** With `form`, the nodes may bootstrap a cluster. A restore, a recovery and a bootstrap allow that too. */
+  start(nodes: readonly Node[], options?: { readonly form: boolean }): Step[];
   startFrom(sources: readonly (readonly [Node, Source])[]): Step[];
   /** `title` starts with "Stop", and lacks its last full stop. */
   stop(title: string, nodes: readonly Node[], conditions?: Pick<Stop, 'guard' | 'after'>): Step[];

@@ -11,9 +11,9 @@ import { namesOf } from './text.js';
 const DAY_MS = 86_400_000;
 
 export function nodeSteps(run: Run, hosts: Hosts): Step[] {
-  const { before, nodes, task } = run.plan;
+  const { before, after, nodes, task } = run.plan;
   const { certified } = run.remaining;
-  if (before === undefined) return hosts.start(nodes.all);
+  if (before === undefined) return hosts.start(nodes.all, { form: true });
   if (isRebuild(task)) return rebuild(task, run, hosts);
   const type = task?.type;
   if (type === 'destroy') return hosts.uninstall(nodes.all);
@@ -21,11 +21,13 @@ export function nodeSteps(run: Run, hosts: Hosts): Step[] {
   // Only a restart ends the connections that a stolen key of the old CA has opened to a node of 0.8.0.
   if (type === 'upgrade' || type === 'apply' || type === 'drop-old-ca')
     return hosts.restart(nodes.all, type === 'upgrade');
-  return changeMembers(nodes, hosts, certified.length === nodes.all.length);
+  // Until the cluster has run, a task may still correct or add a first node.
+  const form = after.started !== true;
+  return changeMembers(nodes, hosts, { renews: certified.length === nodes.all.length, form });
 }
 
 /** The running nodes come first, so that their settings list a new member before it can hold the only data. */
-function changeMembers(nodes: NodeChanges, hosts: Hosts, renews: boolean): Step[] {
+function changeMembers(nodes: NodeChanges, hosts: Hosts, { renews, form }: Record<'renews' | 'form', boolean>): Step[] {
   const { all, added, unconfirmed, emptied, removed } = nodes;
   const members = all.filter((node) => !added.includes(node) && !unconfirmed.includes(node));
   const replaced = members.filter((node) => emptied.includes(node) || hasMoved(nodes, node));
@@ -36,7 +38,7 @@ function changeMembers(nodes: NodeChanges, hosts: Hosts, renews: boolean): Step[
     ),
     ...replaced.flatMap((node) => replace(node, nodes, hosts)),
     ...unconfirmed.flatMap((node) => stopUnlessNeeded(node, placesOf(nodes, node), hosts)),
-    ...hosts.start([...unconfirmed, ...added]),
+    ...hosts.start([...unconfirmed, ...added], { form }),
     ...step('Change the members', [
       ...unconfirmed.flatMap((node) => confirm(node, nodes, members.length === 0)),
       ...added.flatMap((node) => [fencepost(...change('add', node)), promote(node)]),

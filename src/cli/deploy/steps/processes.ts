@@ -8,10 +8,10 @@ import { chain, namesOf, type Path, pathWord } from './text.js';
 
 /** `stamp` makes the names of this run's files unique. */
 export function processHosts(path: Path, stamp: string): Hosts {
-  const start = (nodes: readonly Node[]): Step[] =>
+  const start: Hosts['start'] = (nodes, { form } = { form: false }) =>
     typedChore(
-      'Start each node on its host:',
-      nodes.map(({ name }) => `fencepost start --config ${path(`${name}/node.yaml`)}`),
+      form ? 'Start each node on its host. Leave out --form at every later start:' : 'Start each node on its host:',
+      nodes.map(({ name }) => `fencepost start --config ${path(`${name}/node.yaml`)}${form ? ' --form' : ''}`),
     );
   const fill = ([{ name }, source]: readonly [Node, Source]): string[] => {
     const [data, old] = [path(`${name}/data`), path(`${name}/data.old-${stamp}`)];
@@ -31,7 +31,10 @@ export function processHosts(path: Path, stamp: string): Hosts {
     start,
     startFrom: (sources) => [
       ...typedChore('Set any old data directory aside, and prepare the new one:', sources.flatMap(fill)),
-      ...start(sources.map(([node]) => node)),
+      ...start(
+        sources.map(([node]) => node),
+        { form: sources.every(([, { type }]) => type !== 'empty' && type !== 'move') },
+      ),
     ],
     stop: (title, nodes, { after, guard } = {}) => [
       ...step(

@@ -54,7 +54,7 @@ function paragraphsOf(changes: Changes, caller: Caller, run: Run): string[] {
       certified.filter((node) => !nodes.added.includes(node)),
     ),
     ...(after.started === true && before?.started !== true
-      ? [`Empty nodes now wait for the cluster. If the cluster has never run, delete ${path('.')} and begin again.`]
+      ? [`The directory now rejects create. If the cluster has never run, delete ${path('.')} and begin again.`]
       : []),
     ...fateOfHistory(task),
     ...steps.map((step, at) => `${at + 1}. ${printStep(step, { cluster: after.cluster, caller })}`),

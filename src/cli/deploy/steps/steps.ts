@@ -83,7 +83,7 @@ function laterRuns({ after, clients, task }: Plan, caller: Caller, reissues: boo
     ...(nextStage === undefined || isOwnStage ? [] : [{ task: nextStage }]),
   ];
   const goesOn = droppedTokens.length > 0 || isOwnStage;
-  const started = after.started !== true || after.freezeMs !== undefined;
+  const started = after.started !== true;
   const request: Request = { droppedTokens, task: isOwnStage ? nextStage : undefined, started };
   const awaitsClients = droppedTokens.length > 0 || reissues || task?.type === 'rotate-ca';
   return [
@@ -93,7 +93,7 @@ function laterRuns({ after, clients, task }: Plan, caller: Caller, reissues: boo
     ...step(
       goesOn
         ? 'Once every node and client has its new files, go on with'
-        : 'Record that the cluster runs. Until you do, nodes that all lose their disks bootstrap a new cluster, which can grant a domain that is still held',
+        : 'Record that the cluster runs, so that a repeated create cannot start another',
       goesOn || started ? [{ type: 'later run', request, awaitsClients }] : [],
     ),
   ];

@@ -31,10 +31,10 @@ export function systemdHosts(stamp: string): Hosts {
         nodes.map((node) => install(node, { words: starts ? [] : ['--no-start'] })),
         'Restart a node only if its installer says so',
       ),
-    start: (nodes) =>
+    start: (nodes, { form } = { form: false }) =>
       step(
         `Install and start ${namesOf(nodes)}. Ports 7101 and 7201 must be open between the hosts, and 7101 and 7401 to clients`,
-        nodes.map((node) => install(node, { program: true })),
+        nodes.map((node) => install(node, { program: true, words: form ? ['--form'] : [] })),
       ),
     startFrom: (sources) =>
       step(

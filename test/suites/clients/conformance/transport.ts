@@ -216,7 +216,7 @@ export async function deployedFolder(cluster: ProcessCluster, { command }: Subje
     const address = readFileSync(path, 'utf8').trim();
     writeFileSync(path, `\uFEFF${address}\r\n\r\n${address}, ${address}\r\n`);
   }
-  await using node = fencepost(['start', '--config', join(dir, 'n1/node.yaml')]);
+  await using node = fencepost(['start', '--form', '--config', join(dir, 'n1/node.yaml')]);
   await node.until('a leader', () => node.output.includes('raising the cluster version'));
   // The variables of the file `env` override every file of a folder, so an empty one will do.
   const sourcing = ['sh', '-c', '. "$0/env" && exec env "$@"', moved, `FENCEPOST_CLIENT_DIR=${folderIn(cluster)}`];

@@ -55,7 +55,7 @@ async function project({ program, words }: NonNullable<typeof COMPOSE>, more: st
   /** Starts the containers, waits until all are healthy, and returns their ids. */
   const up = async (): Promise<string[]> => {
     await compose('up', '-d');
-    const containers = (await compose('ps', '-q')).split('\n');
+    const containers = (await compose('ps', '-q', ...NODES)).split('\n');
     expect(containers).toHaveLength(3);
     try {
       for (const id of containers)
@@ -166,7 +166,7 @@ it("the page's upgrade replaces one node at a time, and a holder keeps its lease
   const lease = await client.acquire('orders');
 
   expect(await fewestRunning(http, follow('Upgrade', { FENCEPOST_IMAGE: newImage }))).toBe(2);
-  const containers = (await compose('ps', '-q')).split('\n');
+  const containers = (await compose('ps', '-q', ...NODES)).split('\n');
   expect(await Promise.all(containers.map((id) => inspect(id, '.Config.Image')))).toEqual(NODES.map(() => newImage));
   expect(lease.signal.reason).toBeUndefined();
   expect((await client.get('orders')).lease?.token).toBe(lease.token);
@@ -187,9 +187,21 @@ it('a node whose volume is deleted as on the page repairs itself, and a holder k
   await fencepost('verify', 'orders', String(lease.token), '--endpoints', clients[2] ?? '');
 });
 
+it('nodes that have all lost their volumes start no cluster, until down deletes everything', async (context) => {
+  const { compose, up } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
+  await up();
+  await compose('down');
+  await docker('volume', 'rm', ...NODES.map((node) => `${PROJECT}_${node}`));
+  await compose('up', '-d');
+  for (const node of NODES)
+    await until(`${node} to wait`, async () => (await compose('logs', node)).includes('old holders may still run'));
+  expect(await compose('logs', 'first-start')).toContain('not the first start');
+  await compose('down', '--volumes');
+  await up();
+});
+
 it("the page's restore needs its backup, keeps the saved state, and raises the tokens", async (context) => {
-  const kept = ['test/suites/deploy/docker/compose.kept.yaml'];
-  const { up, follow, clients } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING), kept);
+  const { up, follow, clients } = await project(COMPOSE ?? context.skip(COMPOSE_MISSING));
   const onCluster = (line: string) => fencepost(...line.split(' '), '--json', '--endpoints', clients.join());
   await up();
   await onCluster('acquire saved --slots 3 --ttl 5m');
@@ -198,7 +210,7 @@ it("the page's restore needs its backup, keeps the saved state, and raises the t
   await onCluster('acquire later --slots 3 --ttl 5m');
   const old = leaseIn(await onCluster('acquire orders --ttl 5m'));
 
-  await follow('Restore', { REQUIRE_HOLD: 'true' });
+  await follow('Restore');
   const semaphores = await onCluster('semaphore list');
   expect(semaphores).toContain('"saved"');
   expect(semaphores).not.toContain('"later"');

@@ -199,11 +199,15 @@ it('a member that has lost its volume repairs itself', async () => {
 it('grants nothing after the loss of all volumes, and then bootstraps with a grant freeze', async () => {
   await space.kubectl('delete', 'pod', 'worker');
   await loseVolumes(...MEMBERS);
-  for (const pod of MEMBERS) await untilLogged(pod, /requireHold says/);
+  for (const pod of MEMBERS) await untilLogged(pod, /old holders may still run/);
   expect(await ofMembers(READY)).toEqual(['False', 'False', 'False']);
 
   await upgrade('--set=env.FENCEPOST_HOLD_MS=1h');
   await space.kubectl('delete', 'pod', ...MEMBERS);
+  for (const pod of MEMBERS) {
+    await untilLogged(pod, /old holders may still run/);
+    await space.kubectl('exec', pod, '--', 'fencepost', 'allow-bootstrap');
+  }
   await untilReady();
   await expect(fencepost('acquire', 'load/held')).rejects.toThrow(/holding back grants/);
 });

@@ -17,10 +17,10 @@ it('ends the watch and the wait of a vanished client, and no others', { tags: ['
   const folder = temporaryFolder();
   const file = join(folder, 'node.json');
   const member = { nodeId: 'n1', peerAddress: '127.0.0.1:7201' };
-  const settings = { cluster: 'test', form: true, apiAddress: API, diskFloorBytes: 0, dataDir: join(folder, 'data') };
+  const settings = { cluster: 'test', apiAddress: API, diskFloorBytes: 0, dataDir: join(folder, 'data') };
   writeFileSync(file, JSON.stringify({ ...settings, ...member, members: [member] }));
   const wrapper = ['unshare', '-n', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
-  const node = endWithTest(fencepost(['start', '--config', file], { wrapper }));
+  const node = endWithTest(fencepost(['start', '--form', '--config', file], { wrapper }));
   // The folder appears only after the node has entered its namespace.
   await until('the node to start', () => existsSync(settings.dataDir));
   const enter = ['-n', '-t', String(node.process.pid)];

@@ -37,7 +37,7 @@ it('a data directory without permissions gets a plain message', async () => {
   await chmod(join(home, 'n1'), 0o500);
   // Root ignores permissions unless it gives up this capability.
   const wrapper = ROOT_USER ? ['setpriv', '--bounding-set=-dac_override'] : [];
-  const node = endWithTest(fencepost(['start', '--config', 'config/node1.json'], { cwd: home, wrapper }));
+  const node = endWithTest(fencepost(['start', '--form', '--config', 'config/node1.json'], { cwd: home, wrapper }));
   const { code, stderr } = await node.result();
   expect(code, stderr).toBe(74);
   expect(stderr).toContain('this user may not read and write the data directory');

@@ -147,7 +147,7 @@ describe('a node that gets SIGTERM', () => {
     if (spawnSync('unshare', [...asProcess1, 'true']).status !== 0)
       context.skip('no PID namespace: needs unshare and root');
     const node = await killedFollower();
-    const words = ['start', '--config', `${node.dataDir}.json`, ...ENDLESS_DRAIN];
+    const words = ['start', '--form', '--config', `${node.dataDir}.json`, ...ENDLESS_DRAIN];
     const unshare = endWithTest(fencepost(words, { wrapper: ['unshare', ...asProcess1] }));
     await untilReadyz(node);
     const parent = String(unshare.process.pid);

@@ -53,13 +53,13 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     code: 'FORM',
   },
   {
-    name: 'required-hold-ignored',
+    name: 'bootstrap-without-operator',
     area: 'forming',
     file: 'src/bootstrap/machine.ts',
-    text: 'options.form && !lacksFreeze(options)',
-    replacement: 'options.form',
-    rule: 'With requireHold, empty members bootstrap only with a grant freeze.',
-    source: 'docs/operations/deploy.md',
+    text: 'isPermitted: options.form,',
+    replacement: 'isPermitted: true,',
+    rule: 'Members that have lost their disks start no cluster without an operator.',
+    source: 'docs/operations/by-hand.md',
     code: 'FORM',
   },
   {

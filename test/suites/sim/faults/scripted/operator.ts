@@ -55,14 +55,14 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
       spare.mayBootstrap = true;
       spare.start();
       await stage.wait(TTL_MS);
-      // Without the backup, the node knows no old member. Only the setting tells it that holders may still run.
+      // Without the backup, the node knows no old member. It must wait for an operator, because holders may still run.
       spare.kill(POWER_LOSS);
       spare.disk.wipe();
       spare.backup = undefined;
-      spare.requireHold = true;
+      spare.mayBootstrap = false;
       spare.start();
       await stage.wait(TTL_MS);
-      // A founder that lists only itself has no such setting. It must hear the members that joined later.
+      // A founder that lists only itself is started with `--form` again. It must hear the members that joined later.
       const founder = stage.other(leader, spare);
       const { addresses } = founder;
       founder.addresses = addresses.filter(({ node }) => node === founder.node);
