@@ -1,10 +1,9 @@
 /** Reads the leader's verdicts from the HTTP ports of the pods. The updater has no credentials for the client port. */
-import { isIPv6 } from 'node:net';
 import { z } from 'zod';
 import type { Verdict } from '../../base/verdict.js';
 import type { Pod } from './api.js';
+import { fetchFromPod, httpOriginOf } from './http-port.js';
 
-const TIMEOUT_MS = 3_000;
 const PAGE = z.object({
   verdicts: z.array(z.object({ node: z.string(), condition: z.string(), reason: z.string() })),
 });
@@ -17,7 +16,7 @@ export async function fetchVerdicts(
   pods: readonly Pod[],
   warn: (warning: string) => void,
 ): Promise<ReadonlyMap<string, Verdict>> {
-  if (pods.every((pod) => urlOf(pod) === undefined)) {
+  if (pods.every((pod) => httpOriginOf(pod) === undefined)) {
     warn('judging the members by readiness alone, because no pod has an address with a port named http');
     return new Map();
   }
@@ -31,16 +30,7 @@ export async function fetchVerdicts(
   );
 }
 
-function urlOf({ spec, status: { podIP } }: Pod): string | undefined {
-  const port = spec.containers.flatMap(({ ports }) => ports).find(({ name }) => name === 'http');
-  if (podIP === undefined || port === undefined) return undefined;
-  const host = isIPv6(podIP) ? `[${podIP}]` : podIP;
-  return `http://${host}:${port.containerPort}/verdicts`;
-}
-
-async function fetchPage(pod: Pod): Promise<z.infer<typeof PAGE> | undefined> {
-  const url = urlOf(pod);
-  if (url === undefined) return undefined;
-  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+async function fetchPage(pod: Pod): Promise<z.infer<typeof PAGE>> {
+  const response = await fetchFromPod(pod, '/verdicts');
   return PAGE.parse(JSON.parse(await response.text()));
 }

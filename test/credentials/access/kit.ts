@@ -9,7 +9,7 @@ import { type CertificateSpec, issue } from '../../../src/cli/cert/authority.js'
 import { connect } from '../../../src/client/index.js';
 import { newBearerToken } from '../../../src/credentials/access/new-token.js';
 import { NodeAccess } from '../../../src/credentials/access/node-access.js';
-import type { NodeConfig } from '../../../src/config/types.js';
+import type { NodeConfig, StartConfig } from '../../../src/config/types.js';
 import { createLog, type Log, type LogFields } from '../../../src/log/log.js';
 import { Node } from '../../../src/node/node.js';
 import { freeAddress } from '../../../src/testing/processes/ports.js';
@@ -37,11 +37,11 @@ export function openAccess(config: NodeConfig, log: Log) {
 
 /** One node of an {@link AccessCluster}. */
 export class AccessNode {
-  readonly config: NodeConfig;
+  readonly config: StartConfig;
   readonly lines: LogFields[] = [];
   #stop: () => Promise<unknown> = () => Promise.resolve();
 
-  constructor(config: NodeConfig) {
+  constructor(config: StartConfig) {
     this.config = config;
   }
 
@@ -110,7 +110,7 @@ export async function startCluster(
   principals: readonly object[],
   otherPrincipals: readonly object[] | undefined,
   tls = false,
-  settings: Partial<NodeConfig> = {},
+  settings: Partial<StartConfig> = {},
 ): Promise<AccessCluster> {
   const folder = mkdtempSync(join(tmpdir(), 'fencepost-access-'));
   const filesOf = async (name: string, spec: CertificateSpec): Promise<Files> => {
