@@ -89,7 +89,8 @@ export async function runLocalCluster(
 
 /** Returns the nodes that bootstrap the cluster: none if it exists, and never one that lists only itself in order to join. */
 async function firstNodes(nodes: readonly LocalNode[]): Promise<readonly LocalNode[]> {
-  const member = await findMember(nodes.map(({ config }) => config.dataDir));
+  // The node of an unreadable directory reports that error itself, and the others cannot bootstrap without it.
+  const member = await findMember(nodes.map(({ config }) => config.dataDir)).catch(() => undefined);
   if (member !== undefined) return [];
   const listingOthers = nodes.filter(({ config }) => config.members.length > 1);
   return listingOthers.length > 0 ? listingOthers : nodes.slice(0, 1);

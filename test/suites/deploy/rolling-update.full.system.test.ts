@@ -95,6 +95,9 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   await untilSaid('waiting until all pods are available');
   const permit = { bootstrapped: 'true', directories: directories.join('\n') };
   expect(await record()).toHaveProperty('data', permit);
+  // These servers have no verdicts.
+  for (const at of [0, 1, 2])
+    await plane.call('PATCH', `${PODS}/locks-${at}/status`, { status: { podIP: null, podIPs: null } });
   for (const at of [0, 1, 2]) await setReady(at, true);
   await untilSaid('all pods are up to date');
   const firstProbe = await probeOf();
