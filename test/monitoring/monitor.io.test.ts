@@ -72,10 +72,9 @@ describe('/verdicts', () => {
     await expect(fetchVerdicts(pods.slice(0, 1), (warning) => expect.fail(warning))).rejects.toThrow('no member leads');
   });
 
-  it('lets the updater go on with a warning if it cannot reach the port', async () => {
-    const warnings: string[] = [];
-    const verdicts = await fetchVerdicts([podAt('n1', (await freePorts(1))[0])], (warning) => warnings.push(warning));
-    expect([verdicts.size, warnings]).toEqual([0, [expect.stringContaining('n1')]]);
+  it('makes the updater wait if it cannot reach the port', async () => {
+    const verdicts = fetchVerdicts([podAt('n1', (await freePorts(1))[0])], (warning) => expect.fail(warning));
+    await expect(verdicts).rejects.toThrow('/verdicts cannot be read from n1');
   });
 });
 

@@ -5,7 +5,7 @@
 import { failure, type Failure, isDenial } from '../../base/errors.js';
 import type { AccessRules } from '../../base/generated/internal.js';
 import { complete } from '../leader/respond.js';
-import type { LeaderRequest } from '../leader/state.js';
+import { type LeaderRequest, openRequests } from '../leader/state.js';
 import { type Context, failed, log } from '../state.js';
 import { denialOf, isLongPoll } from './denial.js';
 import { enforcedRules, rulesFrom } from './state.js';
@@ -63,6 +63,7 @@ function unidentified({ access }: Context, node: string): Failure {
 
 /** The node that accepted a long poll ends it too, but only once that node has the new rules. */
 function endDeniedPolls(context: Context): void {
-  for (const request of [...(context.leadership?.requests.values() ?? [])])
+  if (context.leadership === undefined) return;
+  for (const request of openRequests(context.leadership))
     if (request.origin.type === 'peer' && isLongPoll(request.call)) rejectIfDenied(context, request);
 }

@@ -138,3 +138,8 @@ export function holdersWaitingSince({ holderCalls, largeRenewals }: LeaderState)
 export function countRequests({ requests }: LeaderState, node?: NodeId): number {
   return node === undefined ? requests.size : requests.countFrom(node);
 }
+
+/** Returns a copy of the open requests, so that the caller may complete some. */
+export function openRequests({ requests }: LeaderState): LeaderRequest[] {
+  return [...requests.values()];
+}
