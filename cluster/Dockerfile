@@ -25,6 +25,8 @@ ENV FENCEPOST_DATA_DIR=/var/lib/fencepost \
     FENCEPOST_CLIENT_ADDRESS=0.0.0.0:7101 \
     FENCEPOST_PEER_ADDRESS=0.0.0.0:7201 \
     FENCEPOST_HTTP_ADDRESS=0.0.0.0:7301
+# A container's command line runs again after the loss of its volume, so this makes the node ignore --form.
+ENV FENCEPOST_IN_IMAGE=1
 # A container engine may not respond to DNS queries for a stopped container. Node.js runs two lookups at a time, so each
 # such query would delay the lookups of running members for 10 s.
 ENV RES_OPTIONS="timeout:1 attempts:1"

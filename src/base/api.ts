@@ -239,7 +239,7 @@ export interface AcquireAnswer {
  * - `queue_full`: the domain's queue has reached its limit.
  * - `cool_down`: the domain is in the cool-down that follows an expiry.
  * - `slots_differ`: the name is already in use with a different number of slots.
- * - `recovering`: the cluster has frozen grants after its bootstrap (`--hold-ms`).
+ * - `recovering`: the cluster has frozen grants after its bootstrap (`--grant-freeze`).
  */
 export type NotGrantedReason = 'held' | 'wait_over' | 'queue_full' | 'cool_down' | 'slots_differ' | 'recovering';
 /** The request was neither granted nor queued. */

@@ -221,7 +221,7 @@ export class NotGrantedError extends FencepostError {
    * - `queue_full`: the domain's queue has reached its limit.
    * - `cool_down`: the previous lease's cool-down or minimum hold has not ended.
    * - `slots_differ`: the name is in use with a different number of slots.
-   * - `recovering`: the cluster was bootstrapped with a grant freeze (`--hold-ms`) that has not ended.
+   * - `recovering`: the cluster was bootstrapped with a grant freeze (`--grant-freeze`) that has not ended.
    */
   readonly reason: NotGrantedReason;
   /** The lease that holds the domain, if any. */

@@ -19,7 +19,7 @@ const OF_OTHER_PROGRAMS = {
   spring: ['HOLDER', 'SSL_BUNDLE', 'CALL_TIMEOUT'],
   shedLock: ['PREFIX', 'TTL', 'COOL_DOWN', 'CRASH_GRACE', 'PROGRESS_TIMEOUT'].map((name) => `SHEDLOCK_${name}`),
   testing: ['TEST_COMMAND'],
-  compose: ['IMAGE'],
+  containers: ['IMAGE', 'IN_IMAGE'],
 };
 
 const KNOWN = new Set([

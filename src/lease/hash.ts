@@ -70,7 +70,7 @@ function summaryFields({
   const fields = ['summary', revision, requests.forgotten, grantsFrozen, numbers, quotas];
   // Members of the first release run only at version 1, and must get the same hash.
   if (clusterVersion === FIRST_CLUSTER_VERSION) return fields;
-  const rules = access && [access.rules.digest, access.since, access.sources, access.replaced];
+  const rules = access && [access.rules.digest, access.since, access.sources];
   return [...fields, clusterVersion, ...present(rules)];
 }
 

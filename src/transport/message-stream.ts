@@ -3,11 +3,12 @@ import type { Message } from '../raft/types.js';
 import type { Event, Hello } from '../replica/types.js';
 import { decodeFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeMessage, encodeMessage } from '../wire/peer/message.js';
+import { MAX_FRAME_BYTES } from './channel.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import { SendQueue } from './send-queue.js';
 
-/** Replies are small. They may be dropped, because Raft retries the request. */
-const REPLY_LIMITS = { count: 1_024, bytes: 1024 * 1024 };
+/** Replies are small, apart from one with access rules. They may be dropped, because Raft retries the request. */
+const REPLY_LIMITS = { count: 1_024, bytes: MAX_FRAME_BYTES };
 
 /**
  * The receiving end of a control or append stream. Each Raft message must come from the member that the hello named.

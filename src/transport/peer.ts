@@ -7,7 +7,7 @@ import { decodeForwardedResult, encodeForwardedCall } from '../wire/peer/forward
 import { decodeFrame, helloFrame, numberFrame, partFrame } from '../wire/peer/frames.js';
 import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { encodeMessage } from '../wire/peer/message.js';
-import type { StreamKind, Log } from './channel.js';
+import { type Log, MAX_FRAME_BYTES, type StreamKind } from './channel.js';
 import { ForwardIds } from './forward-ids.js';
 import { helloProblem } from './handshake.js';
 import { receiveMessages } from './message-stream.js';
@@ -17,9 +17,9 @@ import { type LinkOwner, PeerLink } from './peer-link.js';
 import type { Platform } from './platform.js';
 import type { SendQueueLimits } from './send-queue.js';
 
-/** The queue limits of each stream. Control messages are few and small, and the Raft windows already limit entries. */
+/** The queue limits of each stream. Only a control message with access rules is large, and the Raft windows already limit entries. */
 const LIMITS: Readonly<Record<StreamKind, SendQueueLimits>> = {
-  control: { count: 1_024, bytes: 1024 * 1024 },
+  control: { count: 1_024, bytes: MAX_FRAME_BYTES },
   append: { count: 1_024, bytes: 2 * MAX_INFLIGHT_BYTES },
   forward: { count: MAX_PARKED_CALLS, bytes: 16 * 1024 * 1024 },
   echo: { count: 1, bytes: 1024 * 1024 },

@@ -7,7 +7,7 @@ import { decodeCommand } from '../../src/wire/record/command.js';
 const COMMAND =
   'CAmKAbYBCpEBCgJkMRIXCgd0b2tlbjphEAAYASAAKgJoLzICci8SEAoIand0Omk6by8QARgAIAEaFQoIc2hhMjU2OjESB3Rva2VuOmEYBRoTCghzaGEyNTY6MhIHdG9rZW46YSIRCgFpEgNpc3MaA2F1ZCICL2siIQoBahIEaXNzMhoDYXVkKglodHRwczovL3UyAi9jOgIvdBIgMTExMTExMTExMTExMTExMTExMTExMTExMTExMTExMTE=';
 const SUMMARY =
-  'CAkQABgAIgoIARACGAMgBCgFKAAyvAEKkQEKAmQxEhcKB3Rva2VuOmEQABgBIAAqAmgvMgJyLxIQCghqd3Q6aTpvLxABGAAgARoVCghzaGEyNTY6MRIHdG9rZW46YRgFGhMKCHNoYTI1NjoyEgd0b2tlbjphIhEKAWkSA2lzcxoDYXVkIgIvayIhCgFqEgRpc3MyGgNhdWQqCWh0dHBzOi8vdTICL2M6Ai90EAcaIDExMTExMTExMTExMTExMTExMTExMTExMTExMTExMTExIgJkMA==';
+  'CAkQABgAIgoIARACGAMgBCgFKAAyuAEKkQEKAmQxEhcKB3Rva2VuOmEQABgBIAAqAmgvMgJyLxIQCghqd3Q6aTpvLxABGAAgARoVCghzaGEyNTY6MRIHdG9rZW46YRgFGhMKCHNoYTI1NjoyEgd0b2tlbjphIhEKAWkSA2lzcxoDYXVkIgIvayIhCgFqEgRpc3MyGgNhdWQqCWh0dHBzOi8vdTICL2M6Ai90EAcaIDExMTExMTExMTExMTExMTExMTExMTExMTExMTExMTEx';
 
 const sources = ['1'.repeat(32)];
 const rules = {
@@ -31,5 +31,5 @@ it('are read from the log', () => {
 });
 
 it('are read from a snapshot', () => {
-  expect(decodeSummary(Buffer.from(SUMMARY, 'base64')).access).toEqual({ rules, since: 7, sources, replaced: ['d0'] });
+  expect(decodeSummary(Buffer.from(SUMMARY, 'base64')).access).toEqual({ rules, since: 7, sources });
 });

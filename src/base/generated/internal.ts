@@ -380,6 +380,8 @@ export interface AccessReport {
   readonly sentAt: number;
   /** The contents of the file, if the leader has asked for them. */
   readonly rules: AccessRules | undefined;
+  /** Whether the file has changed since the rules of `since` took effect, while the follower was running. */
+  readonly isEdited: boolean;
 }
 
 /** Tells a follower whether its access rules are current. */
@@ -694,8 +696,6 @@ export interface AccessState {
   readonly since: Revision;
   /** The data directories of the members whose files have had these rules. */
   readonly sources: readonly ids.DirectoryId[];
-  /** The digests of the latest rules that were in force before, oldest first. */
-  readonly replaced: readonly string[];
 }
 
 /** The validated contents of an access file. They include no secret. */

@@ -31,8 +31,11 @@ export const spec: CommandSpec = {
 
 /**
  * Whether this is the main process of a systemd service or of a container. Such a command line is stored, and runs again
- * after the loss of the disk. A child inherits systemd's variable, so only the process that it names counts.
+ * after the loss of the disk. A child inherits systemd's variable, so only the process that it names counts. Our image
+ * has a variable of its own, because an init process or a shared namespace gives the node another id.
  */
 function isSupervised(environment: Io['environment'], pid: number): boolean {
-  return pid === 1 || environment['SYSTEMD_EXEC_PID'] === String(pid);
+  return (
+    pid === 1 || environment['FENCEPOST_IN_IMAGE'] !== undefined || environment['SYSTEMD_EXEC_PID'] === String(pid)
+  );
 }

@@ -64,7 +64,7 @@ export class NodeAccess {
     return tokens.reduce((first, { expiresAt }) => Math.min(first, expiresAt), Infinity);
   }
 
-  /** Connects the replica once it has started. Until then, no rules count as current. */
+  /** Connects the replica once it has started. Until then, no denial is final. */
   attach(replica: AccessReplica): void {
     this.#replica = replica;
     // The file may have changed while the node was down, so it counts as new.
@@ -114,7 +114,8 @@ export class NodeAccess {
         policy,
         jwts: this.issuers,
         encrypted: this.#encrypted,
-        isCurrent: () => this.#replica?.isCurrent() ?? false,
+        // A node without a replica has no data, and its own error says what it waits for.
+        isCurrent: () => this.#replica?.isCurrent() ?? true,
         isFinal: () => this.#replica?.isFinal() ?? false,
         denied: (denial) => {
           this.denials.add(denial);

@@ -1,9 +1,9 @@
 /**
  * The leader makes the access file of a majority of the voters the cluster's rules.
  *
- * A majority is not enough for rules that were in force before. A host that was down during a revocation and a new member
- * with an old file could otherwise undo that revocation. One member of the majority must have had the current rules, so
- * that its file shows an edit. While the membership stays the same, every majority includes such a member.
+ * A majority is not enough to replace rules. A host that was down during a revocation and a new member with an old file could
+ * otherwise undo that revocation. One member of the majority must be a witness of an edit: it has had the current rules, or
+ * its file has changed since they took effect. While the membership stays the same, every majority includes a witness.
  */
 import { ACCESS_RULES_VERSION } from '../../base/cluster-version.js';
 import type { AccessRules } from '../../base/generated/internal.js';
@@ -35,7 +35,7 @@ export function continueAdoption(context: Context, leadership: Leadership): bool
 /** Whether the cluster has no rules yet, as after a restore, and a majority may have another file than this leader. */
 function awaitsFirstRules(context: Context, leadership: Leadership): boolean {
   const own = context.access.file?.stored.digest;
-  if (context.lease.access !== undefined || own === undefined || !mayReplicate(context)) return false;
+  if (context.lease.access !== undefined || own === undefined || !isReplicating(context, leadership)) return false;
   const members = listedMembers(context);
   const digestOf = (member: Member): string | undefined => digestAt(context, leadership, member);
   const others = members.map(digestOf).filter((digest) => digest !== own && digest !== NO_FILE);
@@ -44,10 +44,14 @@ function awaitsFirstRules(context: Context, leadership: Leadership): boolean {
   return others.some((digest) => isMajority(context, mayHave(digest)));
 }
 
-/** Whether no member is known to hold the cluster version back. */
-export function mayReplicate(context: Context): boolean {
-  const { lease, options, peers } = context;
-  if (lease.clusterVersion >= ACCESS_RULES_VERSION) return true;
+/**
+ * Whether the cluster replicates its rules, or is about to. The leader of a restored cluster raises the version as soon as
+ * it hears all members, so it waits a moment for that.
+ */
+export function isReplicating(context: Context, { ready }: Leadership): boolean {
+  const { options, peers, time } = context;
+  if (nextEntryVersion(context) >= ACCESS_RULES_VERSION) return true;
+  if (time.nowMs - (ready?.since ?? time.nowMs) >= options.electionMinMs) return false;
   const versions = listedMembers(context).map(({ node }) => peerView(peers, node)?.maxClusterVersion ?? Infinity);
   return Math.min(options.maxClusterVersion, ...versions) >= ACCESS_RULES_VERSION;
 }
@@ -63,7 +67,7 @@ function adoptMajorityFile(context: Context, leadership: Leadership): void {
   const having = (digest: string): Member[] =>
     members.filter((member) => digestAt(context, leadership, member) === digest);
   const digests = new Set(members.flatMap((member) => digestAt(context, leadership, member) ?? []));
-  const wanted = [...digests].find((digest) => mayAdopt(context, digest, having(digest)));
+  const wanted = [...digests].find((digest) => mayAdopt(context, leadership, digest, having(digest)));
   if (wanted !== undefined) {
     const sources = having(wanted);
     const rules = wanted === NO_FILE ? undefined : fetchRules(context, leadership, wanted, sources);
@@ -82,13 +86,16 @@ function digestAt({ options, access, lease }: Context, leadership: Leadership, m
   return report?.since === (lease.access?.since ?? 0) ? report.digest : undefined;
 }
 
-function mayAdopt(context: Context, digest: string, members: readonly Member[]): boolean {
+function mayAdopt(context: Context, leadership: Leadership, digest: string, members: readonly Member[]): boolean {
   const current = context.lease.access;
-  if (digest === (current?.rules.digest ?? NO_FILE)) return false;
-  const hasMajority = isMajority(context, members);
-  if (current === undefined) return hasMajority;
-  const isReturn = digest === NO_FILE || current.replaced.includes(digest);
-  return hasMajority && (!isReturn || members.some(({ directory }) => current.sources.includes(directory)));
+  if (digest === (current?.rules.digest ?? NO_FILE) || !isMajority(context, members)) return false;
+  const isEdited = (member: Member): boolean =>
+    sameMember(member, context.options.self)
+      ? context.access.isEdited
+      : leadership.access.reports.get(keyOf(member))?.isEdited === true;
+  return (
+    current === undefined || members.some((member) => current.sources.includes(member.directory) || isEdited(member))
+  );
 }
 
 /** Returns the rules with `digest`, or asks one of `sources` for them. The leader's own file may be another one. */

@@ -17,8 +17,5 @@ export function accessAlarm({
   const enforced = `the cluster's access rules (${cluster.rules.digest})`;
   if (file === undefined)
     return `this node has no access file, and enforces ${enforced}; give it the file of the other nodes`;
-  const { digest } = file.stored;
-  return cluster.replaced.includes(digest)
-    ? `this node's access file (${digest}) is outdated, so the node enforces ${enforced}; give it the current file. To return to the older rules, put them on a majority of the voters, including one that has had the current file`
-    : `this node's access file (${digest}) is not in force, so the node enforces ${enforced}; a file takes effect once a majority of the voters has it`;
+  return `this node's access file (${file.stored.digest}) is not in force, so the node enforces ${enforced}. If the file is outdated, replace it. A new file takes effect once a majority of the voters has it, and it has replaced another file on one of them while that node was running`;
 }

@@ -16,6 +16,7 @@ export function followClusterRules(context: Context): void {
   const rules = context.lease.access?.rules;
   if (rules?.digest === access.cluster?.stored.digest) return;
   access.cluster = rules && rulesFrom(rules);
+  access.isEdited = false;
   log(context, 'audit', "the cluster's access rules changed", { digest: rules?.digest ?? 'none' });
   context.out.push({ type: 'accessRules', policy: access.cluster?.policy });
   endDeniedPolls(context);
@@ -23,6 +24,7 @@ export function followClusterRules(context: Context): void {
 
 /** Records the new contents of this node's access file. They are enforced only while the cluster has no rules. */
 export function replaceAccessFile(context: Context, rules: AccessRules): void {
+  context.access.isEdited ||= rules.digest !== context.access.file?.stored.digest;
   context.access.file = rulesFrom(rules);
   context.access.fileChangedAt = context.time.nowMs;
   if (context.leadership !== undefined) context.leadership.access.hasNews = true;

@@ -8,12 +8,12 @@ import { ZERO_REVISION } from '../../base/revision.js';
 import { keyOf } from '../../raft/member.js';
 import type { Heartbeat, HeartbeatReply, Message } from '../../raft/types.js';
 import { peerView } from '../peers/state.js';
-import type { Context } from '../state.js';
-import { mayReplicate } from './adoption.js';
+import type { Context, Leadership } from '../state.js';
+import { isReplicating } from './adoption.js';
 import { enforcedRules } from './state.js';
 
 /** What a reply without a report means. */
-const WITHOUT_RULES: AccessReport = { digest: '', since: ZERO_REVISION, sentAt: 0, rules: undefined };
+const WITHOUT_RULES: AccessReport = { digest: '', since: ZERO_REVISION, sentAt: 0, rules: undefined, isEdited: false };
 
 /** Adds a follower's report to a heartbeat reply, or the leader's response to a heartbeat. */
 export function withAccess(context: Context, message: Message): Message {
@@ -28,7 +28,13 @@ function takeReport({ access, lease, time }: Context): AccessReport {
   const rules = access.owesRules ? access.file?.stored : undefined;
   access.owesRules = false;
   const since = lease.access?.since ?? ZERO_REVISION;
-  return { digest: access.file?.stored.digest ?? '', since, sentAt: Math.floor(time.nowMs), rules };
+  return {
+    digest: access.file?.stored.digest ?? '',
+    since,
+    sentAt: Math.floor(time.nowMs),
+    rules,
+    isEdited: access.isEdited,
+  };
 }
 
 function takeResponse(context: Context, { to }: Heartbeat): AccessResponse | undefined {
@@ -41,14 +47,16 @@ function takeResponse(context: Context, { to }: Heartbeat): AccessResponse | und
   if (wantsRules) leadership.access.asks = undefined;
   // The report was sent before now, so the difference is not later than the leader's own confirmation.
   const currentAt = Math.floor(report.sentAt - (time.nowMs - access.currentAt));
-  const isKnown = leadership.access.isSettled && currentAt >= 0 && !enforcesOtherFile(context, report);
+  const isKnown = leadership.access.isSettled && currentAt >= 0 && !enforcesOtherFile(context, leadership, report);
   return { since: lease.access?.since ?? ZERO_REVISION, currentAt: isKnown ? currentAt : undefined, wantsRules };
 }
 
 /** Until the cluster has rules, a follower enforces its own file, for which the leader can vouch only if it has the same. */
-function enforcesOtherFile(context: Context, { digest }: AccessReport): boolean {
+function enforcesOtherFile(context: Context, leadership: Leadership, { digest }: AccessReport): boolean {
   const { file, cluster } = context.access;
-  return cluster === undefined && file !== undefined && file.stored.digest !== digest && mayReplicate(context);
+  return (
+    cluster === undefined && file !== undefined && file.stored.digest !== digest && isReplicating(context, leadership)
+  );
 }
 
 /** Records the report in a reply of the current term. */

@@ -21,6 +21,8 @@ export interface AccessState {
   /** The last valid contents of this node's access file. */
   file: Rules | undefined;
   fileChangedAt: number;
+  /** Whether the rules in the file have changed since this process last saw the cluster's rules change. */
+  isEdited: boolean;
   /** The rules in the applied state. They take precedence over the file. */
   cluster: Rules | undefined;
   /** The latest time at which the cluster is known to have had no newer rules than this member. */
@@ -57,6 +59,7 @@ export function createState(file?: stored.AccessRules, cluster?: stored.AccessRu
     file: file && rulesFrom(file),
     cluster: cluster && rulesFrom(cluster),
     fileChangedAt: -Infinity,
+    isEdited: false,
     currentAt: -Infinity,
     owesRules: false,
   };

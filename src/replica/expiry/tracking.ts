@@ -87,7 +87,7 @@ export function freezeLeftMs({ genesis, time, expiry: { firstAppliedAt = time.no
 export function grantFreezeAlarm(context: Context): string | undefined {
   if (!context.lease.grantsFrozen || context.leadership === undefined) return undefined;
   const left = Math.max(0, Math.ceil(freezeLeftMs(context)));
-  return `grants are frozen for ${left} ms more: the cluster was restored, or bootstrapped with --hold-ms, because holders from an earlier incarnation may still be active`;
+  return `grants are frozen for ${left} ms more: the cluster was restored, or bootstrapped with --grant-freeze, because holders from an earlier incarnation may still be active`;
 }
 
 /** Whether this leader's EndFreeze is in flight. */

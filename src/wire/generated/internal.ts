@@ -1601,6 +1601,7 @@ function readAccessReport(from: FieldReader, outer: number): types.AccessReport 
   let $since = 0;
   let $sentAt = 0;
   let $rules: types.AccessReport['rules'] | undefined;
+  let $isEdited = false;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1620,6 +1621,10 @@ function readAccessReport(from: FieldReader, outer: number): types.AccessReport 
         rules.wireType(tag, 2, 'rules');
         $rules = readAccessRules(from, from.enter());
         break;
+      case 5:
+        rules.wireType(tag, 0, 'isEdited');
+        $isEdited = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1632,6 +1637,7 @@ function readAccessReport(from: FieldReader, outer: number): types.AccessReport 
     since: rules.revision($since, 'since'),
     sentAt: $sentAt,
     rules: $rules,
+    isEdited: $isEdited,
   };
   return message;
 }
@@ -1645,6 +1651,7 @@ function writeAccessReport(to: FieldWriter, message: types.AccessReport): void {
     writeAccessRules(to, message.rules);
     to.end(begun);
   }
+  to.bool(5, message.isEdited);
 }
 
 export const AccessResponse: runtime.Codec<types.AccessResponse> = {
@@ -3045,7 +3052,6 @@ function readAccessState(from: FieldReader, outer: number): types.AccessState {
   let $rules: types.AccessState['rules'] | undefined;
   let $since = 0;
   let $sources: types.AccessState['sources'][number][] | undefined;
-  let $replaced: types.AccessState['replaced'][number][] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -3061,10 +3067,6 @@ function readAccessState(from: FieldReader, outer: number): types.AccessState {
         rules.wireType(tag, 2, 'sources');
         ($sources ??= []).push(rules.directoryId(from.string(), 'sources'));
         break;
-      case 4:
-        rules.wireType(tag, 2, 'replaced');
-        ($replaced ??= []).push(rules.name(from.string(), 'replaced'));
-        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -3076,7 +3078,6 @@ function readAccessState(from: FieldReader, outer: number): types.AccessState {
     rules: $rules ?? rules.missing('rules'),
     since: rules.revision($since, 'since'),
     sources: $sources ?? runtime.EMPTY,
-    replaced: $replaced ?? runtime.EMPTY,
   };
   return message;
 }
@@ -3089,7 +3090,6 @@ function writeAccessState(to: FieldWriter, message: types.AccessState): void {
   }
   to.uint64(2, message.since, 'since');
   for (const value of message.sources) to.cleanString(3, value, 'sources');
-  for (const value of message.replaced) to.cleanString(4, value, 'replaced');
 }
 
 export const AccessRules: runtime.Codec<types.AccessRules> = { read: readAccessRules, write: writeAccessRules };

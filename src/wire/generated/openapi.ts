@@ -1974,7 +1974,7 @@ export const OPENAPI: object = {
           "The domain's queue is full.",
           'The domain is in cool-down after an expiry or within a minimum hold, and wait_ms was 0.',
           'The name is in use with a different number of slots.',
-          'The cluster was bootstrapped with a grant freeze (--hold-ms) that has not ended.',
+          'The cluster was bootstrapped with a grant freeze (--grant-freeze) that has not ended.',
         ],
       },
       EndReason: {

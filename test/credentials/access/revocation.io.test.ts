@@ -70,3 +70,12 @@ it('the leader denies what a node with other rules has forwarded, and ends its w
   await leader.load(app(FRESH.hash));
   expect(await ask(LEAKED, THROUGH_LEADER)).toBe('NODE_BEHIND');
 });
+
+it('a leader with another file fetches rules of the largest size', async () => {
+  const { leader, follower, other } = await start();
+  const holder = Array.from({ length: 100 }, (_, at) => `${'a'.repeat(190)}${at}/`);
+  const principals = Array.from({ length: 155 }, (_, at) => ({ subject: `CN=${at}`, holder }));
+  await Promise.all([follower.load(principals), other.load(principals)]);
+  await until('the adoption', () => [leader, follower, other].every(({ enforced }) => enforced === other.offered));
+  expect(await ask(LEAKED, THROUGH_LEADER)).toBe('UNAUTHENTICATED');
+});

@@ -43,7 +43,7 @@ export class Year implements Site {
   readonly #checker = new Checker(this);
   readonly #programs: Programs;
   readonly #oldHosts: OldHosts[] = [];
-  readonly #lastBackupsOfLostClusters: string[] = [];
+  readonly #lastBackupsOfIncarnations: string[] = [];
   #sizeBeforeEvent = 0;
   #backups: { readonly machine: Machine; readonly files: string[] } | undefined;
 
@@ -149,6 +149,7 @@ export class Year implements Site {
       case 'move':
         this.#isolateOldHosts();
         this.#oldHosts.push({ machines: [...members.values()], informants: [], successors: [] });
+        this.#endIncarnation();
         return operator.task('move', ...this.#onNewHosts([...members.keys()]));
       case 'readdress':
         this.#isolateOldHosts();
@@ -310,6 +311,11 @@ export class Year implements Site {
     this.#backups = { machine, files: [] };
   }
 
+  /** A rebuild or a move starts another incarnation. The schedule keeps the last backup of each. */
+  #endIncarnation(): void {
+    this.#lastBackupsOfIncarnations.push(...(this.#backups?.files.slice(-1) ?? []));
+  }
+
   /** The schedule must outlive every later task. */
   async #fireBackupTimer(): Promise<void> {
     if (this.#backups === undefined) return;
@@ -322,7 +328,7 @@ export class Year implements Site {
     const latest = files.slice(-BACKUPS_KEPT);
     assert.deepEqual(
       present,
-      files.filter((file) => latest.includes(file) || this.#lastBackupsOfLostClusters.includes(file)),
+      files.filter((file) => latest.includes(file) || this.#lastBackupsOfIncarnations.includes(file)),
     );
     await this.operator.run(`scp root@${machine.address}:/${BACKUPS}/${added.at(-1) ?? ''} ${BACKUP}`);
   }
@@ -339,7 +345,7 @@ export class Year implements Site {
     // An operator who distrusts the old clocks gives a floor. Later tasks must stay above it without being told.
     const floors = floorAhead ? [`--floor ${this.application.fence + MONTH_US}`] : [];
     this.#checker.dropLeases();
-    this.#lastBackupsOfLostClusters.push(...(this.#backups?.files.slice(-1) ?? []));
+    this.#endIncarnation();
     await this.operator.task(task, `--grant-freeze ${GRANT_FREEZE}`, ...floors, ...asFlags(this.#onNewHosts(lost)));
   }
 
