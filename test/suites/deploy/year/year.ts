@@ -152,6 +152,7 @@ export class Year implements Site {
         this.#endIncarnation();
         return operator.task('move', ...this.#onNewHosts([...members.keys()]));
       case 'readdress':
+        this.#endIncarnation();
         this.#isolateOldHosts();
         for (const machine of members.values()) machine.setAddress(this.network.newAddress());
         return operator.task('readdress', ...[...members].map(([node, { address }]) => `${node}=${address}`));
