@@ -119,7 +119,8 @@ export class Operator {
     const printed = outputOf(task, result ?? (await attempt()));
     this.#keepCopy();
     const chores = (printed.split('Left for you:')[1] ?? '').split('\n');
-    if (returnedHost !== undefined) await this.#catchUp(returnedHost, chores);
+    if (returnedHost !== undefined && this.#outages?.isRunning(returnedHost) === true)
+      await this.#catchUp(returnedHost, chores);
     for (const chore of chores.filter((each) => each.startsWith('Give each client')))
       await this.#giveFolders(chore.includes('restart'));
     const [, next] = /^Once every client has them, run: (.*)/m.exec(printed) ?? [];

@@ -46,7 +46,7 @@ export class Outages {
   }
 
   #strike(type: Outage['type'], { ssh, command, address }: Connection): Repair {
-    const machine = this.#network.machines.find((each) => each.address === address && existsSync(each.path('run')));
+    const machine = this.#runningAt(address);
     if (machine !== undefined && type === 'host dies' && this.#canSpare(machine)) {
       note(`OUTAGE ${machine.address} dies`);
       machine.powerOff();
@@ -63,6 +63,15 @@ export class Outages {
     for (const pid of type === 'command killed' ? [command, ssh] : [ssh])
       if (existsSync(`/proc/${pid}`)) process.kill(Number(pid), 'SIGKILL');
     return () => undefined;
+  }
+
+  /** An outage may also strike the connection to a host that was dead before, and that stays dead. */
+  isRunning(address: string): boolean {
+    return this.#runningAt(address) !== undefined;
+  }
+
+  #runningAt(address: string): Machine | undefined {
+    return this.#network.machines.find((each) => each.address === address && existsSync(each.path('run')));
   }
 
   /** Whether a majority of the voters lives without this host, so that no lease may be lost. */
