@@ -11,6 +11,8 @@ import { statusFor } from './status.js';
 const UNCONFIRMED = 'no leader has recently confirmed the access rules of this node, so it serves only its status';
 const PROVISIONAL = 'the access rules of this node are unconfirmed or about to change, and deny the call for now';
 
+const SERVED_LOCALLY: ReadonlySet<Action['type']> = new Set(['watch', 'getHistory', 'getStateHash', 'saveSnapshot']);
+
 /** The settings of a {@link AccessControl} on a node with access rules. */
 export interface AccessControlOptions extends TokenRules {
   /** Called for each denial. It must not throw. */
@@ -101,17 +103,5 @@ export class AccessControl {
 
 /** Whether a node serves `action` from its own data. The status is left out, because operators need it in an outage. */
 function bypassesLeader(action: Action): boolean {
-  switch (action.type) {
-    case 'get':
-    case 'list':
-    case 'verify':
-      return action.freshness === 'local';
-    case 'watch':
-    case 'getHistory':
-    case 'getStateHash':
-    case 'saveSnapshot':
-      return true;
-    default:
-      return false;
-  }
+  return 'freshness' in action ? action.freshness === 'local' : SERVED_LOCALLY.has(action.type);
 }

@@ -267,6 +267,7 @@ function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
     case 'resign':
     case 'stop':
     case 'streamEnded':
+    case 'accessFile':
     case 'tick':
     case 'unreachable':
     case 'watch':
