@@ -7,8 +7,11 @@ import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } fr
 export interface BootstrapPorts {
   readonly time: () => Time;
   readonly ask: (peer: MemberAddress, request: FormRequest, timeoutMs: number) => Promise<FormResponse>;
-  /** Writes the Genesis record to the data directory. Rejects if the write fails or the directory is unusable. */
-  readonly store: (genesis: Genesis, replaces: boolean) => Promise<void>;
+  /**
+   * Writes the Genesis record to the data directory. Resolves to false if the node ends instead. Rejects if the write fails
+   * or the directory is unusable.
+   */
+  readonly store: (genesis: Genesis, replaces: boolean) => Promise<boolean>;
   readonly formed: (genesis: Genesis) => void;
   readonly refused: (message: string) => void;
   readonly superseded: (reason: string) => void;
@@ -115,8 +118,8 @@ export class BootstrapDriver {
         return;
       case 'store':
         this.#ports.store(effect.genesis, effect.replaces === true).then(
-          () => {
-            this.#step({ type: 'stored' });
+          (isStored) => {
+            if (isStored) this.#step({ type: 'stored' });
           },
           (error: unknown) => {
             this.#ports.failed(error);

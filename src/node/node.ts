@@ -24,6 +24,7 @@ import { WatchTable } from '../server/admission/watch-table.js';
 import type { ApiOptions } from '../server/http/server.js';
 import { type ClientServer, createClientServer } from '../server/client-server.js';
 import { SET_ASIDE_FOLDER } from '../storage/directory.js';
+import { nodeStorage } from '../storage/ports.js';
 import { DirectoryRefused } from '../storage/refused.js';
 import { beginReplacement, type Replacement } from '../storage/replace.js';
 import { retireDirectory, type Retirement, retirementOf, retirementOfFailing } from '../storage/retired.js';
@@ -41,6 +42,7 @@ import { UsageError } from '../config/usage-error.js';
 import { Connections } from './connections.js';
 import { startDashboard } from '../monitoring/dashboard/pages.js';
 import { type DataDirectory, openDataDirectory } from './data-directory.js';
+import { DirectoryRetry } from './directory-retry.js';
 import { watchDisk } from './disk-watch.js';
 import { createExecutor, type Executor } from './executor.js';
 import { InstalledRun } from './installed-run.js';
@@ -65,7 +67,7 @@ export type Ending =
   | { readonly type: 'stopped' }
   /** The data directory is unusable, or the other members rejected this node. */
   | { readonly type: 'refused'; readonly message: string }
-  /** The node has retired its directory and released everything. A new node on that directory repairs it. */
+  /** The node has released everything, and a new node must start on its directory, to repair it or to use it again. */
   | { readonly type: 'repair' }
   /** A disk write failed. The in-memory state can no longer be trusted, so no further response may be sent. */
   | { readonly type: 'disk'; readonly error: Error }
@@ -96,6 +98,7 @@ export class Node {
   readonly #rivals: Rivals;
   readonly #access: NodeAccess;
   #bootstrap: BootstrapDriver | undefined;
+  #retry: DirectoryRetry | undefined;
   #waitingFor: string[] = [];
   /** The member names at the last call of `#compareMembers`. */
   #members = '';
@@ -104,7 +107,7 @@ export class Node {
   #executor: Executor | undefined;
   #timers: (() => void)[] = [];
   /** The pending open. Shutdown waits for it; otherwise it could take the ports or directory after their release. */
-  #opening: Promise<void> = Promise.resolve();
+  #opening: Promise<unknown> = Promise.resolve();
   #stopping = false;
   #closing = false;
   /** Set when the executor has failed and performs no more effects. */
@@ -230,10 +233,8 @@ export class Node {
 
   async #open(): Promise<void> {
     const { dataDir: path, autoRepair } = this.#config;
-    const opened = await openDataDirectory(
-      directorySteps(this.#config, this.#ports, () => this.#listen()),
-      autoRepair,
-    );
+    const steps = directorySteps(this.#config, this.#ports, () => this.#listen());
+    const opened = await openDataDirectory(steps, autoRepair);
     this.#store = opened.store;
     // At every start, because a copy, an earlier release or Kubernetes may have opened the directory to others.
     await this.#ports.makePrivate(path);
@@ -243,6 +244,12 @@ export class Node {
     this.#timers.push(this.#monitor.warnings.keepLogging(this.#log));
     this.#bootstrap = this.#createBootstrapDriver(opened);
     if (opened.store === undefined) await this.#permit.watch(opened.directory, () => this.#bootstrap?.permit());
+    const returned = (): void => {
+      this.#log.info('the data directory can be used again, so the node needs no repair and starts again');
+      this.#close({ type: 'repair' });
+    };
+    if (opened.replacement !== undefined)
+      this.#retry = new DirectoryRetry(opened.replacement, { ...steps, after: nodeStorage.after, returned });
     this.#bootstrap.start();
   }
 
@@ -319,13 +326,16 @@ export class Node {
       time: this.#ports.time,
       ask: (peer, request, timeoutMs) => this.#transport.ask(peer, request, timeoutMs),
       store: (record, replaces) => {
-        const accept = async (): Promise<void> => {
+        const accept = async (): Promise<boolean> => {
+          if ((await this.#retry?.giveUp()) === false) return false;
           if (replaces && replacement !== undefined) await this.#beginReplacement(replacement);
           await this.#ports.storeGenesis(dataDir, record, { node, directory });
           this.#store = await this.#ports.openStore(dataDir, { cluster, node });
+          return true;
         };
-        this.#opening = accept();
-        return this.#opening;
+        const accepting = accept();
+        this.#opening = accepting;
+        return accepting;
       },
       formed: (record) => {
         this.#permit.useUp();
@@ -504,6 +514,7 @@ export class Node {
       await Promise.allSettled([this.#opening]);
       this.#bootstrap?.stop();
       this.#permit.stop();
+      await this.#retry?.stop();
       await this.#server.close(CLOSE_GRACE_MS);
       await this.#transport.close();
       for (const stop of this.#timers) stop();

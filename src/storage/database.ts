@@ -90,9 +90,10 @@ export function wrapLevelError(location: string, error: unknown): DirectoryRefus
   return new DirectoryRefused(location, `LevelDB failed: ${reason}`, next, { cause: error });
 }
 
-/** Whether LevelDB could not open a directory for lack of space. It reports the system's error only as text. */
-export function isDiskFull({ cause }: DirectoryRefused): boolean {
-  return isLevelError(cause) && /No space left on device|Dis[ck] quota exceeded/.test(cause.message);
+/** Whether LevelDB has met a disk that is full, read-only or failing. It reports the system's error only as text. */
+export function isDiskFault({ cause }: DirectoryRefused): boolean {
+  const faults = /No space left on device|quota exceeded|Read-only file system|Input\/output error|I\/O error/i;
+  return isLevelError(cause) && faults.test(cause.message);
 }
 
 /** Runs `read`, and rethrows LevelDB errors and `CorruptBytes` as a {@link DirectoryRefused} that names `file`. */

@@ -1,6 +1,6 @@
 /**
- * Prepares the data directory of a node that replaces itself. Nothing in the directory changes until a leader has agreed,
- * because `fencepost recover` may need the old files. They then move into a folder within the data directory, since that
+ * Prepares the data directory of a node that replaces itself. The old files stay in place until a leader has agreed,
+ * because `fencepost recover` may need them. They then move into a folder within the data directory, since that
  * directory may be a mount point.
  */
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ export interface Replacement extends RepairNeed {
 
 /**
  * Returns the replacement of a directory whose start has failed with `error`. Throws that error if no repair can help, and
- * {@link DirectoryRefused} if the disk is failing. The new id is stored nowhere, so each start has another.
+ * {@link DirectoryRefused} if the disk is failing. It also rejects if the disk takes no write. The new id is stored nowhere, so each start has another.
  */
 export async function replacementAfter(
   path: string,
@@ -47,8 +47,12 @@ export async function replacementAfter(
     (await files.list(path))?.includes(RETIRED_FILE) === true ? await retiredError(path, files) : undefined;
   if (retired !== undefined && retired.need === undefined) throw retired;
   const unfinished = (await readRepairs(files, path, SETTING_ASIDE_FILE)).at(-1);
-  if (unfinished === undefined && isOneRepairTooMany(await readRepairs(files, path), unixMs))
+  if (unfinished === undefined && isOneRepairTooMany(await readRepairs(files, path), unixMs)) {
+    // A failed read may pass, and a supervisor would not start a failing node again.
+    if (isUnreadable(error)) throw error;
     throw new DirectoryRefused(path, failingDisk(need.detail), REPLACE_DISK, { cause: error });
+  }
+  await testWrite(path, files);
   const { cause, detail } = unfinished ?? need;
   return { cause, detail, directory: newDirectoryId(), hasOldFiles: true };
 }
@@ -93,6 +97,13 @@ export async function beginReplacement(
   await files.rename(join(path, SETTING_ASIDE_FILE), join(path, REPAIRS_FILE));
   await files.syncDirectory(path);
   await prepareDirectory(path, expected, { files, newDirectoryId: () => directory });
+}
+
+/** A node that cannot write would get a new learner at each start, and finish no repair. Every start ignores this name. */
+async function testWrite(path: string, files: Ports['files']): Promise<void> {
+  const file = join(path, `${REPAIRS_FILE}.tmp`);
+  await files.writeSynced(file, Uint8Array.of(0));
+  await files.remove(file);
 }
 
 function needOf(error: unknown): RepairNeed | undefined {

@@ -6,8 +6,9 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { sameDigest } from '../base/digest.js';
+import { errorMessage } from '../base/error-message.js';
 import { CorruptBytes } from '../wire/codec/corrupt.js';
-import type { Pacer } from './database.js';
+import { isUnreadable, type Pacer } from './database.js';
 import { DATABASE, IDENTITY_FILE, MARK_FILE } from './directory.js';
 import type { DiskState, OpenDirectory } from './disk-state.js';
 import { decodeIdentity } from './format/identity.js';
@@ -22,6 +23,23 @@ import { TableReader } from './snapshot-reader.js';
 
 /** Throws an error for which `isDamage` holds if the store is damaged. Any other error says nothing about the store. */
 export async function scrub(directory: OpenDirectory, disk: DiskState, queue: WriteQueue, pacer: Pacer): Promise<void> {
+  try {
+    await verify(directory, disk, queue, pacer);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    // A bad sector fails again, while other files can be read. No rewrite mends an outage, but each would count as a repair.
+    if (!(await readsAnyFile(directory, pacer)))
+      throw new Error(`the disk fails every read: ${errorMessage(error)}`, { cause: error });
+    await verify(directory, disk, queue, pacer);
+  }
+}
+
+async function readsAnyFile({ path, ports }: OpenDirectory, { pace }: Pacer): Promise<boolean> {
+  const reads = [IDENTITY_FILE, MARK_FILE].map((name) => ports.files.reread(join(path, name), pace));
+  return (await Promise.allSettled(reads)).some(({ status }) => status === 'fulfilled');
+}
+
+async function verify(directory: OpenDirectory, disk: DiskState, queue: WriteQueue, pacer: Pacer): Promise<void> {
   const { path, ports } = directory;
   const identity = await ports.files.reread(join(path, IDENTITY_FILE), pacer.pace);
   if (identity !== undefined && !isDeepStrictEqual(decodeIdentity(identity), directory.identity))

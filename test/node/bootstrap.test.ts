@@ -39,7 +39,7 @@ it('stops ticking once every member holds the record, and ticks again for a new 
       // The third node reaches no peer, so only an offer can give it the record.
       ask: (peer, request) =>
         (form ? drivers.get(peer.node)?.respond(request) : undefined) ?? Promise.reject(new Error('unreachable')),
-      store: () => Promise.resolve(),
+      store: () => Promise.resolve(true),
       formed: () => formed.push(node),
       refused: (message) => expect.fail(message),
       superseded: (reason) => expect.fail(reason),

@@ -95,6 +95,24 @@ describe('a node whose data directory disappears while it runs', () => {
   });
 });
 
+it('a node that waits for its repair starts again once its directory can be read', async () => {
+  const config = { ...(await loneNode()), autoRepair: true };
+  const first = makeNode(config);
+  await first.node.start();
+  await first.serving;
+  first.node.stop();
+  await first.ended;
+  vi.spyOn(nodeFiles, 'read').mockRejectedValueOnce(Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'read' }));
+  const waiting = makeNode(config);
+  await waiting.node.start();
+  expect(await waiting.ended).toEqual({ type: 'repair' });
+  const last = makeNode(config);
+  await last.node.start();
+  await last.serving;
+  last.node.stop();
+  expect(await last.ended).toEqual({ type: 'stopped' });
+});
+
 describe('a node whose disk fails at startup', () => {
   const eio = Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
 

@@ -5,6 +5,7 @@ import { crc32c } from '../../src/base/digest.js';
 import type { Repair } from '../../src/base/repair.js';
 import { type Store, StoreDamaged } from '../../src/replica/ports.js';
 import type { StoreReport } from '../../src/replica/types.js';
+import { isDiskFault, wrapLevelError } from '../../src/storage/database.js';
 import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.js';
 import { nodeFiles } from '../../src/storage/files.js';
 import { storeGenesis } from '../../src/storage/initialize.js';
@@ -45,7 +46,7 @@ const CONTENTS = {
 };
 
 /** An open store with a state in a table file, and the entries 7 to 9 in the write-ahead log. Its pauses take no time. */
-async function running() {
+async function running(files = nodeFiles) {
   const path = await freshPath();
   const directory = await prepareDirectory(path, EXPECTED);
   await storeGenesis(path, genesisFor(directory), memberA(directory));
@@ -55,7 +56,7 @@ async function running() {
   first.saveSnapshot(snapshotAt(4, 1, { put: RECORDS }));
   await first.close();
   const after = (_ms: number, run: () => void) => nodeStorage.after(0, run);
-  const store = await openStore(path, EXPECTED, { ...nodeStorage, after });
+  const store = await openStore(path, EXPECTED, { ...nodeStorage, files, after });
   const reports = new Reports();
   store.listen(reports);
   for (const index of [7, 8, 9]) {
@@ -122,6 +123,21 @@ describe('a running store', () => {
     await store.close();
     expect(await readMember(path, EXPECTED)).toMatchObject({ records: RECORDS, entries: entries(1, 9, 1) });
     expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'MARK', 'REPAIRS', 'database']);
+  });
+
+  it.each([
+    ['one file', 'damaged', /ldb$/, Infinity],
+    ['one file, once', 'scrubbed', /ldb$/, 1],
+    ['every file', 'scrubbed', /./, Infinity],
+  ])('whose reads of %s fail reports "%s"', async (_, type, pattern, failures) => {
+    const eio = Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'read' });
+    let left = failures;
+    const { store, reports } = await running({
+      ...nodeFiles,
+      reread: (file, pace) => (pattern.test(file) && left-- > 0 ? Promise.reject(eio) : nodeFiles.reread(file, pace)),
+    });
+    expect(await scrubbed(store, reports)).toMatchObject({ type });
+    await store.close();
   });
 
   it('finds no damage while LevelDB appends and compacts', async () => {
@@ -233,6 +249,16 @@ describe('a start', () => {
     await retireDirectory(path, { reason: 'this member was replaced' });
     DAMAGES['IDENTITY']?.(path);
     await expect(replacementAfter(path, await failureOf(path), NOW)).rejects.toThrow('this member was replaced');
+  });
+
+  it.each([
+    ['No space left on device', true],
+    ['Read-only file system', true],
+    ['Input/output error', true],
+    ['Permission denied', false],
+  ])('for which LevelDB reports "%s" is worth repeating: %s', (text, isFault) => {
+    const error = Object.assign(new Error(`IO error: LOCK: ${text}`), { code: 'LEVEL_IO_ERROR' });
+    expect(isDiskFault(wrapLevelError('database', error))).toBe(isFault);
   });
 
   it('takes the cause from a retired directory', async () => {

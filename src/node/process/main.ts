@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { logVerbosity, setLogVerbosity } from '@grpc/grpc-js';
 import { seedHashes } from '../../base/collections/hash.js';
-import { isDiskFull } from '../../storage/database.js';
+import { isDiskFault } from '../../storage/database.js';
 import { NOT_OWNER } from '../../storage/files.js';
 import { CHECK_DISK, DirectoryRefused, START_NEWER_VERSION } from '../../storage/refused.js';
 import { NewerFormat } from '../../wire/codec/corrupt.js';
@@ -120,8 +120,8 @@ export async function runNode(config: StartConfig, warnings: readonly string[], 
   } catch (error) {
     if (!(error instanceof DirectoryRefused)) throw error;
     log.error(error.message);
-    // A full disk gets the exit code that supervisors restart on, because the node only needs free space.
-    process.exit(isDiskFull(error) ? EXIT.disk : EXIT.refused);
+    // Such a fault may pass by itself, so it gets the exit code that supervisors restart on.
+    process.exit(isDiskFault(error) ? EXIT.disk : EXIT.refused);
   } finally {
     offSignals();
     process.off('uncaughtException', onUncaught);

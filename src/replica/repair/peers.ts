@@ -15,26 +15,34 @@ import { peerView } from '../peers/state.js';
 import { type Context, type Leadership, log } from '../state.js';
 import type { Event, ListedMember } from '../types.js';
 
+/** A repair runs alone for this many maximum election timeouts. One that takes longer may never end. */
+export const REPAIR_TURN_TIMEOUTS = 10;
+
 /** Asks for the identity of each node that may need a repair. */
 export function lookForRepairs(context: Context, { repair }: Leadership): void {
   const { options, time, raft } = context;
   if (options.autoRepair !== true || time.nowMs < repair.lookAt) return;
   repair.lookAt = time.nowMs + options.electionMaxMs;
-  for (const { node, peerAddress } of suspects(context)) {
+  for (const { node, peerAddress } of suspects(context, repair)) {
     if (repair.asked.has(node) || peerAddress === '') continue;
     repair.asked.set(node, { peerAddress, since: membershipOf(raft).index });
     context.out.push({ type: 'identify', node, peerAddress });
   }
 }
 
-/** Returns the node that is being replaced, so that repairs run one at a time. Otherwise returns the silent nodes. */
-function suspects(context: Context): readonly ListedMember[] {
+/** Returns the nodes that are being replaced. Unless one of them has its turn, also returns the silent nodes. */
+function suspects(context: Context, { turnEnds }: Leadership['repair']): readonly ListedMember[] {
+  const { options, time, raft } = context;
   const listed = listedMembers(context);
   const others = otherNodes(context);
-  const unfinished = others.filter(({ node }) => listed.filter((member) => member.node === node).length > 1);
-  if (unfinished.length > 0) return unfinished;
-  const silent = followers(context.raft).filter(({ active }) => !active);
-  return others.filter(({ node }) => silent.some(({ member }) => member.node === node));
+  const isUnfinished = (node: NodeId): boolean => listed.filter((member) => member.node === node).length > 1;
+  const unfinished = others.filter(({ node }) => isUnfinished(node));
+  for (const node of turnEnds.keys()) if (!isUnfinished(node)) turnEnds.delete(node);
+  for (const { node } of unfinished)
+    if (!turnEnds.has(node)) turnEnds.set(node, time.nowMs + REPAIR_TURN_TIMEOUTS * options.electionMaxMs);
+  if (turnEnds.values().some((endsAt) => time.nowMs < endsAt)) return unfinished;
+  const silent = followers(raft).filter(({ active }) => !active);
+  return others.filter(({ node }) => isUnfinished(node) || silent.some(({ member }) => member.node === node));
 }
 
 /** Takes the next step of a repair, if the process that has responded needs one. */

@@ -49,6 +49,8 @@ export function repairView(state: RepairState): Readonly<Pick<RepairState, 'repa
 export interface RepairLeaderState {
   /** When the leader next looks for peers that need a repair. */
   lookAt: number;
+  /** For each node that is being replaced, the time until which no other repair begins. */
+  readonly turnEnds: Map<NodeId, number>;
   /** The open requests for an identity, with the index of the configuration at that time. */
   readonly asked: Map<NodeId, { readonly peerAddress: string; readonly since: number }>;
   /** The reason that was last logged for not repairing a peer. */
@@ -58,5 +60,5 @@ export interface RepairLeaderState {
 }
 
 export function createLeaderState(): RepairLeaderState {
-  return { lookAt: -Infinity, asked: new Map(), obstacle: undefined, resignAt: -Infinity };
+  return { lookAt: -Infinity, turnEnds: new Map(), asked: new Map(), obstacle: undefined, resignAt: -Infinity };
 }

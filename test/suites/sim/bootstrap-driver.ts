@@ -1,5 +1,6 @@
 import type { Incarnation, NodeId } from '../../../src/base/ids.js';
 import type { Bootstrap, BootstrapEffect, BootstrapEvent } from '../../../src/bootstrap/machine.js';
+import type { DirectoryRetry } from '../../../src/node/directory-retry.js';
 import type { Store } from '../../../src/replica/ports.js';
 import type { FormRequest, FormResponse, Genesis, Hello, ListedMember, Time } from '../../../src/replica/types.js';
 import type { Transport } from '../../../src/transport/transport.js';
@@ -13,6 +14,8 @@ const ASK_TIMEOUT_MS = 1_000;
 export interface BootstrapPorts {
   readonly node: NodeId;
   readonly disk: Disk;
+  /** Set if the node may replace a member. */
+  readonly retry: DirectoryRetry | undefined;
   readonly transport: Transport;
   readonly trace: (line: string) => void;
   /** Whether this run replaces members that lost their disk, through an operator or a repair. */
@@ -132,7 +135,8 @@ export class SimBootstrap {
   }
 
   async #storeGenesis(genesis: Genesis, replaces: boolean): Promise<void> {
-    const { disk, alive, opened, beginReplacement } = this.#ports;
+    const { disk, alive, opened, retry, beginReplacement } = this.#ports;
+    if (retry !== undefined && !(await retry.giveUp())) return;
     if (replaces) await beginReplacement();
     await disk.storeGenesis(genesis);
     if (!alive()) return;

@@ -1,5 +1,6 @@
 /** What the supervisor and the operator do when a member's process exits by itself. */
 import { RolledBack } from '../../../src/raft/rollback.js';
+import { isInjected } from './disk/device.js';
 import type { OperatedWorld, Restore } from './faults/restore.js';
 import type { SimMember } from './member.js';
 import type { Violation } from './observation.js';
@@ -40,12 +41,10 @@ export function handleExit(world: SupervisedWorld, member: SimMember, ending: Ex
         member.gone = true;
       } else world.asserted(ending.error);
       return;
-    case 'disk': {
-      const injected = 'code' in ending.error && (ending.error.code === 'EIO' || ending.error.code === 'ENOSPC');
-      if (!injected) world.asserted(ending.error);
-      else world.startLater(member, restartMs);
+    case 'disk':
+      if (isInjected(ending.error)) world.startLater(member, restartMs);
+      else world.asserted(ending.error);
       return;
-    }
     case 'refused':
       if (ending.where === 'forming' && followAdvice(world, ending.message)) world.startLater(member, restartMs);
       else if (member.corrupted || (member.wiped && ending.where === 'forming')) {

@@ -4,7 +4,8 @@ import type { BootId, DirectoryId, Incarnation, NodeId } from '../../../src/base
 import { nextUint32 } from '../../../src/base/random.js';
 import type { Revision } from '../../../src/base/revision.js';
 import { createBootstrap } from '../../../src/bootstrap/machine.js';
-import { openDataDirectory } from '../../../src/node/data-directory.js';
+import { type DirectorySteps, openDataDirectory } from '../../../src/node/data-directory.js';
+import { DirectoryRetry } from '../../../src/node/directory-retry.js';
 import { createExecutor } from '../../../src/node/executor.js';
 import { isCommittedMember } from '../../../src/raft/replacement.js';
 import type { Member, MemberAddress } from '../../../src/raft/types.js';
@@ -19,6 +20,7 @@ import type { Transport } from '../../../src/transport/transport.js';
 import { EVERYONE, fileOf } from './checkers/access.js';
 import { type BootstrapPorts, SimBootstrap } from './bootstrap-driver.js';
 import { lifelineMeter } from './coverage.js';
+import { isInjected } from './disk/device.js';
 import { Listener } from './listener.js';
 import type { Machine } from './machine.js';
 import type { ProcessEnding as NetworkEnding, SimNetwork } from './network/network.js';
@@ -281,18 +283,7 @@ export class SimMember implements Server {
 
   async #open(state: ProcessState): Promise<void> {
     if (this.backup !== undefined) await this.disk.restoreBackup(this.backup);
-    const { disk } = this;
-    const { directory, store, restored, replacement } = await openDataDirectory(
-      {
-        inspectDirectory: () => disk.inspect(),
-        listen: () => Promise.resolve(),
-        openStore: () => disk.open(),
-        prepareDirectory: () => disk.prepare(),
-        replacementAfter: (error) => disk.replacementAfter(error, this.#time().unixMs),
-        replacementOfEmpty: (id) => disk.replacementOfEmpty(id),
-      },
-      this.autoRepair,
-    );
+    const { directory, store, restored, replacement } = await openDataDirectory(this.#steps(), this.autoRepair);
     if (this.#state !== state) return;
     state.store = store;
     if (replacement?.hasOldFiles === true) this.#awaitsRepair(replacement);
@@ -320,6 +311,28 @@ export class SimMember implements Server {
     state.bootstrap.tick();
   }
 
+  #steps(): DirectorySteps {
+    const { disk } = this;
+    return {
+      inspectDirectory: () => disk.inspect(),
+      listen: () => Promise.resolve(),
+      openStore: () => disk.open(),
+      prepareDirectory: () => disk.prepare(),
+      replacementAfter: (error) => disk.replacementAfter(error, this.#time().unixMs),
+      replacementOfEmpty: (id) => disk.replacementOfEmpty(id),
+    };
+  }
+
+  #retryDirectory(state: ProcessState, replacement: Replacement): DirectoryRetry {
+    return new DirectoryRetry(replacement, {
+      ...this.#steps(),
+      after: (ms, run) => this.#later(state, ms, run),
+      returned: () => {
+        this.#exit(state, { type: 'stopped' });
+      },
+    });
+  }
+
   /** Only an injected fault may make a process give up its directory. */
   #awaitsRepair({ detail }: Replacement): void {
     if (this.corrupted) this.#ports.coverage.count('damaged directory awaits its repair');
@@ -329,18 +342,21 @@ export class SimMember implements Server {
   #failedToOpen(state: ProcessState, error: unknown): void {
     if (this.#state !== state) return;
     const failure = error instanceof Error ? error : new Error(String(error));
-    const disk = 'code' in failure && (failure.code === 'EIO' || failure.code === 'ENOSPC');
     this.#exit(
       state,
-      disk ? { type: 'disk', error: failure } : { type: 'refused', where: 'directory', message: failure.message },
+      isInjected(failure)
+        ? { type: 'disk', error: failure }
+        : { type: 'refused', where: 'directory', message: failure.message },
     );
   }
 
   #bootstrapPorts(state: ProcessState, transport: Transport, replacement: Replacement | undefined): BootstrapPorts {
     const { trace, decided, parameters } = this.#ports;
+    const retry = replacement && this.#retryDirectory(state, replacement);
     return {
       node: this.node,
       disk: this.disk,
+      retry,
       transport,
       trace,
       replacesMembers: parameters.clients.membersEveryMs > 0 || parameters.replica.autoRepair === true,

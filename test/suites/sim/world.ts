@@ -90,6 +90,7 @@ export class World {
   readonly tenures: TenureChecker;
   readonly #checkers: NonNullable<RunOptions['checkers']>;
   readonly #paths = new PathCounter(this.coverage);
+  #repairs: RepairChecker | undefined;
   readonly #memberPaths = new MemberPathCounter(this.coverage);
   readonly #queues: QueueChecker;
   readonly #polls: PollChecker;
@@ -336,7 +337,7 @@ export class World {
         this.lifelines,
         new IdleChecker(this.report, this.coverage),
         new DeferralChecker(this.report, this.coverage),
-        new RepairChecker(this.report, this.coverage),
+        (this.#repairs ??= new RepairChecker(this.report, this.coverage)),
         this.#paths,
         this.#memberPaths,
         this.clients.observer,

@@ -1,18 +1,22 @@
 /** Checks the repairs of a run in which no operator changes the members (REPAIR). */
+import type { NodeId } from '../../../../src/base/ids.js';
 import { keyOf } from '../../../../src/raft/member.js';
 import type { Configuration } from '../../../../src/raft/types.js';
 import { membershipOf } from '../../../../src/raft/view.js';
+import { REPAIR_TURN_TIMEOUTS } from '../../../../src/replica/repair/peers.js';
 import { hasBadDisk } from '../../../../src/replica/repair/state.js';
 import type { Coverage } from '../coverage.js';
 import type { SimMember } from '../member.js';
 import { isSettled } from '../membership.js';
 import type { Observer, Report, Step } from '../observation.js';
 
-/** Reports a configuration in which two nodes are being replaced, and counts the steps of repairs. */
+/** Reports a repair that begins within the turn of another, and counts the steps of repairs. */
 export class RepairChecker implements Observer {
   readonly #report: Report;
   readonly #coverage: Coverage;
   readonly #seen = new WeakSet<Configuration>();
+  /** When each node was first listed twice. */
+  readonly #begunAt = new Map<NodeId, number>();
 
   constructor(report: Report, coverage: Coverage) {
     this.#report = report;
@@ -27,7 +31,7 @@ export class RepairChecker implements Observer {
     // Only the steps matter.
   }
 
-  stepped({ context, events }: Step): void {
+  stepped({ context, events, at }: Step): void {
     if (context.options.autoRepair !== true) return;
     for (const event of events) {
       if (event.type === 'damaged') this.#coverage.count('damage found by a running node');
@@ -38,7 +42,10 @@ export class RepairChecker implements Observer {
     this.#seen.add(configuration);
     const { voters, learners } = configuration;
     const replaced = learners.filter(({ node }) => voters.some((voter) => voter.node === node));
-    if (replaced.length > 1)
+    for (const { node } of replaced) if (!this.#begunAt.has(node)) this.#begunAt.set(node, at);
+    // The margin covers the drift of the leader's clock.
+    const turnMs = 0.9 * REPAIR_TURN_TIMEOUTS * context.options.electionMaxMs;
+    if (replaced.filter(({ node }) => at - (this.#begunAt.get(node) ?? at) < turnMs).length > 1)
       this.#report({ code: 'REPAIR', text: `several nodes are replaced at once: ${replaced.map(keyOf).join(' ')}` });
   }
 }

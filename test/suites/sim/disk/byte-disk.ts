@@ -2,7 +2,13 @@ import type { DirectoryId } from '../../../../src/base/ids.js';
 import type { MemberAddress } from '../../../../src/raft/types.js';
 import type { Store } from '../../../../src/replica/ports.js';
 import type { Genesis, Loaded } from '../../../../src/replica/types.js';
-import { DATABASE, inspectDirectory, prepareDirectory, type ExpectedOwner } from '../../../../src/storage/directory.js';
+import {
+  DATABASE,
+  IDENTITY_FILE,
+  inspectDirectory,
+  prepareDirectory,
+  type ExpectedOwner,
+} from '../../../../src/storage/directory.js';
 import type { RestoredState } from '../../../../src/storage/format/restore.js';
 import { storeGenesis } from '../../../../src/storage/initialize.js';
 import { moveMember } from '../../../../src/storage/move.js';
@@ -18,8 +24,8 @@ import { writeRestore } from '../../../../src/storage/restore.js';
 import { retireDirectory, type Retirement } from '../../../../src/storage/retired.js';
 import type { CrashOptions, Disk, DirectoryState, SimRuntime } from '../ports.js';
 import { flipByte, dataDirectoryOf, plantRecord } from './damage.js';
-import { Device, type DiskLatency } from './device.js';
-import { DirectoryNode } from './file-tree.js';
+import { Device, type DiskLatency, type Outage } from './device.js';
+import { DirectoryNode, FileNode } from './file-tree.js';
 import { leftOver } from './left-over.js';
 import { ProcessStore } from './process-store.js';
 import { DatabaseNode, simulatedDatabases } from './sim-database.js';
@@ -132,6 +138,12 @@ export class ByteDisk implements Disk {
     if (database instanceof DatabaseNode) plantRecord(database.records);
   }
 
+  /** Empties IDENTITY. A start finds that before its first write. */
+  damageIdentity(): void {
+    const file = find(this.#root, `${PATH}/${IDENTITY_FILE}`);
+    if (file instanceof FileNode) file.replace(new Uint8Array(0));
+  }
+
   /** Returns what a node would load. No process may be running. */
   read(): Promise<Loaded> {
     return readMember(PATH, this.#expected, this.#ports());
@@ -154,6 +166,11 @@ export class ByteDisk implements Disk {
 
   fail(code: 'EIO' | 'ENOSPC'): void {
     this.#device.fault = code;
+  }
+
+  /** Begins an outage, or ends it if `outage` is empty. */
+  setOutage(outage: Outage): void {
+    this.#device.outage = outage;
   }
 
   delaySyncs(ms: number): void {

@@ -17,7 +17,7 @@ export interface DiskLatency {
 /** One disk operation of a process. */
 export interface DiskOperation<T> {
   readonly latencyKind: keyof DiskLatency;
-  /** False for reads, which are exempt from injected failures and stalls. */
+  /** False for reads, which are exempt from stalls and from the failures of writes. */
   readonly writes: boolean;
   /** Applies the full effect. Runs when the operation completes, or when a crash or failure keeps the whole write. */
   readonly apply: () => T;
@@ -27,8 +27,20 @@ export interface DiskOperation<T> {
   readonly failsCleanly?: boolean;
 }
 
-/** The error of a failed write: the disk is broken (EIO) or full (ENOSPC). */
-export type FaultCode = 'EIO' | 'ENOSPC';
+/** The error of a failed write: the disk is broken (EIO), full (ENOSPC) or read-only (EROFS). */
+export type FaultCode = 'EIO' | 'ENOSPC' | 'EROFS';
+
+/** A fault that lasts until it is ended, also across restarts. It loses no data. */
+export interface Outage {
+  /** Reads of a file's contents fail. `once` ends with the first of them. */
+  readonly failsReads?: true | 'once';
+  readonly failsWrites?: FaultCode;
+}
+
+/** Whether `error` is that of an injected fault. */
+export function isInjected(error: Error): boolean {
+  return 'code' in error && (error.code === 'EIO' || error.code === 'ENOSPC' || error.code === 'EROFS');
+}
 
 interface PendingOperation {
   readonly operation: DiskOperation<unknown>;
@@ -50,6 +62,7 @@ export class Device {
   syncDelayMs = 0;
   /** The error with which the next write to complete will fail. */
   fault: FaultCode | undefined;
+  outage: Outage = {};
   /** Is called just before a write takes effect, while the disk is still as the previous write left it. */
   beforeWrite: () => void = noop;
   readonly #streams: Streams;
@@ -75,6 +88,14 @@ export class Device {
   /** Draws a time uniformly from the range. */
   draw([low, high]: readonly [number, number]): number {
     return between(this.#streams('latency'), low, high);
+  }
+
+  /** Throws if an outage fails the read of an existing file. */
+  read(): void {
+    const { failsReads } = this.outage;
+    if (failsReads === undefined) return;
+    if (failsReads === 'once') this.outage = {};
+    throw Object.assign(new Error('EIO: the read failed'), { code: 'EIO', syscall: 'read' });
   }
 
   newDirectoryId(): DirectoryId {
@@ -191,7 +212,7 @@ export class DiskProcess {
         if (operation.writes) device.beforeWrite();
         const code = operation.writes ? this.#failure() : undefined;
         if (code !== undefined) {
-          if (operation.failsCleanly !== true) this.#leaveHalfDone(operation);
+          if (operation.failsCleanly !== true && code !== 'EROFS') this.#leaveHalfDone(operation);
           failed(Object.assign(new Error(`${code}: the write failed`), { code }));
           return;
         }
@@ -218,7 +239,8 @@ export class DiskProcess {
   /** Like {@link perform}, but immediate unless the disk stalls or fails. Models a write to the page cache. */
   performNow(operation: DiskOperation<void>): Promise<void> {
     const device = this.#device;
-    const plain = this.#alive && !device.stalled && device.fault === undefined && this.#broken === undefined;
+    const fault = device.fault ?? device.outage.failsWrites ?? this.#broken;
+    const plain = this.#alive && !device.stalled && fault === undefined;
     if (!plain) return this.perform(operation);
     device.beforeWrite();
     device.countdown.began();
@@ -264,7 +286,11 @@ export class DiskProcess {
 
   #failure(): FaultCode | undefined {
     const device = this.#device;
-    const { fault } = device;
+    const { fault, outage } = device;
+    if (outage.failsWrites !== undefined) {
+      this.#failed = true;
+      return outage.failsWrites;
+    }
     if (this.#broken !== undefined || fault === undefined) return this.#broken;
     device.fault = undefined;
     this.#failed = true;

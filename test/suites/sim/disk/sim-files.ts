@@ -38,7 +38,9 @@ export function simulatedFiles(root: DirectoryNode, device: Device, process: Dis
   const readFile = (path: string) =>
     read(() => {
       const node = find(root, path);
-      return node instanceof FileNode ? node.bytes.slice() : undefined;
+      if (!(node instanceof FileNode)) return undefined;
+      device.read();
+      return node.bytes.slice();
     });
 
   return {

@@ -5,6 +5,7 @@ const STEP_ASIDE = 'src/replica/repair/step-aside.ts';
 const OWN_DISK = 'src/replica/repair/own-disk.ts';
 const REPLACE = 'src/storage/replace.ts';
 const REWRITE = 'src/storage/rewrite.ts';
+const RETRY = 'src/node/directory-retry.ts';
 const BOOTSTRAP = 'src/bootstrap/machine.ts';
 const REPAIR = { area: 'storage', source: 'docs/internals/repair.md' } as const;
 
@@ -103,9 +104,9 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     ...REPAIR,
     name: 'repairs-overlap',
     file: PEERS,
-    text: 'if (unfinished.length > 0) return unfinished;',
-    replacement: 'if (unfinished.length > 1) return unfinished;',
-    rule: 'A leader repairs one node at a time.',
+    text: 'time.nowMs < endsAt)) return unfinished;',
+    replacement: 'time.nowMs < -endsAt)) return unfinished;',
+    rule: 'A leader begins no repair within the turn of another.',
     code: 'REPAIR',
   },
   {
@@ -135,8 +136,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     ...REPAIR,
     name: 'removed-node-repaired',
     file: PEERS,
-    text: 'for (const { node, peerAddress } of suspects(context)) {',
-    replacement: 'for (const { node, peerAddress } of [...suspects(context), ...options.addresses]) {',
+    text: 'for (const { node, peerAddress } of suspects(context, repair)) {',
+    replacement: 'for (const { node, peerAddress } of [...suspects(context, repair), ...options.addresses]) {',
     also: [
       {
         file: PEERS,
@@ -182,6 +183,60 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     text: 'if (!names.includes(SETTING_ASIDE_FILE)) {',
     replacement: 'if (names.length > 0) {',
     rule: 'A repair that a crash has interrupted keeps the files that it has already set aside.',
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
+    name: 'waiting-node-never-retries',
+    file: RETRY,
+    text: 'this.#ports.after(RETRY_MS,',
+    replacement: 'this.#ports.after(1_000 * RETRY_MS,',
+    rule: 'A node that waits for its repair keeps trying its own directory.',
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
+    name: 'usable-directory-given-up',
+    file: RETRY,
+    text: 'this.stop().then(() => this.#try());',
+    replacement: 'this.stop();',
+    rule: 'A node tries its directory once more before it gives it up.',
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
+    name: 'failed-read-is-failing-disk',
+    file: REPLACE,
+    text: 'if (isUnreadable(error)) throw error;',
+    replacement: 'if (isUnreadable(error) && unixMs < 0) throw error;',
+    rule: 'A failed read never ends a node for good.',
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
+    name: 'repair-without-write-test',
+    file: REPLACE,
+    text: 'await testWrite(path, files);',
+    replacement: 'if (unixMs < 0) await testWrite(path, files);',
+    rule: 'A node whose disk takes no write asks for no repair.',
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
+    name: 'stuck-repair-blocks-others',
+    file: PEERS,
+    text: 'time.nowMs + REPAIR_TURN_TIMEOUTS * options.electionMaxMs',
+    replacement: 'time.nowMs + 1_000 * REPAIR_TURN_TIMEOUTS * options.electionMaxMs',
+    rule: 'A repair that does not end blocks no other.',
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
+    name: 'outage-is-damage',
+    file: 'src/storage/scrub.ts',
+    text: 'if (!isUnreadable(error)) throw error;',
+    replacement: 'if (!isUnreadable(error) || disk.write > 0) throw error;',
+    rule: 'A running node does not take an outage of its disk for damage.',
     code: 'REPAIR',
   },
 ];

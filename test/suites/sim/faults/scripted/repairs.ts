@@ -1,24 +1,31 @@
 /** The conditions under which a node repairs itself, and those under which it must not. */
 import { isDeepStrictEqual } from 'node:util';
 import { nextInt } from '../../../../../src/base/random.js';
-import { membershipOf } from '../../../../../src/raft/view.js';
 import { repairView } from '../../../../../src/replica/repair/state.js';
 import { DATABASE, IDENTITY_FILE, MARK_FILE, SET_ASIDE_FOLDER } from '../../../../../src/storage/directory.js';
-import { isRepaired } from '../../checkers/repairs.js';
 import { ByteDisk } from '../../disk/byte-disk.js';
 import type { SimMember } from '../../member.js';
-import { listsMember } from '../../membership.js';
-import type { Parameters } from '../../parameters.js';
 import { CLUSTER } from '../../process.js';
-import { sameMachines } from '../../profiles/alike.js';
 import { chance, pick } from '../../random.js';
+import {
+  check,
+  damageAtRest,
+  damageTable,
+  diskOf,
+  expect,
+  expectRepair,
+  expectUntouched,
+  isListedAt,
+  KILLED,
+  repairsOf,
+  restart,
+  scenario,
+  WATCH_MS,
+  wipe,
+} from './repair-kit.js';
+import { PASSING_FAULT_SCENARIOS } from './passing-faults.js';
 import type { Scenario, Stage } from './stage.js';
 
-const KILLED = { lose: 'none', inFlight: 'lost' } as const;
-/** A repair takes a few election timeouts. One that has not begun after this time never will. */
-const WATCH_MS = 5_000;
-/** The limit for a whole repair, which may include crashes and elections. */
-const REPAIR_MS = 20_000;
 /** The disk operations from a leader's agreement to the new member's first log write. */
 const REPAIR_OPERATIONS = 30;
 
@@ -35,29 +42,8 @@ export const REPAIR_SCENARIOS: readonly Scenario[] = [
   scenario('an empty node runs at another address', runElsewhere),
   scenario('one node cannot repair', mixSettings),
   scenario('a start fails without damage', failHarmlessly),
+  ...PASSING_FAULT_SCENARIOS,
 ];
-
-function scenario(name: string, run: Scenario['run'], { nodes = 3, weight = 3 } = {}): Scenario {
-  const overrides = ({ replica, clients }: Parameters): Partial<Parameters> => ({
-    ...sameMachines(nodes),
-    codecs: true,
-    replica: { ...replica, autoRepair: true, scrubPauseMs: 500 },
-    clients: { ...clients, workers: 1, watchers: 0, pauseMs: [50, 400] },
-    durationMs: 10 * REPAIR_MS,
-    faultWeights: [],
-    deaf: 'nobody',
-  });
-  return {
-    name,
-    weight,
-    overrides,
-    async run(stage, leader) {
-      await stage.until(() => stage.world.members.every((member) => isRepaired(leader, member)));
-      await stage.wait(1_000);
-      await run(stage, await stage.leader());
-    },
-  };
-}
 
 /** No replacement could mend two of three nodes. Afterwards, their disks must hold all that they have promised. */
 async function rotTogether(stage: Stage, leader: SimMember): Promise<void> {
@@ -246,64 +232,4 @@ async function failHarmlessly(stage: Stage, leader: SimMember): Promise<void> {
   member.start();
   await stage.wait(WATCH_MS);
   check(stage, isDeepStrictEqual(member.member, before), `${member.node} repairs a directory that is not damaged`);
-}
-
-function diskOf({ disk }: SimMember): ByteDisk {
-  if (!(disk instanceof ByteDisk)) throw new Error('only a disk that holds bytes can be repaired');
-  return disk;
-}
-
-function damageTable(member: SimMember): void {
-  member.corrupted = true;
-  diskOf(member).plantRecord();
-}
-
-function damageAtRest(member: SimMember): void {
-  member.kill(KILLED);
-  damageTable(member);
-}
-
-function wipe(member: SimMember): void {
-  member.kill(KILLED);
-  member.disk.wipe();
-  member.wiped = true;
-  member.start();
-}
-
-async function restart(stage: Stage, member: SimMember): Promise<void> {
-  member.kill(KILLED);
-  member.start();
-  await stage.until(() => isRepaired(stage.world.leader(), member));
-  await stage.wait(1_000);
-}
-
-function repairsOf({ replica }: SimMember): number {
-  return replica === undefined ? 0 : repairView(replica.context.repair).repairs.length;
-}
-
-function isListedAt(leader: SimMember | undefined, { member }: SimMember): boolean {
-  const raft = leader?.replica?.context.raft;
-  return raft !== undefined && member !== undefined && listsMember(membershipOf(raft).configuration, member);
-}
-
-/** Starts the node, whose directory must then stay as it is. */
-async function expectUntouched(stage: Stage, member: SimMember): Promise<void> {
-  const before = diskOf(member).list();
-  member.start();
-  await stage.wait(WATCH_MS);
-  const isUntouched = member.isNew && isDeepStrictEqual(diskOf(member).list(), before);
-  check(stage, isUntouched, `${member.node} has begun a repair to which no majority could agree`);
-}
-
-function expectRepair(stage: Stage, member: SimMember): Promise<void> {
-  return expect(stage, `${member.node} votes again`, () => isRepaired(stage.world.leader(), member));
-}
-
-async function expect(stage: Stage, what: string, condition: () => boolean): Promise<void> {
-  await Promise.race([stage.until(condition), stage.wait(REPAIR_MS)]);
-  check(stage, condition(), `expected within ${REPAIR_MS} ms: ${what}`);
-}
-
-function check({ world }: Stage, holds: boolean, text: string): void {
-  if (!holds) world.report({ code: 'REPAIR', text });
 }
