@@ -59,8 +59,11 @@ export interface Databases {
   open(location: string, files: Files, markedWrite: number): Promise<Database>;
   /** Opens a database that this process has just written and closed, without verifying it. */
   reopen(location: string): Promise<Database>;
-  /** Verifies the files of a database that this process has open. {@link isDamage} tells its errors apart. */
-  reread(location: string, files: Files, pacer: Pacer): Promise<void>;
+  /**
+   * Verifies the files of a database that this process has open. They must hold all writes up to the number `syncedWrite`.
+   * {@link isDamage} tells its errors apart.
+   */
+  reread(location: string, files: Files, pacer: Pacer, syncedWrite: number): Promise<void>;
 }
 
 /** Whether `error` comes from LevelDB. */

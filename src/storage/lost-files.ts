@@ -4,7 +4,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { DATABASE, IDENTITY_FILE, MARK_FILE } from './directory.js';
-import { fileName, Manifest } from './leveldb/manifest.js';
+import { Manifest } from './leveldb/manifest.js';
 
 /**
  * Returns a check for the store that was just opened in `path`. The check describes a file that a restart needs and
@@ -20,8 +20,7 @@ export function lostFileCheck(path: string): () => Promise<string | undefined> {
     const { size } = await stat(file);
     if (size !== readBytes) of.read(await buffer(createReadStream(file, { start: of.offset })));
     readBytes = size;
-    const tables = [...of.tables.keys()].map((number) => fileName(number, 'ldb'));
-    return ['CURRENT', fileName(of.firstLog, 'log'), ...tables];
+    return ['CURRENT', ...of.listedFiles];
   };
 
   const check = async (): Promise<string | undefined> => {

@@ -7,6 +7,7 @@
  */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { sameDigest } from '../base/digest.js';
 import type { Entry } from '../raft/types.js';
 import type { StoreContents } from '../replica/types.js';
 import { encodeStateRecord } from '../wire/record/state.js';
@@ -49,9 +50,9 @@ export async function rewrite(
 ): Promise<void> {
   const { path, ports } = directory;
   const backlog: DataJob[] = [];
-  const start = await queue.between(() => {
+  const { start, checkRecords } = await queue.between(() => {
     queue.copyJobsTo(backlog);
-    return startingPoint(disk, contents);
+    return { start: startingPoint(disk, contents), checkRecords: recordsCheck(disk.table.sum, contents) };
   });
   let database: Database | undefined;
   try {
@@ -59,6 +60,7 @@ export async function rewrite(
     database = await ports.databases.create(join(path, NEW_DATABASE));
     const copy = new Copy(start, database, pacer);
     await copy.writeContents(contents);
+    checkRecords(copy.disk.table.sum);
     for (let round = 0; round < CATCH_UP_ROUNDS; round++) await copy.repeat(backlog.splice(0));
     // The damage may be in this file. Its sync also makes the name of the new database durable.
     await replaceFile(ports.files, path, IDENTITY_FILE, encodeIdentity(directory.identity));
@@ -98,6 +100,23 @@ function startingPoint(disk: DiskState, { compactionIndex }: StoreContents): Omi
     log: new LogIndex(compactionPoint),
     table: { ...disk.table, sum: new TableSum() },
     staging: undefined,
+  };
+}
+
+/**
+ * Returns a check that a new table has the records that `written` has now. Faulty memory can cause both a finding and a wrong
+ * token, which the rewrite would make permanent.
+ */
+function recordsCheck(written: TableSum, { records }: StoreContents): (copied: TableSum) => void {
+  // The disk keeps the oldest batch of finished requests whole, while the memory evicts them one by one.
+  const oldest = records.find(({ type }) => type === 'finished');
+  const exempt = oldest && encodeStateRecord(oldest).key;
+  const expected = written.sumWithout(exempt);
+  return (copied) => {
+    if (!sameDigest(copied.sumWithout(exempt), expected))
+      throw new Error(
+        "the state in this node's memory differs from the one that it has written: check the host's memory",
+      );
   };
 }
 

@@ -41,12 +41,16 @@ async function readsAnyFile({ path, ports }: OpenDirectory, { pace }: Pacer): Pr
 
 async function verify(directory: OpenDirectory, disk: DiskState, queue: WriteQueue, pacer: Pacer): Promise<void> {
   const { path, ports } = directory;
-  const identity = await ports.files.reread(join(path, IDENTITY_FILE), pacer.pace);
-  if (identity !== undefined && !isDeepStrictEqual(decodeIdentity(identity), directory.identity))
+  const reread = async (name: string): Promise<Uint8Array> => {
+    const bytes = await ports.files.reread(join(path, name), pacer.pace);
+    if (bytes === undefined) throw new CorruptBytes(name, 'is missing');
+    return bytes;
+  };
+  if (!isDeepStrictEqual(decodeIdentity(await reread(IDENTITY_FILE)), directory.identity))
     throw new CorruptBytes(IDENTITY_FILE, 'was overwritten with another identity');
-  const mark = await ports.files.reread(join(path, MARK_FILE), pacer.pace);
-  if (mark !== undefined) decodeMarkFile(mark);
-  await ports.databases.reread(join(path, DATABASE), ports.files, pacer);
+  const mark = decodeMarkFile(await reread(MARK_FILE));
+  if (mark.write > disk.write) throw new CorruptBytes(MARK_FILE, `records write ${mark.write}, which was never made`);
+  await ports.databases.reread(join(path, DATABASE), ports.files, pacer, disk.write);
   const check = await queue.between(() => contentsCheck(disk, pacer));
   await check();
 }

@@ -25,6 +25,12 @@ export class TableSum {
     return this.#sum;
   }
 
+  /** Returns the sum without the record that has this key, or the whole sum if there is none. */
+  sumWithout(key: Uint8Array | undefined): Digest {
+    const digest = key && this.#digests.get(nameOf(key));
+    return digest === undefined ? this.#sum : subtractDigest(this.#sum, unpacked(digest));
+  }
+
   /** Adds a record, or replaces the record with the same key. */
   put(key: Uint8Array, value: Uint8Array): void {
     const name = nameOf(key);
@@ -43,7 +49,7 @@ export class TableSum {
     const digest = this.#digests.get(name);
     if (digest === undefined) return;
     this.#digests.delete(name);
-    this.#sum = subtractDigest(this.#sum, { high: digest.signedHigh >>> 0, low: digest.signedLow >>> 0 });
+    this.#sum = subtractDigest(this.#sum, unpacked(digest));
   }
 }
 
@@ -55,6 +61,10 @@ export function recordDigest(key: Uint8Array, value: Uint8Array): Digest {
   bytes.set(key, 2);
   bytes.set(value, 2 + key.length);
   return digestBytes(bytes);
+}
+
+function unpacked({ signedHigh, signedLow }: PackedDigest): Digest {
+  return { high: signedHigh >>> 0, low: signedLow >>> 0 };
 }
 
 function nameOf(key: Uint8Array): string {

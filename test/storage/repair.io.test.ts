@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
@@ -110,20 +110,37 @@ const DAMAGES: Record<string, (path: string) => void> = {
   },
 };
 
+/** These leave no bad checksum, so a start notices them only after LevelDB has opened the files. */
+const LOSSES: typeof DAMAGES = {
+  'a zeroed write-ahead log': (path) => {
+    const log = newest(path, /log$/);
+    writeFileSync(log, Buffer.alloc(statSync(log).size), { flag: 'r+' });
+  },
+  'an emptied write-ahead log': (path) => {
+    truncateSync(newest(path, /log$/));
+  },
+  'an emptied MANIFEST': (path) => {
+    truncateSync(newest(path, /^MANIFEST/));
+  },
+};
+
 describe('a running store', () => {
-  it.each(Object.entries(DAMAGES))('finds damage in %s, and a rewrite mends it', async (_, damage) => {
-    const { path, store, reports } = await running();
-    expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
-    damage(path);
-    expect(await scrubbed(store, reports)).toMatchObject({ type: 'damaged' });
-    store.rewrite(CONTENTS);
-    await reports.until('rewritten');
-    expect(reports.latest).toEqual({ type: 'rewritten', error: undefined });
-    expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
-    await store.close();
-    expect(await readMember(path, EXPECTED)).toMatchObject({ records: RECORDS, entries: entries(1, 9, 1) });
-    expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'MARK', 'REPAIRS', 'database']);
-  });
+  it.each(Object.entries({ ...DAMAGES, ...LOSSES }))(
+    'finds damage in %s, and a rewrite mends it',
+    async (_, damage) => {
+      const { path, store, reports } = await running();
+      expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
+      damage(path);
+      expect(await scrubbed(store, reports)).toMatchObject({ type: 'damaged' });
+      store.rewrite(CONTENTS);
+      await reports.until('rewritten');
+      expect(reports.latest).toEqual({ type: 'rewritten', error: undefined });
+      expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
+      await store.close();
+      expect(await readMember(path, EXPECTED)).toMatchObject({ records: RECORDS, entries: entries(1, 9, 1) });
+      expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'MARK', 'REPAIRS', 'database']);
+    },
+  );
 
   it.each([
     ['one file', 'damaged', /ldb$/, Infinity],
@@ -172,6 +189,18 @@ describe('a running store', () => {
     expect(reports.latest).toEqual({ type: 'rewritten', error: undefined });
     const records = [...RECORDS, domainRecord('z', last)];
     expect(await readMember(path, EXPECTED)).toMatchObject({ records, entries: entries(1, last, 1) });
+  });
+
+  it.each([
+    ['differs', [domainRecord('x', 2, 'holder-in-a-table'), domainRecord('y', 7)]],
+    ['is missing', RECORDS.slice(1)],
+  ])('keeps the old database if a lease in memory %s', async (_, records) => {
+    const { path, store, reports } = await running();
+    store.rewrite({ ...CONTENTS, records });
+    await reports.until('rewritten');
+    expect(reports.latest).toMatchObject({ error: expect.stringContaining('differs') as string });
+    await store.close();
+    expect((await readMember(path, EXPECTED)).records).toEqual(RECORDS);
   });
 
   it('keeps the old database if the log in memory differs from it', async () => {

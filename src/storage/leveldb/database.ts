@@ -44,9 +44,9 @@ export const levelDatabases: Databases = {
     }
   },
   reopen: openLevel,
-  async reread(location, files, pacer) {
+  async reread(location, files, pacer, syncedWrite) {
     await checkLevelLog(location, files);
-    await rereadDatabaseFiles(location, files, pacer);
+    await rereadDatabaseFiles(location, files, pacer, syncedWrite);
   },
 };
 

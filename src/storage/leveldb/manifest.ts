@@ -25,6 +25,11 @@ export class Manifest {
     return this.#end - (this.#end % BLOCK_BYTES);
   }
 
+  /** The names of the oldest live log and of the tables. LevelDB does not list its newer logs. */
+  get listedFiles(): string[] {
+    return [fileName(this.firstLog, 'log'), ...this.tables.keys().map((number) => fileName(number, 'ldb'))];
+  }
+
   /** Applies the edits that are new in `bytes`. Throws {@link CorruptBytes}. */
   read(bytes: Uint8Array): void {
     const { offset, name } = this;

@@ -6,23 +6,58 @@ import type { Files } from '../files.js';
 import { fileName, liveLogs, Manifest } from './manifest.js';
 import { intactPrefix, recordsFrom } from './record-file.js';
 import { checkTable } from './table-file.js';
+import { lastUnbrokenWrite, writesInBatch, writesInTable } from './write-numbers.js';
 
-/** Throws {@link CorruptBytes} if a live file is damaged. `lost-files.ts` notices the missing ones. */
-export async function rereadDatabaseFiles(location: string, files: Files, pacer: Pacer): Promise<void> {
-  const read = (name: string): Promise<Uint8Array | undefined> => files.reread(join(location, name), pacer.pace);
+type Read = (name: string) => Promise<Uint8Array | undefined>;
+
+/** Throws {@link CorruptBytes} if a live file is damaged or missing, or if the files lack a write up to `syncedWrite`. */
+export async function rereadDatabaseFiles(
+  location: string,
+  files: Files,
+  pacer: Pacer,
+  syncedWrite: number,
+): Promise<void> {
+  const read: Read = (name) => files.reread(join(location, name), pacer.pace);
+  const version = await readManifest(read, pacer);
+  const logs = liveLogs(version, (await files.list(location)) ?? []);
+  const absent: string[] = [];
+  const logged: number[] = [];
+  // The logs come first, because LevelDB soon deletes them.
+  for (const name of new Set([fileName(version.firstLog, 'log'), ...logs])) {
+    const bytes = await checkedRecords(name, read, pacer, (batch) => logged.push(...writesInBatch(batch)));
+    if (bytes === undefined) absent.push(name);
+  }
+  const inTables: number[] = [];
+  for (const [number, size] of version.tables) {
+    const name = fileName(number, 'ldb');
+    const bytes = await read(name);
+    if (bytes === undefined) {
+      absent.push(name);
+      continue;
+    }
+    for (const blockBytes of checkTable(bytes, size, name)) await pacer.pace(blockBytes);
+    inTables.push(...writesInTable(bytes, name));
+  }
+  if (absent.length > 0) {
+    // LevelDB deletes a file only after it has unlisted it. Its writes are then in a table that the next scrub reads.
+    const lost = (await readManifest(read, pacer)).listedFiles.find((name) => absent.includes(name));
+    if (lost !== undefined) throw new CorruptBytes(lost, 'is missing');
+    return;
+  }
+  // A log that is zeroed or cut off looks like one that ends there.
+  const last = lastUnbrokenWrite(inTables, logged);
+  if (last < syncedWrite)
+    throw new CorruptBytes('the write-ahead log', `ends with write ${last}, but write ${syncedWrite} was synced`);
+}
+
+async function readManifest(read: Read, pacer: Pacer): Promise<Manifest> {
   const current = await read('CURRENT');
-  if (current === undefined) return;
+  if (current === undefined) throw new CorruptBytes('CURRENT', 'is missing');
   const version = new Manifest(current);
   const edits = await checkedRecords(version.name, read, pacer);
   if (edits === undefined) throw new CorruptBytes('CURRENT', `names ${version.name}, which does not exist`);
   version.read(edits);
-  // The logs come first, because LevelDB soon deletes them.
-  for (const name of liveLogs(version, (await files.list(location)) ?? [])) await checkedRecords(name, read, pacer);
-  for (const [number, size] of version.tables) {
-    const name = fileName(number, 'ldb');
-    const bytes = await read(name);
-    if (bytes !== undefined) for (const blockBytes of checkTable(bytes, size, name)) await pacer.pace(blockBytes);
-  }
+  return version;
 }
 
 /**
@@ -31,12 +66,13 @@ export async function rereadDatabaseFiles(location: string, files: Files, pacer:
  */
 async function checkedRecords(
   name: string,
-  read: (name: string) => Promise<Uint8Array | undefined>,
+  read: Read,
   pacer: Pacer,
+  visit?: (record: Uint8Array) => void,
 ): Promise<Uint8Array | undefined> {
   const bytes = await read(name);
   if (bytes === undefined) return undefined;
-  const length = await pacedIntactLength(bytes, name, pacer);
+  const length = await pacedIntactLength(bytes, name, pacer, visit);
   if (length < bytes.length) {
     await pacer.awaitWrites();
     const later = await read(name);
@@ -47,10 +83,16 @@ async function checkedRecords(
   return bytes.subarray(0, length);
 }
 
-async function pacedIntactLength(bytes: Uint8Array, name: string, { pace }: Pacer): Promise<number> {
+async function pacedIntactLength(
+  bytes: Uint8Array,
+  name: string,
+  { pace }: Pacer,
+  visit?: (record: Uint8Array) => void,
+): Promise<number> {
   let length = 0;
   try {
-    for (const { end } of recordsFrom(bytes, 0, name)) {
+    for (const { record, end } of recordsFrom(bytes, 0, name)) {
+      visit?.(record);
       await pace(end - length);
       length = end;
     }

@@ -9,15 +9,10 @@
 import { join } from 'node:path';
 import { CorruptBytes } from '../../wire/codec/corrupt.js';
 import type { Files } from '../files.js';
-import { HARD_KEY } from '../format/keys.js';
-import { decodeHardState } from '../format/records.js';
 import { fileName, liveLogs, Manifest } from './manifest.js';
-import { intactPrefix, VarintReader } from './record-file.js';
-import { checkTable, firstRecord } from './table-file.js';
-
-/** The sequence number and the count that begin a batch. */
-const BATCH_HEADER_BYTES = 12;
-const PUT = 1;
+import { intactPrefix } from './record-file.js';
+import { checkTable } from './table-file.js';
+import { lastUnbrokenWrite, writesInBatch, writesInTable } from './write-numbers.js';
 
 /** A record file that must be cut off at `length` before LevelDB opens it. */
 export interface TornFile {
@@ -42,13 +37,12 @@ export async function checkDatabaseFiles(location: string, files: Files, markedW
   };
   const version = new Manifest(await required(location, 'CURRENT', files));
   version.read((await intactPart(version.name)).bytes);
-  const newestInTables: Uint8Array[] = [];
+  const newestInTables: number[] = [];
   for (const [number, size] of version.tables) {
     const name = fileName(number, 'ldb');
     const bytes = await required(location, name, files);
     Array.from(checkTable(bytes, size, name));
-    const [key, value] = firstRecord(bytes, name);
-    if (isHardKey(key) && value.length > 0) newestInTables.push(Uint8Array.from(value));
+    newestInTables.push(...writesInTable(bytes, name));
   }
   const logs = liveLogs(version, (await files.list(location)) ?? []);
   if (logs.length === 0)
@@ -64,39 +58,9 @@ export async function checkDatabaseFiles(location: string, files: Files, markedW
   const [problem] = problems;
   if (problem === undefined) return torn;
   // A rewritten database begins with the old one's write number, which may not be in a table yet.
-  const known = newestInTables.length > 0 ? newestInTables : firstHardState(beforeAnyLoss.flat());
-  if (lastUnbrokenWrite(known, batches.flat()) < markedWrite) throw problem;
+  const known = newestInTables.length > 0 ? newestInTables : beforeAnyLoss.flat().flatMap(writesInBatch).slice(0, 1);
+  if (lastUnbrokenWrite(known, batches.flat().flatMap(writesInBatch)) < markedWrite) throw problem;
   return torn;
-}
-
-function firstHardState(batches: readonly Uint8Array[]): Uint8Array[] {
-  return batches.flatMap((batch) => [...hardStatesIn(batch)]).slice(0, 1);
-}
-
-/**
- * Returns the last write that no lost one precedes. Each write stores its number in the hard-state record, and LevelDB may
- * have begun a new log after the one that is damaged.
- */
-function lastUnbrokenWrite(known: readonly Uint8Array[], batches: readonly Uint8Array[]): number {
-  let last = Math.max(0, ...known.map((value) => decodeHardState(value).write));
-  for (const batch of batches) {
-    for (const value of hardStatesIn(batch)) if (decodeHardState(value).write === last + 1) last++;
-  }
-  return last;
-}
-
-function* hardStatesIn(batch: Uint8Array): Iterable<Uint8Array> {
-  const reader = new VarintReader(batch.subarray(BATCH_HEADER_BYTES), 'a batch');
-  while (!reader.done) {
-    const isPut = reader.number() === PUT;
-    const key = reader.string();
-    const value = isPut ? reader.string() : undefined;
-    if (value !== undefined && isHardKey(key)) yield value;
-  }
-}
-
-function isHardKey(key: Uint8Array): boolean {
-  return Buffer.compare(key, HARD_KEY) === 0;
 }
 
 async function required(location: string, name: string, files: Files): Promise<Uint8Array> {

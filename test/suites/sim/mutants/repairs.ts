@@ -239,4 +239,13 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     rule: 'A running node does not take an outage of its disk for damage.',
     code: 'REPAIR',
   },
+  {
+    ...REPAIR,
+    name: 'rewrite-trusts-memory',
+    file: REWRITE,
+    text: 'checkRecords(copy.disk.table.sum);',
+    replacement: 'if (disk.write < 0) checkRecords(copy.disk.table.sum);',
+    rule: 'A rewrite compares the records in memory with those that the node has written.',
+    code: 'REPAIR',
+  },
 ];

@@ -32,6 +32,7 @@ const REPAIR_OPERATIONS = 30;
 /** Scenarios with repairs. No other fault occurs, so each knows what must have happened after some time. */
 export const REPAIR_SCENARIOS: readonly Scenario[] = [
   scenario('two disks rot at once', rotTogether),
+  scenario('a rewrite reads faulty memory', rewriteWrongly),
   scenario('a leader finds damage that it may not repair', giveWay),
   scenario('disks keep failing', keepFailing),
   scenario('a repair is interrupted', interrupt, { weight: 8 }),
@@ -55,6 +56,25 @@ async function rotTogether(stage: Stage, leader: SimMember): Promise<void> {
     member.start();
   }
   await stage.acquire(await stage.leader());
+}
+
+/** The memory loses a lease on its way to the store, whose database is intact. */
+async function rewriteWrongly(stage: Stage, leader: SimMember): Promise<void> {
+  const member = stage.other(leader);
+  await stage.acquire(leader);
+  await stage.wait(500);
+  const store = await stage.orWaitForever(member.store);
+  const rewrite = store.rewrite.bind(store);
+  store.rewrite = (contents) => {
+    rewrite({ ...contents, records: contents.records.filter(({ type }) => type !== 'domain') });
+  };
+  // The recovery trials would only add a second report of the same loss.
+  member.corrupted = true;
+  member.dispatch({ type: 'damaged', detail: 'a finding' });
+  await stage.wait(WATCH_MS);
+  check(stage, repairsOf(member) === 0, `${member.node} has replaced its database with a wrong one`);
+  member.corrupted = false;
+  await restart(stage, member);
 }
 
 async function giveWay(stage: Stage, first: SimMember): Promise<void> {
