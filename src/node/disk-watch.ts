@@ -3,33 +3,50 @@ import { errorMessage } from '../base/error-message.js';
 import type { Store } from '../replica/ports.js';
 import type { Event } from '../replica/types.js';
 import type { Log } from '../log/log.js';
+import type { LostFile } from '../storage/lost-files.js';
 import type { NodePorts } from './ports.js';
 
-type LostFileCheck = ReturnType<NodePorts['lostFileCheck']>;
+type LostFileCheck = () => Promise<{ readonly problem: string; readonly isMendable: boolean } | undefined>;
 
 const POLL_MS = 1_000;
 const NEXT =
   'If the original was only moved, move it back. Otherwise start this node with an empty directory, and unless it has autoRepair, run "fencepost member replace" (see docs/operations/troubleshooting.md#recovery). To start over, stop all nodes before you delete their directories';
 
-/** Reports the free space every second, and ends the node if it has lost a file. Returns a function that stops. */
+/**
+ * Reports the free space every second. A lost file is damage if `canMend` says that a rewrite may bring it back, and
+ * otherwise ends the node. Returns a function that stops.
+ */
 export function watchDisk(
   dataDir: string,
   store: Pick<Store, 'filesVersion'>,
   ports: Pick<NodePorts, 'diskFree' | 'lostFileCheck'>,
   log: Log,
   dispatch: (event: Event) => void,
+  canMend: (lost: LostFile) => Promise<boolean>,
   end: (ending: { readonly type: 'disk'; readonly error: Error }) => void,
 ): () => void {
-  const findLostFile = betweenRewrites(store, () => ports.lostFileCheck(dataDir));
+  const findLostFile = betweenRewrites(store, () => {
+    const find = ports.lostFileCheck(dataDir);
+    return async () => {
+      const lost = await find();
+      return lost && { problem: lost.problem, isMendable: await canMend(lost).catch(() => false) };
+    };
+  });
   let stopped = false;
   let areExhausted = false;
   let timer: NodeJS.Timeout | undefined;
   const check = async (): Promise<void> => {
-    const [free, lost] = await Promise.allSettled([ports.diskFree(dataDir), findLostFile()]);
+    // A rewrite may end while the free space is read, which would make an earlier finding stale.
+    const [free] = await Promise.allSettled([ports.diskFree(dataDir)]);
+    const [lost] = await Promise.allSettled([findLostFile()]);
     if (stopped) return;
     if (lost.status === 'fulfilled' && lost.value !== undefined) {
-      end({ type: 'disk', error: new Error(`${lost.value}, so a restart would lose data. ${NEXT}`) });
-      return;
+      const { problem, isMendable } = lost.value;
+      if (!isMendable) {
+        end({ type: 'disk', error: new Error(`${problem}, so a restart would lose data. ${NEXT}`) });
+        return;
+      }
+      dispatch({ type: 'damaged', detail: problem });
     }
     // An error such as a lack of file descriptors says nothing about the files.
     if (lost.status === 'rejected')

@@ -1,7 +1,9 @@
 /** Finds out whether this member has been replaced. Nobody dials such a member, and its streams may be rejected. */
-import { replacementOf } from '../raft/replacement.js';
+import type { NodeId } from '../base/ids.js';
+import { type CommittedMembers, replacementOf } from '../raft/replacement.js';
+import type { MemberAddress } from '../raft/types.js';
 import { leaderOf } from '../raft/view.js';
-import { otherNodes } from '../replica/membership/current.js';
+import { listedMembers, otherNodes } from '../replica/membership/current.js';
 import type { Context } from '../replica/state.js';
 import { replacedBy, type Retirement } from '../storage/retired.js';
 import { MEMBER_STATUS_MS, type PeerMonitor } from '../transport/monitor.js';
@@ -21,15 +23,36 @@ export function watchReplacement(
     if (leaderOf(context.raft) !== undefined) return;
     for (const peer of otherNodes(context))
       peers.status(peer).then(
-        ({ committed }) => {
-          const replacement = committed && replacementOf(context.raft, committed);
-          if (stopped || replacement === undefined) return;
+        ({ committed, status }) => {
+          const retirement = committed && retirementIfReplaced(context, peer.node, committed, status.members);
+          if (stopped || retirement === undefined) return;
           stop();
-          retire({ reason: replacedBy(replacement, peer.node) });
+          retire(retirement);
         },
         // The transport already logs a peer that is down or belongs to another incarnation.
         () => undefined,
       );
   }, MEMBER_STATUS_MS);
   return stop;
+}
+
+/**
+ * Returns the retirement of this member if the report of another node shows that it was replaced. A replacement at this
+ * member's own address has probably run on this host, before its volume was mounted, so the node asks for a repair. If it runs
+ * on another host, no leader ever reaches this one.
+ */
+export function retirementIfReplaced(
+  context: Readonly<Context>,
+  reporter: NodeId,
+  committed: CommittedMembers,
+  reported: readonly MemberAddress[],
+): Retirement | undefined {
+  const replacement = replacementOf(context.raft, committed);
+  if (replacement === undefined) return undefined;
+  const reason = replacedBy(replacement, reporter);
+  const addressIn = (members: readonly MemberAddress[]): string | undefined =>
+    members.find(({ node }) => node === replacement.node)?.peerAddress;
+  if (addressIn(reported) !== addressIn(listedMembers(context))) return { reason };
+  const detail = `the data directory ${replacement.directory} has replaced this one at the same address`;
+  return { reason, need: { cause: 'rolled_back', detail } };
 }

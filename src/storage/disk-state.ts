@@ -45,7 +45,7 @@ export interface OpenDirectory {
 /** The state of an open directory. Only the running job of the write queue changes it. */
 export interface DiskState {
   database: Database;
-  readonly mark: Pick<MarkFile, 'write' | 'lower' | 'close'>;
+  readonly mark: Pick<MarkFile, 'write' | 'lower' | 'recreate' | 'close'>;
   readonly genesis: Genesis;
   log: LogIndex;
   /** The hard state that the last batch wrote. */

@@ -21,15 +21,25 @@ export async function readMark(files: Files, directory: string): Promise<Numbere
 
 /** The open MARK file. Calls must not overlap; only the timer's sync runs concurrently. */
 export class MarkFile {
-  readonly #file: OpenFile;
+  #file: OpenFile;
+  readonly #files: Files;
+  readonly #directory: string;
   readonly #after: StoragePorts['after'];
   readonly #failed: (error: unknown) => void;
   #counter: number;
   #cancelSync: (() => void) | undefined;
   #syncing: Promise<void> | undefined;
 
-  private constructor(file: OpenFile, after: StoragePorts['after'], counter: number, failed: (error: unknown) => void) {
+  private constructor(
+    { files, after }: Pick<StoragePorts, 'files' | 'after'>,
+    directory: string,
+    file: OpenFile,
+    counter: number,
+    failed: (error: unknown) => void,
+  ) {
     this.#file = file;
+    this.#files = files;
+    this.#directory = directory;
     this.#after = after;
     this.#counter = counter;
     this.#failed = failed;
@@ -40,12 +50,13 @@ export class MarkFile {
    * the next one may tear the current slot. `failed` receives the errors of syncs that the timer starts.
    */
   static async open(
-    { files, after }: Pick<StoragePorts, 'files' | 'after'>,
+    ports: Pick<StoragePorts, 'files' | 'after'>,
     directory: string,
     current: NumberedMark,
     failed: (error: unknown) => void,
   ): Promise<MarkFile> {
-    const mark = new MarkFile(await files.openInPlace(join(directory, MARK_FILE)), after, current.counter, failed);
+    const file = await ports.files.openInPlace(join(directory, MARK_FILE));
+    const mark = new MarkFile(ports, directory, file, current.counter, failed);
     try {
       await mark.#put(current);
       await mark.#file.sync();
@@ -72,6 +83,21 @@ export class MarkFile {
    */
   async lower(mark: Mark): Promise<void> {
     await this.#put(mark);
+    await this.#put(mark);
+    await this.#file.sync();
+  }
+
+  /** Durably writes the mark into a new file, because the open one may be damaged or deleted. */
+  async recreate(mark: Mark): Promise<void> {
+    this.#cancelSync?.();
+    this.#cancelSync = undefined;
+    await this.#syncing;
+    await createMark(this.#files, this.#directory, mark);
+    const old = this.#file;
+    this.#file = await this.#files.openInPlace(join(this.#directory, MARK_FILE));
+    this.#counter = 0;
+    await old.close();
+    // The first slot must stay untouched until the second is durable.
     await this.#put(mark);
     await this.#file.sync();
   }

@@ -12,14 +12,14 @@ import type { Entry } from '../raft/types.js';
 import type { StoreContents } from '../replica/types.js';
 import { encodeStateRecord } from '../wire/record/state.js';
 import type { Database, Operation } from './database.js';
-import { DATABASE, IDENTITY_FILE, NEW_DATABASE, OLD_DATABASE } from './directory.js';
+import { DATABASE, NEW_DATABASE, OLD_DATABASE } from './directory.js';
 import { type DiskState, markAt, type OpenDirectory } from './disk-state.js';
-import { replaceFile } from './files.js';
-import { encodeIdentity } from './format/identity.js';
+import { undefinedIfMissing } from './files.js';
 import { GENESIS_KEY, POINTER_KEY, tableKeys } from './format/keys.js';
 import { encodePointer, sealGenesis } from './format/records.js';
 import { LogIndex } from './log-index.js';
 import { SLICE_BYTES, type SlicePacer } from './pacer.js';
+import { claimDirectory } from './predecessor.js';
 import { type DataJob, performDataJob, type WriteQueue } from './queue.js';
 import { writeRepairs } from './repairs-file.js';
 import { TableSum } from './table-sum.js';
@@ -34,6 +34,7 @@ const CATCH_UP_ROUNDS = 3;
 const NO_MARK: DiskState['mark'] = {
   write: () => Promise.resolve(),
   lower: () => Promise.resolve(),
+  recreate: () => Promise.resolve(),
   close: () => Promise.resolve(),
 };
 
@@ -55,15 +56,18 @@ export async function rewrite(
     return { start: startingPoint(disk, contents), checkRecords: recordsCheck(disk.table.sum, contents) };
   });
   let database: Database | undefined;
+  let isClaimed = false;
   try {
+    await claimDirectory(directory, start.table.snapshot.configuration);
+    isClaimed = true;
     await removeSpareDatabases(directory);
     database = await ports.databases.create(join(path, NEW_DATABASE));
     const copy = new Copy(start, database, pacer);
     await copy.writeContents(contents);
     checkRecords(copy.disk.table.sum);
     for (let round = 0; round < CATCH_UP_ROUNDS; round++) await copy.repeat(backlog.splice(0));
-    // The damage may be in this file. Its sync also makes the name of the new database durable.
-    await replaceFile(ports.files, path, IDENTITY_FILE, encodeIdentity(directory.identity));
+    // This makes the name of the new database durable.
+    await ports.files.syncDirectory(path);
     await queue.between(async () => {
       await copy.repeat(backlog.splice(0));
       if (!isDeepStrictEqual(markAt(copy.disk, copy.disk.log.last), markAt(disk, disk.log.last)))
@@ -80,7 +84,7 @@ export async function rewrite(
   } finally {
     queue.copyJobsTo(undefined);
     await database?.close();
-    if (!queue.hasFailed) await removeSpareDatabases(directory);
+    if (isClaimed && !queue.hasFailed) await removeSpareDatabases(directory);
   }
 }
 
@@ -126,13 +130,13 @@ async function switchDatabases({ path, ports }: OpenDirectory, disk: DiskState, 
   const location = join(path, DATABASE);
   await disk.database.close();
   await files.syncDirectory(join(path, NEW_DATABASE));
-  await files.rename(location, join(path, OLD_DATABASE));
+  // The old database may have been deleted.
+  await files.rename(location, join(path, OLD_DATABASE)).catch(undefinedIfMissing);
   await files.syncDirectory(path);
   await files.rename(join(path, NEW_DATABASE), location);
   await files.syncDirectory(path);
   Object.assign(disk, copy, { database: await databases.reopen(location), mark: disk.mark });
-  // This writes both slots, in case the damage was there.
-  await disk.mark.lower(markAt(disk, disk.log.last));
+  await disk.mark.recreate(markAt(disk, disk.log.last));
 }
 
 /** The new database. It collects the batches of many writes, so that it needs fewer syncs than the old one and catches up. */

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { cp, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, it, onTestFinished } from 'vitest';
@@ -31,7 +31,7 @@ it.each(['IDENTITY', 'MARK', 'CURRENT', 'MANIFEST', '.log', '.ldb'])('finds a de
   const { check, find } = await running();
   const file = await find(part);
   await rm(file);
-  expect(await check()).toBe(`${file} no longer exists`);
+  expect(await check()).toEqual({ problem: `${file} no longer exists`, isOnlyDeleted: true });
 });
 
 it.each(['.', 'database'])('finds that the directory %s was swapped for its copy', async (name) => {
@@ -39,7 +39,14 @@ it.each(['.', 'database'])('finds that the directory %s was swapped for its copy
   const folder = join(path, name);
   await rename(folder, `${folder}.old`);
   await cp(`${folder}.old`, folder, { recursive: true });
-  expect(await check()).toContain('was replaced');
+  expect(await check()).toEqual({ problem: expect.stringContaining('was replaced') as string, isOnlyDeleted: false });
+});
+
+it('tells an empty mount point from deleted files', async () => {
+  const { path, check } = await running();
+  await rename(path, `${path}.old`);
+  await mkdir(path);
+  expect(await check()).toMatchObject({ isOnlyDeleted: false });
 });
 
 it('ignores the files that compactions delete, and the diagnostic log', async () => {
@@ -53,7 +60,7 @@ it('ignores the files that compactions delete, and the diagnostic log', async ()
     await finished;
   }
   await rm(await find('.log'));
-  expect(await check()).toContain('.log no longer exists');
+  expect((await check())?.problem).toContain('.log no longer exists');
 });
 
 it('takes no other error for a loss', async () => {

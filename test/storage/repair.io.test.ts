@@ -1,4 +1,13 @@
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
@@ -124,8 +133,18 @@ const LOSSES: typeof DAMAGES = {
   },
 };
 
+const DELETIONS = Object.fromEntries(
+  [/^IDENTITY/, /^MARK/, /^database$/, /CURRENT/, /\.log/, /\.ldb/, /./].map((pattern) => [
+    `a directory without ${String(pattern)}`,
+    (path: string) => {
+      for (const name of readdirSync(path, { recursive: true, encoding: 'utf8' }))
+        if (pattern.test(name)) rmSync(join(path, name), { recursive: true, force: true });
+    },
+  ]),
+);
+
 describe('a running store', () => {
-  it.each(Object.entries({ ...DAMAGES, ...LOSSES }))(
+  it.each(Object.entries({ ...DAMAGES, ...LOSSES, ...DELETIONS }))(
     'finds damage in %s, and a rewrite mends it',
     async (_, damage) => {
       const { path, store, reports } = await running();

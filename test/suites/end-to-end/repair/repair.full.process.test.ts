@@ -183,3 +183,23 @@ it('a node that needs a third repair within a day exits with 1, until it gets a 
   await untilVoter(cluster, node);
   expect(await isHeld(cluster, node, lease)).toBe(true);
 });
+
+it('a node that starts on the volume of the member that it has replaced repairs itself again', async () => {
+  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  const node = cluster.other(await cluster.untilLeader());
+  const volume = join(dirname(node.dataDir), 'volume');
+  await cluster.kill(node);
+  await rename(node.dataDir, volume);
+  cluster.start(node);
+  await untilVoter(cluster, node);
+  await hold(cluster, 'held');
+  await cluster.kill(node);
+  await cluster.wipe(node);
+  await rename(volume, node.dataDir);
+
+  cluster.start(node);
+
+  expect(await untilLine(node, REPAIRED)).toMatchObject({ cause: 'rolled_back', method: 'replace' });
+  await until('the start of the new member', () => linesOf(node, STARTED).length === 2);
+  await untilVoter(cluster, node);
+});

@@ -1,5 +1,5 @@
 import { existsSync, globSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { LOG_KEEP_BYTES } from '../../../../src/base/limits.js';
@@ -98,4 +98,43 @@ it('the history survives the repair of every node, without a gap', async () => {
 
   const { stdout } = await command([cluster.node(0)], 'history', 'past', '--json');
   expect(JSON.parse(stdout)).toMatchObject({ tenures: [{ token: String(lease.token) }], gaps: [] });
+});
+
+it('a volume that is mounted after the repair, and a deleted file, cost no member', async () => {
+  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  const lease = await hold(cluster, 'held');
+  const [late, other] = [cluster.node(0), cluster.node(1)];
+  const [volume, mountPoint] = [`${late.dataDir}.volume`, `${late.dataDir}.mount-point`];
+  // A symbolic link changes in one step, as a mount does.
+  const mount = async (target: string): Promise<void> => {
+    await symlink(target, `${late.dataDir}.link`);
+    await rename(`${late.dataDir}.link`, late.dataDir);
+  };
+  await cluster.kill(late);
+  await rename(late.dataDir, volume);
+  await mkdir(mountPoint);
+  await mount(mountPoint);
+  cluster.start(late);
+  await untilVoter(cluster, late);
+  // The node must have applied the end of its repair. Before that, it would exit and return as its old member.
+  await hold(cluster, 'after');
+  const { appliedRevision } = await cluster.status(await cluster.untilLeader());
+  await until('the node to catch up', async () => (await cluster.status(late)).appliedRevision >= appliedRevision);
+  const directories = await Promise.all([late, other].map((node) => directoryOf(node)));
+
+  await mount(volume);
+  await rm(join(other.dataDir, 'MARK'));
+
+  for (const node of [late, other])
+    await until(
+      `the rewrite of ${node.name}`,
+      () => linesOf(node, REPAIRED).some(({ method }) => method === 'rewrite'),
+      { more: () => node.log },
+    );
+  expect(await readdir(join(volume, 'set-aside'))).toEqual(expect.arrayContaining(['IDENTITY', 'database']));
+  await cluster.kill(late, other);
+  for (const node of [late, other]) cluster.start(node);
+  await cluster.untilAllServe();
+  expect(await Promise.all([late, other].map((node) => directoryOf(node)))).toEqual(directories);
+  expect(await isHeld(cluster, late, lease)).toBe(true);
 });

@@ -29,7 +29,7 @@ import { DirectoryNode, FileNode } from './file-tree.js';
 import { leftOver } from './left-over.js';
 import { ProcessStore } from './process-store.js';
 import { DatabaseNode, simulatedDatabases } from './sim-database.js';
-import { find, simulatedFiles } from './sim-files.js';
+import { directoryAt, find, simulatedFiles } from './sim-files.js';
 import { Trials, type TrialOptions } from './trials.js';
 
 const PATH = '/data';
@@ -142,6 +142,20 @@ export class ByteDisk implements Disk {
   damageIdentity(): void {
     const file = find(this.#root, `${PATH}/${IDENTITY_FILE}`);
     if (file instanceof FileNode) file.replace(new Uint8Array(0));
+  }
+
+  /** Deletes a name in the data directory. A process that has the file open keeps writing to it. */
+  delete(name: string): void {
+    const directory = directoryAt(this.#root, PATH);
+    directory.change([[name, undefined]]);
+    directory.sync();
+  }
+
+  /** Mounts a result of `copy` over the data directory. A running process keeps its open files. */
+  mount(volume: unknown): void {
+    if (!(volume instanceof DirectoryNode)) throw new Error('the value is not a copy of a ByteDisk');
+    this.#root.change([[PATH.slice(1), directoryAt(volume, PATH).copy()]]);
+    this.#root.sync();
   }
 
   /** Returns what a node would load. No process may be running. */

@@ -65,8 +65,11 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
   return {
     open,
     reopen: open,
-    // The simulated files are empty, so only the checks of the records can find damage.
-    reread: () => Promise.resolve(),
+    // The simulated files are empty, so only the checks of the records can find damage within them.
+    reread: (location) =>
+      find(root, location) === undefined
+        ? Promise.reject(new CorruptBytes('CURRENT', 'is missing'))
+        : Promise.resolve(),
     create(location) {
       const slash = location.lastIndexOf('/');
       const create = (names: readonly string[]) => {

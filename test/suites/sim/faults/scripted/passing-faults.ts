@@ -1,5 +1,10 @@
-/** Disk faults that lose no data. When they end, every node must be a working voter again, without an operator. */
+/** Disk faults that leave a majority its data. When they end, every node must be a voter again, without an operator. */
 import { isDeepStrictEqual } from 'node:util';
+import { retirementIfReplaced } from '../../../../../src/node/replacement-watch.js';
+import { committedMembers } from '../../../../../src/raft/replacement.js';
+import { listedMembers } from '../../../../../src/replica/membership/current.js';
+import { DATABASE, IDENTITY_FILE, MARK_FILE, SET_ASIDE_FOLDER } from '../../../../../src/storage/directory.js';
+import { REPAIRS_FILE } from '../../../../../src/storage/repairs-file.js';
 import { isRepaired } from '../../checkers/repairs.js';
 import type { Outage } from '../../disk/device.js';
 import type { SimMember } from '../../member.js';
@@ -34,6 +39,11 @@ export const PASSING_FAULT_SCENARIOS: readonly Scenario[] = [
   scenario('a twice repaired disk fails a start', failAfterRepairs),
   scenario('a damaged disk takes no write', rejectWrites),
   scenario('a node cannot finish its repair', neverFinish, { nodes: 5 }),
+  scenario('most volumes are mounted late', mountMostLate),
+  scenario('volumes are mounted after the repairs', mountAfterRepairs),
+  scenario('a replaced volume returns at a reboot', mountAtReboot),
+  scenario("another node's volume is mounted", mountAnother),
+  scenario('files are deleted under most nodes', deleteFiles),
 ];
 
 /** One, two or all disks fail. Most of their hosts are reset meanwhile. */
@@ -118,6 +128,106 @@ async function neverFinish(stage: Stage, leader: SimMember): Promise<void> {
   diskOf(stuck).setOutage({});
   stuck.start();
   await expectAllVoters(stage);
+}
+
+/** No leader can agree to a repair, so the nodes must notice their volumes. */
+async function mountMostLate(stage: Stage): Promise<void> {
+  const late = chance(stage.random, 500) ? stage.others() : stage.others(stage.other());
+  const volumes = late.map((member) => [member, startUnmounted(member)] as const);
+  await stage.wait(between(stage.random, 200, WATCH_MS));
+  for (const [member, volume] of volumes) diskOf(member).mount(volume);
+  await expectAllVoters(stage);
+}
+
+/** Two nodes replace themselves on their mount points. Only their memory then has what the volumes hide. */
+async function mountAfterRepairs(stage: Stage): Promise<void> {
+  const volumes = new Map<SimMember, unknown>();
+  for (const member of stage.others(stage.other())) {
+    volumes.set(member, startUnmounted(member));
+    await expectRepair(stage, member);
+    await stage.wait(1_000);
+  }
+  for (const [member, volume] of volumes) {
+    member.corrupted = true;
+    diskOf(member).mount(volume);
+  }
+  await expectRewrites(stage, [...volumes.keys()], SET_ASIDE_FOLDER);
+}
+
+/** The node has replaced itself on the mount point, and its next start finds the volume. */
+async function mountAtReboot(stage: Stage, leader: SimMember): Promise<void> {
+  const member = stage.other(leader);
+  const volume = startUnmounted(member);
+  await expectRepair(stage, member);
+  await stage.wait(1_000);
+  member.kill(KILLED);
+  diskOf(member).mount(volume);
+  member.start();
+  await stage.until(() => member.replica !== undefined);
+  const { context } = await stage.orWaitForever(member.replica);
+  const reporter = await stage.leader();
+  const report = (await stage.orWaitForever(reporter.replica)).context;
+  // The simulator has no monitor calls, so the scenario passes the report on.
+  const retirement = retirementIfReplaced(context, reporter.node, committedMembers(report.raft), listedMembers(report));
+  check(stage, retirement !== undefined, `${member.node} does not notice that it was replaced`);
+  member.kill(KILLED);
+  member.corrupted = true;
+  await member.disk.retire(await stage.orWaitForever(retirement));
+  member.start();
+  await expectAllVoters(stage);
+}
+
+/** A rewrite must leave that volume as it is. The operator then puts the right one back. */
+async function mountAnother(stage: Stage, leader: SimMember): Promise<void> {
+  const member = stage.other(leader);
+  const disk = diskOf(member);
+  member.corrupted = true;
+  disk.mount(leader.disk.copy());
+  const before = disk.list();
+  await stage.wait(WATCH_MS);
+  check(stage, isDeepStrictEqual(disk.list(), before), `${member.node} has written to another node's volume`);
+  wipe(member);
+  await expectAllVoters(stage);
+}
+
+async function deleteFiles(stage: Stage): Promise<void> {
+  const members = stage.others(stage.other());
+  const all = [IDENTITY_FILE, MARK_FILE, DATABASE];
+  for (const member of members) {
+    member.corrupted = true;
+    for (const name of pick(stage.random, [all, ...all.map((each) => [each])])) diskOf(member).delete(name);
+  }
+  await expectRewrites(stage, members, REPAIRS_FILE);
+}
+
+/** Waits until each member has the file `sign` and a sound disk. After a power loss, it must then be the same member. */
+async function expectRewrites(stage: Stage, members: readonly SimMember[], sign: string): Promise<void> {
+  const isMended = (each: SimMember): boolean =>
+    diskOf(each).list().includes(sign) && isRepaired(stage.world.leader(), each);
+  await expect(stage, 'the nodes write their stores again', () => members.every(isMended));
+  const before = members.map(({ member }) => member);
+  for (const member of members) {
+    member.kill({ lose: 'unsynced', inFlight: 'lost' });
+    member.start();
+  }
+  await expectAllVoters(stage);
+  check(
+    stage,
+    isDeepStrictEqual(
+      members.map(({ member }) => member),
+      before,
+    ),
+    'a node has lost its rewritten store',
+  );
+}
+
+/** Restarts the node on an empty mount point. Returns its volume. */
+function startUnmounted(member: SimMember): unknown {
+  member.kill(KILLED);
+  const volume = member.disk.copy();
+  member.mayBootstrap = false;
+  wipe(member);
+  return volume;
 }
 
 function beginOutage(member: SimMember, outage: Outage): void {
