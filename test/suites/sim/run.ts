@@ -5,6 +5,7 @@
  */
 import { ERRORS } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
+import { EVIDENCE_WAIT_MS } from '../../../src/base/verdict.js';
 import { notReadyReasons } from '../../../src/monitoring/readiness.js';
 import { isRepaired } from './checkers/repairs.js';
 import { isIdle } from './checkers/safety/forgotten.js';
@@ -105,7 +106,9 @@ class Run {
     await this.#expectWithin('a leader serves', bound, () => world.leader() !== undefined);
     if (replica.autoRepair === true && world.parameters.scenario === undefined) {
       const isRestored = (member: SimMember): boolean => member.gone || isRepaired(world.leader(), member);
-      await this.#expectWithin('every node has repaired itself', bound, () => world.members.every(isRestored));
+      // A failing node stops only when its leader has evidence that the others work.
+      const repairMs = bound + EVIDENCE_WAIT_MS;
+      await this.#expectWithin('every node has repaired itself', repairMs, () => world.members.every(isRestored));
     }
     // The load of all clients may exceed the capacity of this cluster, so liveness is required for one client only.
     world.clients.stop();
