@@ -6,8 +6,6 @@
 x-settings: &settings
   FENCEPOST_CLUSTER: compose
   FENCEPOST_MEMBERS: n1=n1:7201,n2=n2:7201,n3=n3:7201
-  # A node whose volume is damaged or deleted gets its data back from the others.
-  FENCEPOST_AUTO_REPAIR: 'true'
   FENCEPOST_INSECURE: 'true'
   FENCEPOST_API_ADDRESS: 0.0.0.0:7401
   # For commands in a container: docker compose exec n1 fencepost status

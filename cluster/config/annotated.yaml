@@ -9,8 +9,6 @@ members:
   - n1=fencepost-1.internal:7201
   - n2=fencepost-2.internal:7201
   - n3=fencepost-3.internal:7201
-# Lets a node with a damaged or empty disk get its data back by itself.
-autoRepair: true
 
 clientAddress: 0.0.0.0:7101
 peerAddress: 0.0.0.0:7201

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: fencepost
     app.kubernetes.io/name: fencepost
   annotations:
-    checksum/members: a98f5eb49b46c4e5fa53146c4d3d86226e79f62e01fee9ec1627750907194984
+    checksum/members: 50ccb3f9addee1c94342c52d4478e32803734fceb6d5dba31e8c26b3097bde42
 spec:
   serviceName: fencepost
   # Changing this number does not change the membership. See docs/operations/by-hand.md.
@@ -73,8 +73,6 @@ spec:
                 fencepost-2=fencepost-2.fencepost:7201
             # The updater lists the first data directories here. A new volume has another id, so it starts no second cluster.
             - { name: FENCEPOST_BOOTSTRAP_PERMIT_FILE, value: /etc/fencepost/bootstrap/directories }
-            # A member whose volume is damaged or empty gets its data back from the others.
-            - { name: FENCEPOST_AUTO_REPAIR, value: 'true' }
             - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
             - { name: FENCEPOST_CLIENT_ADDRESS, value: '0.0.0.0:7101' }
             - { name: FENCEPOST_PEER_ADDRESS, value: '0.0.0.0:7201' }

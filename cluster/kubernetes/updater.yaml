@@ -119,7 +119,7 @@ spec:
                   https.get(call, async (response) => {
                     const { metadata, spec, status, message } = await require('stream/consumers').json(response);
                     const done =
-                      metadata.annotations?.['checksum/members'] === 'a98f5eb49b46c4e5fa53146c4d3d86226e79f62e01fee9ec1627750907194984' &&
+                      metadata.annotations?.['checksum/members'] === '50ccb3f9addee1c94342c52d4478e32803734fceb6d5dba31e8c26b3097bde42' &&
                       status.observedGeneration === metadata.generation &&
                       status.updatedReplicas === spec.replicas &&
                       status.availableReplicas === spec.replicas;

@@ -210,9 +210,9 @@ export const FIELDS: { readonly [K in keyof NodeConfig]: Field<NodeConfig[K]> } 
   autoRepair: {
     kind: 'boolean',
     schema: boolean,
-    fallback: false,
+    fallback: true,
     about:
-      'let this node repair itself if its data directory is damaged, empty, rolled back or diverged; a node is replaced only if all nodes have this setting',
+      'let this node repair itself if its data directory is damaged, empty, rolled back or diverged; a node is replaced only if no node has turned this off',
   },
   maxClusterVersion: {
     kind: 'integer',

@@ -54,7 +54,7 @@ describe('a valid configuration', () => {
       bootstrapPermitFile: '',
       floor: 0,
       holdMs: 0,
-      autoRepair: false,
+      autoRepair: true,
       formDelayMs: 3_000,
       maxClusterVersion: LATEST_CLUSTER_VERSION,
       clientCertFile: '',
@@ -107,13 +107,13 @@ describe('a valid configuration', () => {
         FENCEPOST_NODE_ID: 'n2',
         FENCEPOST_DATA_DIR: '/data',
         FENCEPOST_MEMBERS: 'n1=a.example:7201, n2=[::1]:7202',
-        FENCEPOST_AUTO_REPAIR: 'true',
+        FENCEPOST_AUTO_REPAIR: 'false',
         FENCEPOST_FLOOR: '1796000000000041',
       },
     });
     expect(config).toMatchObject({
       nodeId: 'n2',
-      autoRepair: true,
+      autoRepair: false,
       floor: 1_796_000_000_000_041,
       members: [
         { nodeId: 'n1', peerAddress: 'a.example:7201' },
@@ -139,7 +139,7 @@ describe('a valid configuration', () => {
   });
 
   it('accepts a boolean flag without a value', () => {
-    expect(load({ file: file(GOOD), flags: { autoRepair: true } }).autoRepair).toBe(true);
+    expect(load({ file: file(GOOD), flags: { auditGrants: true } }).auditGrants).toBe(true);
   });
 
   it('names each setting that would outlive a first start, in the file and in a variable', () => {

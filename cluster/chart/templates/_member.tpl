@@ -146,12 +146,6 @@ spec:
     {{- end }}
 # The updater lists the first data directories here. A new volume has another id, so it starts no second cluster.
 - { name: FENCEPOST_BOOTSTRAP_PERMIT_FILE, value: /etc/fencepost/bootstrap/directories }
-{{- /* A release that was installed without the setting gets it only through `env`. */}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | toJson }}
-{{- if or .Release.IsInstall (contains `"name":"FENCEPOST_AUTO_REPAIR","value":"true"` $running) }}
-# A member whose volume is damaged or empty gets its data back from the others.
-- { name: FENCEPOST_AUTO_REPAIR, value: 'true' }
-{{- end }}
 - { name: FENCEPOST_DATA_DIR, value: /var/lib/fencepost/data }
 - { name: FENCEPOST_CLIENT_ADDRESS, value: '{{ $host }}:7101' }
 - { name: FENCEPOST_PEER_ADDRESS, value: '{{ $host }}:7201' }

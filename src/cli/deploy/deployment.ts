@@ -52,8 +52,6 @@ const deployment = z.object({
   clients: z.array(client),
   /** Whether the cluster has run, so that empty nodes mean a loss and not a first start. */
   started: z.boolean().optional(),
-  /** Whether new nodes get the setting autoRepair. A deployment from before 0.8.0 has it only through an edit. */
-  repairs: z.boolean().optional(),
   /** Whether all clients have got the prefixes of their outboxes. They get them once, so that an edit can take them away. */
   outboxes: z.boolean().optional(),
   /** The floor of the latest restore or bootstrap. */

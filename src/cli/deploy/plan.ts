@@ -45,7 +45,6 @@ export async function readPlan(request: Request, problems: Problems, directory: 
     nodes: nodes.all,
     clients: clients.all,
     started: before?.started === true || showsStart(request),
-    repairs: before === undefined ? true : before.repairs,
     outboxes: before === undefined || task?.type === 'upgrade' ? true : before.outboxes,
     floor: isRebuild(task) ? task.floor : before?.floor,
     floorUnixMs: isRebuild(task) ? Date.now() : before?.floorUnixMs,

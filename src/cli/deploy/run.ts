@@ -51,9 +51,7 @@ export async function readRun(caller: Caller, problems: Problems, place: Place):
 
   // The earlier attempt at a rebuild may have granted leases, so the next floor must exceed its floor.
   const { floor, floorUnixMs } = current;
-  const replanned = await planFrom(latest.before && { ...latest.before, floor, floorUnixMs });
-  // A repeated first run must not turn on the repairs in a deployment of an earlier release.
-  const plan = { ...replanned, after: { ...replanned.after, repairs: current.repairs } };
+  const plan = await planFrom(latest.before && { ...latest.before, floor, floorUnixMs });
   // A move retires the old data, so it can only continue with the copies that it has made.
   const continues = plan.task?.type === 'move' || plan.task?.type === 'readdress';
   const stamp = continues ? latest.stamp : timeStamp();

@@ -11,7 +11,7 @@ export type Settings = Readonly<Record<string, string | number | boolean | undef
  * Returns the settings of `node.yaml`. They allow no bootstrap, because nothing on an empty host tells a first start from
  * a total loss. Only the steps of `create` and of a rebuild do.
  */
-export function nodeSettings({ cluster, nodes, repairs, floor, freezeMs }: Deployment, node: Node): Settings {
+export function nodeSettings({ cluster, nodes, floor, freezeMs }: Deployment, node: Node): Settings {
   const members = node.joins ? [node] : nodes.filter(({ joins }) => !joins);
   const [host] = node.hosts;
   // A host's own name may resolve to a loopback address there, and a public address may be on no interface.
@@ -21,7 +21,6 @@ export function nodeSettings({ cluster, nodes, repairs, floor, freezeMs }: Deplo
     cluster,
     nodeId: node.name,
     members: membersOf(members),
-    autoRepair: repairs,
     clientAddress: addressOf(node, 'client', open),
     peerAddress: addressOf(node, 'peer', open),
     apiAddress: addressOf(node, 'api', open),

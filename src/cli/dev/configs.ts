@@ -51,7 +51,7 @@ export async function loadOrCreateNodes(directory: string, count: number): Promi
   });
   mkdirSync(configs, { recursive: true });
   // A single node has no peer that could give it its data back.
-  const settings = { cluster: 'dev', autoRepair: count > 1 ? true : undefined };
+  const settings = { cluster: 'dev', autoRepair: count > 1 ? undefined : false };
   for (const place of places) writeFileSync(join(configs, `${place.name}.json`), configText(place, places, settings));
   return await loadNodes(configs);
 }

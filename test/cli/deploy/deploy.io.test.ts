@@ -56,13 +56,13 @@ it('a repetition is found by its task, however it is spelled', async () => {
   expect(out).toContain('repeats the previous run');
 });
 
-it('a new node repairs itself if the others were edited to do so, and not otherwise', async () => {
-  const { deploy, edit, read } = await deployed();
+it('a new node repairs itself, unless the others were edited not to', async () => {
+  const { deploy, edit, path } = await deployed();
   await deploy('add-node n4=d.test');
-  expect(read('n4/node.yaml')).toContain('autoRepair: true');
-  for (const node of ['n1', 'n2', 'n3', 'n4']) edit(`${node}/node.yaml`, 'autoRepair: true\n', '');
+  expect(configAt(path('n4')).autoRepair).toBe(true);
+  for (const node of ['n1', 'n2', 'n3', 'n4']) edit(`${node}/node.yaml`, /$/, 'autoRepair: false\n');
   await deploy('add-node n5=e.test');
-  expect(read('n5/node.yaml')).not.toContain('autoRepair');
+  expect(configAt(path('n5')).autoRepair).toBe(false);
 });
 
 it('apply rejects a default TTL that only some nodes have, and a new node inherits it', async () => {
@@ -76,12 +76,13 @@ it('apply rejects a default TTL that only some nodes have, and a new node inheri
   expect(configAt(path('n4')).defaultTtlMs).toBe(30_000);
 });
 
-it('a repeated first run leaves the repairs off in a directory of an earlier release', async () => {
-  const { deploy, edit, read } = await deployed();
-  edit('cluster.json', /"repairs": true,/, '');
-  for (const node of ['n1', 'n2', 'n3']) edit(`${node}/node.yaml`, 'autoRepair: true\n', '');
-  expect((await deploy(`create ${FIRST}`)).code).toBe(0);
-  expect(read('n1/node.yaml') + read('cluster.json')).not.toMatch(/autoRepair|"repairs"/);
+it('a directory of 0.8.0, which turned the repairs on itself, is upgraded and grown without a warning', async () => {
+  const { deploy, edit, path } = await deployed();
+  edit('cluster.json', '{', '{ "repairs": true,');
+  for (const node of ['n1', 'n2', 'n3']) edit(`${node}/node.yaml`, /$/, 'autoRepair: true\n');
+  expect(await deploy('upgrade')).toMatchObject({ code: 0, err: '' });
+  expect(await deploy('add-node n4=d.test')).toMatchObject({ code: 0, err: '' });
+  expect(configAt(path('n4')).autoRepair).toBe(true);
 });
 
 it('the nodes learn the interval of the backups, and its end', async () => {

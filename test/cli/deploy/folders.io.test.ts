@@ -75,7 +75,7 @@ describe('a later run', () => {
   it('renews only the certificates, and readmits no revoked client', async () => {
     const { deploy, edit, read } = await deployed();
     for (const node of NODES) edit(`${node}/access.yaml`, / {2}- name: billing.*/s, '');
-    edit('n1/node.yaml', 'autoRepair: true', 'autoRepair: false');
+    edit('n1/node.yaml', /$/, 'autoRepair: false\n');
     edit('n1/fencepost.service', 'TasksMax=256', 'TasksMax=512');
     const files = ['peer-key', 'peer', 'server-key', 'server'];
     expect((await deploy('renew')).changed).toEqual(

@@ -21,7 +21,7 @@ describe('bootstrap settings', () => {
   it('of 0.8.0 are removed by an upgrade, without a warning', async () => {
     const { deploy, edit, read } = await deployed();
     const converted = read('n1/node.yaml');
-    for (const node of NODES) edit(`${node}/node.yaml`, /autoRepair.*/s, 'form: true\n$&requireHold: true\n');
+    for (const node of NODES) edit(`${node}/node.yaml`, /clientAddress.*/s, 'form: true\n$&requireHold: true\n');
     expect(await deploy('upgrade')).toMatchObject({ code: 0, err: '' });
     expect(read('n1/node.yaml')).toBe(converted);
   });

@@ -70,7 +70,6 @@ export class Testbed {
     const cluster = await ProcessCluster.create({
       nodes: settings.nodes,
       package: settings.package,
-      config: { autoRepair: true },
       environment,
     });
     const nodes = new Nodes(cluster, home);

@@ -138,7 +138,6 @@ it('gives a node settings that it accepts without access rules, if insecure is s
 it('sets a variable once if both the chart and env name it', () => {
   const env = {
     NODE_OPTIONS: '--title=a,b',
-    FENCEPOST_AUTO_REPAIR: 'false',
     FENCEPOST_MEMBERS: 'a=a:1',
     FENCEPOST_PEER_KEY_FILE: 'key',
   };

@@ -1,6 +1,6 @@
 /** Makes each event happen. The test causes the accidents, and the operator does the tasks. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { shellWord } from '../../../../src/base/shell-word.js';
 import { until } from '../../../support/until.js';
@@ -382,11 +382,8 @@ export class Year implements Site {
     return nodes.filter((node) => losses[node] !== 'host lost' && losses[node] !== 'reinstalled');
   }
 
-  /** A cluster that the last release has deployed lacks the setting, also after an upgrade. */
   #canRepair(lost: number): boolean {
-    const [node = ''] = this.members.keys();
-    const hasSetting = readFileSync(`${SHOP}/${node}/node.yaml`, 'utf8').includes('autoRepair: true');
-    return hasSetting && lost < this.members.size / 2;
+    return lost < this.members.size / 2;
   }
 
   #seamlessTask(...words: string[]): Promise<void> {

@@ -6,9 +6,11 @@ import { acquireOf } from '../../../replica/helpers.js';
 import { until } from '../../../support/until.js';
 import { ProcessCluster } from '../../../support/processes/cluster.js';
 
-it('a member that is started from a copy exits for good, and its directory can still be recovered', async () => {
+it('without repairs, a member that is started from a copy exits for good, and its directory can still be recovered', async () => {
   // Only the leader that the member acknowledged can prove the loss, so it must stay in office on a busy machine.
-  await using cluster = await ProcessCluster.started({ config: { electionMinMs: 2_000, electionMaxMs: 3_000 } });
+  await using cluster = await ProcessCluster.started({
+    config: { autoRepair: false, electionMinMs: 2_000, electionMaxMs: 3_000 },
+  });
   const leader = await cluster.untilLeader();
   const node = cluster.nodes.find((each) => each !== leader) ?? expect.fail('no follower');
   const home = dirname(node.dataDir);

@@ -33,7 +33,7 @@ async function killAt(cluster: ProcessCluster, words: readonly string[], what: s
 
 it('a disk is replaced although the leader is killed after each step', async () => {
   await using slow = await patchedPackage(SLOW_DISK);
-  await using cluster = await ProcessCluster.started({ package: slow.path });
+  await using cluster = await ProcessCluster.started({ package: slow.path, config: { autoRepair: false } });
   await cluster.untilAllServe();
   await using work = await Work.on(cluster.nodes);
   const lost = cluster.other(await cluster.untilLeader());

@@ -66,7 +66,7 @@ describe('a cluster of three', () => {
 
 describe('with a bad data directory', () => {
   it('a node exits and names the problem: wrong node, wrong cluster or missing file', async () => {
-    await using cluster = await ProcessCluster.started();
+    await using cluster = await ProcessCluster.started({ config: { autoRepair: false } });
     const [one, two, three] = cluster.nodes;
     if (one === undefined || two === undefined || three === undefined) throw new Error('three nodes expected');
     await cluster.kill(one, two, three);

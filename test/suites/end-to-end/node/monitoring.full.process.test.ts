@@ -32,7 +32,7 @@ beforeAll(async () => {
         const applied = apply(`,
     },
   );
-  cluster = await ProcessCluster.started({ package: patched.path, config: { logLevel: 'debug' } });
+  cluster = await ProcessCluster.started({ package: patched.path, config: { logLevel: 'debug', autoRepair: false } });
   [n1, , n3] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
 });
 

@@ -79,7 +79,7 @@ beforeAll(async () => {
   for (const set of ['old', 'new'])
     expect(await cli(`cert --dir ${set} ${EVERYBODY}`)).toMatchObject({ code: 0, err: '' });
   await cp(join(home, 'old'), join(home, 'live'), { recursive: true });
-  cluster = await ProcessCluster.create({ config: { auditGrants: true } });
+  cluster = await ProcessCluster.create({ config: { auditGrants: true, autoRepair: false } });
   for (const node of cluster.nodes) {
     const file = (name: string): string => join(home, 'live', node.name, `${name}.pem`);
     await cluster.configure(node, {

@@ -5,11 +5,9 @@ import type { Result } from '../../../support/processes/child.js';
 import type { ProcessCluster, ProcessSettings } from '../../../support/processes/cluster.js';
 import { fencepost } from '../../../support/processes/package.js';
 
-/** The settings of a cluster whose nodes repair themselves. */
-export const WITH_REPAIRS: ProcessSettings = { config: { autoRepair: true } };
-/** The same, with a leader that stays in office on a busy machine. */
+/** The settings of a cluster whose leader stays in office on a busy machine. */
 export const WITH_STABLE_LEADER: ProcessSettings = {
-  config: { autoRepair: true, electionMinMs: 2_000, electionMaxMs: 3_000 },
+  config: { electionMinMs: 2_000, electionMaxMs: 3_000 },
 };
 
 /** Runs `fencepost` with these nodes as endpoints. */

@@ -19,7 +19,7 @@ import {
   untilVoter,
 } from '../../../support/processes/repairs.js';
 import { until } from '../../../support/until.js';
-import { command, hold, isHeld, WITH_REPAIRS, WITH_STABLE_LEADER } from './kit.js';
+import { command, hold, isHeld, WITH_STABLE_LEADER } from './kit.js';
 
 /** Waits until the node has finished a scrub without a finding. */
 async function untilCleanScrub(node: ProcessNode): Promise<void> {
@@ -40,7 +40,7 @@ async function damageText({ dataDir }: ProcessNode, text: string): Promise<void>
 }
 
 it('a scrub finds a bit that flips under the leader, which writes its data again and keeps running', async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   const lease = await hold(cluster, 'held');
   const node = await cluster.untilLeader();
   const { child } = node;
@@ -128,7 +128,7 @@ it('a follower that is started from an older copy repairs itself within the same
 });
 
 it("an empty process with a member's node id at another peer address does not take that member's place", async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   const node = cluster.other(await cluster.untilLeader());
   const peerAddress = await freeAddress();
   const members = cluster.nodes.map((each) => ({
@@ -158,7 +158,7 @@ it("an empty process with a member's node id at another peer address does not ta
 });
 
 it('a node that needs a third repair within a day exits with 1, until it gets a new disk', async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   const lease = await hold(cluster, 'held');
   const node = cluster.other(await cluster.untilLeader());
   const random = createRandom(1);
@@ -185,7 +185,7 @@ it('a node that needs a third repair within a day exits with 1, until it gets a 
 });
 
 it('a node that starts on the volume of the member that it has replaced repairs itself again', async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   const node = cluster.other(await cluster.untilLeader());
   const volume = join(dirname(node.dataDir), 'volume');
   await cluster.kill(node);

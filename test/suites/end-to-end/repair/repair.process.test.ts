@@ -18,7 +18,7 @@ import {
 } from '../../../support/processes/repairs.js';
 import { until } from '../../../support/until.js';
 import { member } from '../members/command.js';
-import { command, hold, isHeld, WITH_REPAIRS } from './kit.js';
+import { command, hold, isHeld } from './kit.js';
 
 /** Makes every node drop the beginning of its log, from which a new member would otherwise rebuild the whole history. */
 async function compactLogs(cluster: ProcessCluster): Promise<void> {
@@ -38,7 +38,7 @@ async function compactLogs(cluster: ProcessCluster): Promise<void> {
 }
 
 it('a wiped node and a damaged node become voters again without a command, and report their repairs', async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   const lease = await hold(cluster, 'held');
   const [wiped, damaged] = [cluster.node(0), cluster.node(1)];
   const faults = [
@@ -78,7 +78,7 @@ it('a wiped node and a damaged node become voters again without a command, and r
 });
 
 it('the history survives the repair of every node, without a gap', async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   const lease = await hold(cluster, 'past');
   await cluster.callUntilSuccess(cluster.node(0), { type: 'release', lease });
   await compactLogs(cluster);
@@ -101,7 +101,7 @@ it('the history survives the repair of every node, without a gap', async () => {
 });
 
 it('a volume that is mounted after the repair, and a deleted file, cost no member', async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   const lease = await hold(cluster, 'held');
   const [late, other] = [cluster.node(0), cluster.node(1)];
   const [volume, mountPoint] = [`${late.dataDir}.volume`, `${late.dataDir}.mount-point`];

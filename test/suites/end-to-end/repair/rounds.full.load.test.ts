@@ -4,7 +4,6 @@ import { ProcessCluster } from '../../../support/processes/cluster.js';
 import { damageData, damageManifest, linesOf, REPAIRED, untilVoter } from '../../../support/processes/repairs.js';
 import { Work } from '../../../support/processes/work.js';
 import { until } from '../../../support/until.js';
-import { WITH_REPAIRS } from './kit.js';
 
 const REPAIR_AFTER = {
   wipe: { cause: 'empty', method: 'replace' },
@@ -27,7 +26,7 @@ const ROUNDS: readonly (readonly [keyof typeof REPAIR_AFTER, number])[] = [
 ];
 
 it('a cluster under load survives 20 lost or damaged disks without a command', async () => {
-  await using cluster = await ProcessCluster.started(WITH_REPAIRS);
+  await using cluster = await ProcessCluster.started();
   await using work = await Work.on(cluster.nodes);
   const random = createRandom(1);
 
