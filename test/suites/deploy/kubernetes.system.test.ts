@@ -61,7 +61,7 @@ describe('the schemas', () => {
 
   it.each([
     ['replicas: 3', 'replicas: three', /replicas must be integer/],
-    ["value: 'true'", 'value: true', /value must be string/],
+    ["value: '0.0.0.0:7101'", 'value: 7101', /value must be string/],
     ['readinessProbe:', 'readynessProbe:', /unknown fields: .*readynessProbe/],
   ])('reject a mistake in "%s"', (right, wrong, says) => {
     const manifest = readManifest('stateful-set.yaml', (text) => text.replace(right, wrong));
