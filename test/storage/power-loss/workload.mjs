@@ -69,7 +69,7 @@ const ports = {
   },
   files: {
     ...nodeStorage.files,
-    writeSynced: (file, bytes) => interlude('writeSynced').then(() => nodeStorage.files.writeSynced(file, bytes)),
+    syncDirectory: (name) => interlude('syncDirectory').then(() => nodeStorage.files.syncDirectory(name)),
     async openInPlace(name) {
       const file = await nodeStorage.files.openInPlace(name);
       return { ...file, sync: () => (markSync = file.sync()) };
@@ -178,10 +178,10 @@ function rewrite() {
     interludes.set('create', async () => {
       await write('append before the copy', [700]);
       step('copy the database');
-    });
-    interludes.set('writeSynced', async () => {
-      await write('append after the copy', [700]);
-      resolve(submit('switch the databases', () => undefined));
+      interludes.set('syncDirectory', async () => {
+        await write('append after the copy', [700]);
+        resolve(submit('switch the databases', () => undefined));
+      });
     });
     store.rewrite({ summary: store.loaded.summary, records, compactionIndex: compacted, entries, repairs });
   });
