@@ -6,7 +6,7 @@ import type { Files } from '../files.js';
 import { fileName, liveLogs, Manifest } from './manifest.js';
 import { intactPrefix, recordsFrom } from './record-file.js';
 import { checkTable } from './table-file.js';
-import { lastUnbrokenWrite, writesInBatch, writesInTable } from './write-numbers.js';
+import { lastUnbrokenWrite, writesInTable } from './write-numbers.js';
 
 type Read = (name: string) => Promise<Uint8Array | undefined>;
 
@@ -21,10 +21,12 @@ export async function rereadDatabaseFiles(
   const version = await readManifest(read, pacer);
   const logs = liveLogs(version, (await files.list(location)) ?? []);
   const absent: string[] = [];
-  const logged: number[] = [];
+  const logged: Uint8Array[][] = [];
   // The logs come first, because LevelDB soon deletes them.
   for (const name of new Set([fileName(version.firstLog, 'log'), ...logs])) {
-    const bytes = await checkedRecords(name, read, pacer, (batch) => logged.push(...writesInBatch(batch)));
+    const batches: Uint8Array[] = [];
+    logged.push(batches);
+    const bytes = await checkedRecords(name, read, pacer, (batch) => batches.push(batch));
     if (bytes === undefined) absent.push(name);
   }
   const inTables: number[] = [];

@@ -59,7 +59,7 @@ export async function checkDatabaseFiles(location: string, files: Files, markedW
   if (problem === undefined) return torn;
   // A rewritten database begins with the old one's write number, which may not be in a table yet.
   const known = newestInTables.length > 0 ? newestInTables : beforeAnyLoss.flat().flatMap(writesInBatch).slice(0, 1);
-  if (lastUnbrokenWrite(known, batches.flat().flatMap(writesInBatch)) < markedWrite) throw problem;
+  if (lastUnbrokenWrite(known, batches) < markedWrite) throw problem;
   return torn;
 }
 

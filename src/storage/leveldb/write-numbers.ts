@@ -27,11 +27,28 @@ export function writesInBatch(batch: Uint8Array): number[] {
   return writes;
 }
 
-/** Returns the last write that no lost one precedes. LevelDB may have begun a new log after the one that is damaged. */
-export function lastUnbrokenWrite(known: readonly number[], logged: readonly number[]): number {
+/**
+ * Returns the last write that no lost one precedes. `logs` has the intact batches of each write-ahead log, oldest first.
+ * LevelDB may have begun a new log after the one that is damaged.
+ */
+export function lastUnbrokenWrite(known: readonly number[], logs: readonly (readonly Uint8Array[])[]): number {
   let last = Math.max(0, ...known);
-  for (const write of logged) if (write === last + 1) last++;
+  for (const span of logs.flatMap(spansOf)) if (span.first <= last + 1) last = Math.max(last, span.last);
   return last;
+}
+
+/** The first and the last write of a log. An intact log has all writes between them. */
+interface WriteSpan {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Decodes only the two ends of a log, because a running node rereads it often. Returns no span for a log without writes. */
+function spansOf(batches: readonly Uint8Array[]): WriteSpan[] {
+  const hasWrite = (batch: Uint8Array): boolean => writesInBatch(batch).length > 0;
+  const ends = [batches.find(hasWrite), batches.findLast(hasWrite)];
+  const writes = ends.flatMap((batch) => (batch === undefined ? [] : writesInBatch(batch)));
+  return writes.length === 0 ? [] : [{ first: Math.min(...writes), last: Math.max(...writes) }];
 }
 
 function isHardKey(key: Uint8Array): boolean {
