@@ -4,7 +4,7 @@ import { parsePolicy } from '../../../src/credentials/access/parse.js';
 import { outboxDomain } from '../../../src/guard/postgres/outbox.js';
 import { type Action, missingRole } from '../../../src/replica/access/policy.js';
 import { NOTHING, run } from '../kit.js';
-import { configAt, deployed, FIRST, NODES } from './kit.js';
+import { configAt, deployed, NODES } from './kit.js';
 
 const titleIn = (out: string): string => out.split('\n')[0] ?? '';
 
