@@ -1,10 +1,20 @@
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { crc32c } from '../../src/base/digest.js';
 import type { Repair } from '../../src/base/repair.js';
 import { type Store, StoreDamaged } from '../../src/replica/ports.js';
 import type { StoreReport } from '../../src/replica/types.js';
+import { isDiskFault, wrapLevelError } from '../../src/storage/database.js';
 import { inspectDirectory, prepareDirectory } from '../../src/storage/directory.js';
 import { nodeFiles } from '../../src/storage/files.js';
 import { storeGenesis } from '../../src/storage/initialize.js';
@@ -45,7 +55,7 @@ const CONTENTS = {
 };
 
 /** An open store with a state in a table file, and the entries 7 to 9 in the write-ahead log. Its pauses take no time. */
-async function running() {
+async function running(files = nodeFiles) {
   const path = await freshPath();
   const directory = await prepareDirectory(path, EXPECTED);
   await storeGenesis(path, genesisFor(directory), memberA(directory));
@@ -55,7 +65,7 @@ async function running() {
   first.saveSnapshot(snapshotAt(4, 1, { put: RECORDS }));
   await first.close();
   const after = (_ms: number, run: () => void) => nodeStorage.after(0, run);
-  const store = await openStore(path, EXPECTED, { ...nodeStorage, after });
+  const store = await openStore(path, EXPECTED, { ...nodeStorage, files, after });
   const reports = new Reports();
   store.listen(reports);
   for (const index of [7, 8, 9]) {
@@ -109,19 +119,61 @@ const DAMAGES: Record<string, (path: string) => void> = {
   },
 };
 
+/** These leave no bad checksum, so a start notices them only after LevelDB has opened the files. */
+const LOSSES: typeof DAMAGES = {
+  'a zeroed write-ahead log': (path) => {
+    const log = newest(path, /log$/);
+    writeFileSync(log, Buffer.alloc(statSync(log).size), { flag: 'r+' });
+  },
+  'an emptied write-ahead log': (path) => {
+    truncateSync(newest(path, /log$/));
+  },
+  'an emptied MANIFEST': (path) => {
+    truncateSync(newest(path, /^MANIFEST/));
+  },
+};
+
+const DELETIONS = Object.fromEntries(
+  [/^IDENTITY/, /^MARK/, /^database$/, /CURRENT/, /\.log/, /\.ldb/, /./].map((pattern) => [
+    `a directory without ${String(pattern)}`,
+    (path: string) => {
+      for (const name of readdirSync(path, { recursive: true, encoding: 'utf8' }))
+        if (pattern.test(name)) rmSync(join(path, name), { recursive: true, force: true });
+    },
+  ]),
+);
+
 describe('a running store', () => {
-  it.each(Object.entries(DAMAGES))('finds damage in %s, and a rewrite mends it', async (_, damage) => {
-    const { path, store, reports } = await running();
-    expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
-    damage(path);
-    expect(await scrubbed(store, reports)).toMatchObject({ type: 'damaged' });
-    store.rewrite(CONTENTS);
-    await reports.until('rewritten');
-    expect(reports.latest).toEqual({ type: 'rewritten', error: undefined });
-    expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
+  it.each(Object.entries({ ...DAMAGES, ...LOSSES, ...DELETIONS }))(
+    'finds damage in %s, and a rewrite mends it',
+    async (_, damage) => {
+      const { path, store, reports } = await running();
+      expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
+      damage(path);
+      expect(await scrubbed(store, reports)).toMatchObject({ type: 'damaged' });
+      store.rewrite(CONTENTS);
+      await reports.until('rewritten');
+      expect(reports.latest).toEqual({ type: 'rewritten', error: undefined });
+      expect(await scrubbed(store, reports)).toMatchObject({ type: 'scrubbed', error: undefined });
+      await store.close();
+      expect(await readMember(path, EXPECTED)).toMatchObject({ records: RECORDS, entries: entries(1, 9, 1) });
+      expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'MARK', 'REPAIRS', 'database']);
+    },
+  );
+
+  it.each([
+    ['one file', 'damaged', /ldb$/, Infinity],
+    ['one file, once', 'scrubbed', /ldb$/, 1],
+    ['every file', 'scrubbed', /./, Infinity],
+  ])('whose reads of %s fail reports "%s"', async (_, type, pattern, failures) => {
+    const eio = Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'read' });
+    let left = failures;
+    const { store, reports } = await running({
+      ...nodeFiles,
+      reread: (file, pace) => (pattern.test(file) && left-- > 0 ? Promise.reject(eio) : nodeFiles.reread(file, pace)),
+    });
+    expect(await scrubbed(store, reports)).toMatchObject({ type });
     await store.close();
-    expect(await readMember(path, EXPECTED)).toMatchObject({ records: RECORDS, entries: entries(1, 9, 1) });
-    expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'MARK', 'REPAIRS', 'database']);
   });
 
   it('finds no damage while LevelDB appends and compacts', async () => {
@@ -156,6 +208,18 @@ describe('a running store', () => {
     expect(reports.latest).toEqual({ type: 'rewritten', error: undefined });
     const records = [...RECORDS, domainRecord('z', last)];
     expect(await readMember(path, EXPECTED)).toMatchObject({ records, entries: entries(1, last, 1) });
+  });
+
+  it.each([
+    ['differs', [domainRecord('x', 2, 'holder-in-a-table'), domainRecord('y', 7)]],
+    ['is missing', RECORDS.slice(1)],
+  ])('keeps the old database if a lease in memory %s', async (_, records) => {
+    const { path, store, reports } = await running();
+    store.rewrite({ ...CONTENTS, records });
+    await reports.until('rewritten');
+    expect(reports.latest).toMatchObject({ error: expect.stringContaining('differs') as string });
+    await store.close();
+    expect((await readMember(path, EXPECTED)).records).toEqual(RECORDS);
   });
 
   it('keeps the old database if the log in memory differs from it', async () => {
@@ -233,6 +297,16 @@ describe('a start', () => {
     await retireDirectory(path, { reason: 'this member was replaced' });
     DAMAGES['IDENTITY']?.(path);
     await expect(replacementAfter(path, await failureOf(path), NOW)).rejects.toThrow('this member was replaced');
+  });
+
+  it.each([
+    ['No space left on device', true],
+    ['Read-only file system', true],
+    ['Input/output error', true],
+    ['Permission denied', false],
+  ])('for which LevelDB reports "%s" is worth repeating: %s', (text, isFault) => {
+    const error = Object.assign(new Error(`IO error: LOCK: ${text}`), { code: 'LEVEL_IO_ERROR' });
+    expect(isDiskFault(wrapLevelError('database', error))).toBe(isFault);
   });
 
   it('takes the cause from a retired directory', async () => {
