@@ -355,6 +355,8 @@ export interface MemberView {
   readonly lag: number;
   /** Present if the node has one. A follower reports only a member that it cannot reach. */
   readonly verdict?: Verdict | undefined;
+  /** The leader has seen the member sync a write within this many milliseconds. Absent for a member of 0.8.0. */
+  readonly evidenceAgeMs?: number | undefined;
 }
 /** One node's view of the cluster. */
 export interface GetStatusAnswer {

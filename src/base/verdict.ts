@@ -2,6 +2,10 @@
 
 /** A verdict rests on this many milliseconds of evidence. A shorter disturbance only makes a member `unproven`. */
 export const EVIDENCE_MS = 4_000;
+/** The leader tests the members' disks this often. An answer that needs new evidence waits for the next test. */
+export const DISK_TEST_MS = 2_000;
+/** The pause between an echo on the path to a peer and the next test of that path. */
+export const ECHO_PAUSE_MS = 1_000;
 /** How long a tool waits for an `unproven` member. That covers the gaps that show a member to be `unsteady`. */
 export const EVIDENCE_WAIT_MS = 3 * EVIDENCE_MS;
 

@@ -22,6 +22,7 @@ import {
   WATCH_LIMITS,
 } from '../base/limits.js';
 import { NODE_POLLS_PER_SECOND, WAITER_GRACE_MS } from '../base/protocol-times.js';
+import { DISK_TEST_MS } from '../base/verdict.js';
 import type { StateLimits } from '../lease/types.js';
 import type { ReplicaOptions } from '../replica/types.js';
 import type { NodeConfig } from './types.js';
@@ -40,6 +41,7 @@ export function replicaOptions(config: NodeConfig, directory: DirectoryId): Repl
     maxClusterVersion: config.maxClusterVersion,
     floor: config.floor,
     autoRepair: config.autoRepair,
+    diskTestMs: DISK_TEST_MS,
     scrubPauseMs: SCRUB_PAUSE_MS,
     memoryQuotaBytes: memoryQuota(config.memoryQuotaBytes),
     diskFloorBytes,

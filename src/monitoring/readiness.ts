@@ -1,6 +1,7 @@
 /** Decides whether a member should receive calls, and whether a rolling restart may proceed to the next member. */
 import { sameMember } from '../raft/member.js';
-import { isMember, leaderOf, membershipOf, roleName } from '../raft/view.js';
+import type { Member } from '../raft/types.js';
+import { commitIndex, configurationAt, isMember, leaderOf, membershipOf, roleName } from '../raft/view.js';
 import type { Context } from '../replica/state.js';
 
 /** The apply lag that a ready member may have. Under load, some committed entries are always in flight. */
@@ -38,6 +39,11 @@ export function notReadyReasons(context: Readonly<Context>, leaderCommit: number
 
 /** Returns the reason why a member does not count towards the quorum yet. Empty if it is a voter. */
 export function notVotingReasons({ raft, options }: Readonly<Context>): string[] {
-  const votes = membershipOf(raft).configuration.voters.some((voter) => sameMember(voter, options.self));
-  return votes ? [] : ['voter: this node does not vote; repeat the fencepost member command that added it'];
+  const includesSelf = (voters: readonly Member[]): boolean => voters.some((voter) => sameMember(voter, options.self));
+  if (!includesSelf(membershipOf(raft).configuration.voters))
+    return ['voter: this node does not vote; repeat the fencepost member command that added it'];
+  // Until the change that adds this member is complete, the cluster also needs a majority of the voters from before.
+  const { voters, outgoing } = configurationAt(raft, commitIndex(raft)).configuration;
+  const isSettled = includesSelf(voters) && (outgoing.length === 0 || includesSelf(outgoing));
+  return isSettled ? [] : ['voter: the change that makes this node a voter is not committed yet'];
 }

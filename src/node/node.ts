@@ -276,6 +276,7 @@ export class Node {
     if (this.#stopping) return;
     this.#stopping = true;
     this.#log.info('stopping');
+    this.#dispatch({ type: 'draining' });
     this.#server.setServing(false);
     const shutDown = (): void => {
       if (this.#executor === undefined || this.#failed) this.#close();

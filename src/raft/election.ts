@@ -14,6 +14,9 @@ import type { Member, NotMember, PreVote, PreVoteReply, TimeoutNow, Vote, VoteRe
 /** The minimum gap between early campaigns, in maximum election timeouts. It limits the harm of false alarms. */
 const EARLY_CAMPAIGN_GAP = 10;
 
+/** An older grant has been held up, as by a partition. It could depose a leader that was elected meanwhile. */
+const MAX_LATE_ATTEMPTS = 4;
+
 /** Advances the timers of a follower or candidate. Campaigns when the election timeout or an early campaign is due. */
 export function tickElection(raft: Raft): void {
   const { timer, early } = raft;
@@ -58,7 +61,9 @@ function mayBeNeeded(raft: Raft): boolean {
 function startPreVote(raft: Raft, early: boolean): void {
   if (!early) restartTimer(raft);
   const { term, attempt } = sendPreVotes(raft);
-  raft.role = { type: 'candidate', stage: 'pre', term, attempt, votes: new Map([[raft.key, true]]) };
+  const { role } = raft;
+  const firstAttempt = role.type === 'candidate' && role.stage === 'pre' ? role.firstAttempt : attempt;
+  raft.role = { type: 'candidate', stage: 'pre', term, attempt, firstAttempt, votes: new Map([[raft.key, true]]) };
   raft.leader = undefined;
   tallyVotes(raft);
 }
@@ -95,7 +100,7 @@ export function startElection(raft: Raft, transfer: boolean): void {
   setHard(raft, { term, vote: self });
   restartTimer(raft);
   const attempt = ++raft.attempt;
-  raft.role = { type: 'candidate', stage: 'real', term, attempt, votes: new Map() };
+  raft.role = { type: 'candidate', stage: 'real', term, attempt, firstAttempt: attempt, votes: new Map() };
   const last = lastPosition(raft.log);
   for (const { member } of otherVoters(raft)) {
     sendWhenDurable(raft, { type: 'vote', from: self, to: member, term, last, attempt, transfer });
@@ -133,6 +138,7 @@ function rejectUnlisted(raft: Raft, from: Member): boolean {
 /** Replies whether this member would grant its vote, without changing any state (Raft thesis §9.6). */
 export function onPreVote(raft: Raft, message: PreVote): void {
   if (rejectUnlisted(raft, message.from)) return;
+  raft.challenge.heardAt = raft.ticks;
   const { term } = raft.hard;
   const wantsLeader = !isSticky(raft) && !isShunned(raft, message.from.node);
   const granted = message.term > term && wantsLeader && isUpToDate(message.last, lastPosition(raft.log));
@@ -143,8 +149,11 @@ export function onPreVote(raft: Raft, message: PreVote): void {
 }
 
 /**
- * Counts a reply to the current pre-vote, and ignores replies to earlier attempts. A rejection with a higher term moves
- * this node to that term. Otherwise the node could ask for an outdated term forever.
+ * Counts a reply to the current pre-vote. A rejection with a higher term moves this node to that term. Otherwise the node
+ * could ask for an outdated term forever.
+ *
+ * On a slow link, every reply arrives after the next attempt has begun. A grant therefore also counts for the next few attempts
+ * of the same candidacy, and the election then gets as much more time.
  */
 export function onPreVoteReply(raft: Raft, message: PreVoteReply): void {
   const { role } = raft;
@@ -153,9 +162,13 @@ export function onPreVoteReply(raft: Raft, message: PreVoteReply): void {
     becomeFollower(raft, message.term, undefined);
     return;
   }
-  if (role.stage !== 'pre' || role.attempt !== message.attempt) return;
+  const oldest = message.granted ? Math.max(role.firstAttempt, role.attempt - MAX_LATE_ATTEMPTS) : role.attempt;
+  if (role.stage !== 'pre' || message.attempt < oldest || message.attempt > role.attempt) return;
   if (message.granted && role.term !== message.term) return;
   count(raft, role.votes, message);
+  const lateAttempts = role.attempt - message.attempt;
+  if (raft.hard.term === role.term && lateAttempts > 0)
+    raft.timer.timeout += (lateAttempts + 1) * raft.options.electionMaxTicks;
 }
 
 /**
@@ -192,6 +205,8 @@ export function onVoteReply(raft: Raft, message: VoteReply): void {
   if (role.type !== 'candidate' || role.stage !== 'real') return;
   assert(role.term === raft.hard.term, () => `a candidate of term ${role.term} is in term ${raft.hard.term}`);
   if (message.term !== role.term || message.attempt !== role.attempt) return;
+  // The further time for a slow link has served its purpose, and must not prolong a split vote.
+  if (!message.granted && raft.timer.timeout > raft.options.electionMaxTicks) restartTimer(raft);
   count(raft, role.votes, message);
 }
 

@@ -16,7 +16,7 @@ export function doubtsLeader(raft: Raft): boolean {
   const { leader } = raft;
   // A member whose disk hangs could not store its vote.
   if (leader === undefined || raft.role.type !== 'follower' || raft.stalled) return false;
-  const getsNoEntries = raft.challenge.isLeaderStuck && isDiskIdle(raft);
+  const getsNoEntries = raft.challenge.isLeaderStuck && (isDiskIdle(raft) || joinsChallenge(raft));
   const getsNoLargeMessages = raft.paths.get(leader.node) === 'late';
   return (getsNoEntries || getsNoLargeMessages) && hasQuorumWithout(raft, leader.node);
 }
@@ -35,6 +35,15 @@ export function isShunned(raft: Raft, node: NodeId): boolean {
 /** A follower that has just written may itself be what the leader waits for. */
 function isDiskIdle({ persistence, ticks, options }: Raft): boolean {
   return persistence.inFlight === undefined && ticks - persistence.completedAt >= options.electionMinTicks;
+}
+
+/**
+ * A follower that does get entries starts no challenge, because all links may be equally slow. It joins that of another
+ * follower, who may need its vote or its longer log, unless its own disk is what the leader waits for.
+ */
+function joinsChallenge({ challenge, persistence, ticks, options }: Raft): boolean {
+  const writeTicks = (persistence.inFlight === undefined ? persistence.completedAt : ticks) - persistence.submittedAt;
+  return ticks - challenge.heardAt < options.electionMinTicks && 2 * writeTicks < options.electionMinTicks;
 }
 
 /** Whether this member and those with a steady path to it form a quorum that does not need `node`. */

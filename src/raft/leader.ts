@@ -27,6 +27,8 @@ export function becomeLeader(raft: Raft): void {
     type: 'leader',
     peers: new Map(others.map((listed) => [listed.key, createPeer(listed, next, raft.ticks)])),
     termStart: next,
+    // The first replies take as long as the votes did.
+    awaitsRepliesUntil: raft.ticks + 2 * raft.timer.elapsed,
     uncommittedBytes: payloadBytes(entriesIn(log, raft.commit, next - 1)),
     lastIndexAtTick: next,
     heartbeatElapsed: 0,
@@ -48,7 +50,7 @@ export function tickLeader(raft: Raft, leader: LeaderState, quorumTimeouts: numb
   const { electionMinTicks, heartbeatTicks } = raft.options;
   const heard = quorumRepliedAt(raft, leader);
   assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, after the current tick ${raft.ticks}`);
-  if (raft.ticks - heard >= quorumTimeouts * electionMinTicks) {
+  if (raft.ticks - heard >= quorumTimeouts * electionMinTicks && raft.ticks >= leader.awaitsRepliesUntil) {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
   }

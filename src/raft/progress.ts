@@ -11,7 +11,10 @@ export interface Inflight {
 
 /** The replication state of a follower. */
 export type Flow =
-  /** The matching index is unknown. The leader sends one append, then waits for its reply or a heartbeat reply. */
+  /**
+   * The matching index is unknown. The leader sends one append, then waits for its reply or a heartbeat reply. `request`
+   * is 0 until the first of these appends.
+   */
   | { readonly type: 'probe'; readonly request: number; readonly waiting: boolean; readonly sentAt: number }
   /** Appends are pipelined, within the count and byte windows. */
   | { readonly type: 'replicate'; readonly inflight: Inflight[]; bytes: number }

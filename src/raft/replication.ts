@@ -13,6 +13,11 @@ export function flushAppends(raft: Raft, leader: LeaderState): void {
   for (const peer of leader.peers.values()) replicateTo(raft, peer);
 }
 
+/** Makes sure that each follower soon gets an append, even if it lacks nothing. */
+export function repeatCommit(leader: LeaderState): void {
+  for (const peer of leader.peers.values()) peer.sentCommit = -1;
+}
+
 function replicateTo(raft: Raft, peer: Peer): void {
   const { flow } = peer;
   const last = lastIndexOf(raft.log);
@@ -20,7 +25,8 @@ function replicateTo(raft: Raft, peer: Peer): void {
     case 'snapshot':
       return;
     case 'probe':
-      if (!flow.waiting) sendAppend(raft, peer, raft.options.maxAppendBytes);
+      // The first copy of the entries may still be on its way, and further ones would flood a slow link.
+      if (!flow.waiting) sendAppend(raft, peer, flow.request === 0 ? raft.options.maxAppendBytes : 0);
       return;
     case 'replicate':
       if (peer.deferred) return;
@@ -133,7 +139,6 @@ function onMatched(raft: Raft, leader: LeaderState, peer: Peer, request: number,
 function onConflict(raft: Raft, peer: Peer, request: number, hint: Position): void {
   const { flow, next } = peer;
   if (flow.type === 'snapshot' || request < peer.since) return;
-  if (flow.type === 'probe' && request !== flow.request) return;
   const agreed = lastAtOrBelow(raft.log, hint.index, hint.term);
   const lower = Math.max(peer.match + 1, Math.min(agreed + 1, next - 1));
   // If `next` cannot go lower, the member denies an acknowledged entry. The probe is paused to avoid a busy loop.

@@ -17,6 +17,8 @@ export interface CandidateState {
   /** The term that the candidate wants to lead. */
   readonly term: number;
   readonly attempt: number;
+  /** The first attempt of an unbroken series of pre-votes. */
+  readonly firstAttempt: number;
   /** The first reply of each member. Only listed voters are counted. */
   readonly votes: Map<MemberKey, boolean>;
 }
@@ -46,6 +48,8 @@ export interface LeaderState {
   peers: ReadonlyMap<MemberKey, Peer>;
   /** The index of the term's no-op. */
   readonly termStart: number;
+  /** The tick before which check-quorum does not apply. */
+  readonly awaitsRepliesUntil: number;
   /** The payload size of all entries after the commit index. */
   uncommittedBytes: number;
   /** The end of the log at the latest tick; see `deferral.ts`. */
@@ -115,6 +119,8 @@ export interface EarlyCampaign {
 export interface Challenge {
   /** Whether the latest heartbeat of this term said that the leader cannot commit. */
   isLeaderStuck: boolean;
+  /** The last tick at which another member asked for a pre-vote. */
+  heardAt: number;
   /** The tick at which the next poll is due. */
   dueAt: number | undefined;
   /** The latest pre-vote. */

@@ -11,7 +11,7 @@ import { reconfigure } from './membership.js';
 import { completeWrite } from './persist.js';
 import { requestRound } from './read-index.js';
 import { receive } from './receive.js';
-import { onSnapshotSent, onUnreachable } from './replication.js';
+import { onSnapshotSent, onUnreachable, repeatCommit } from './replication.js';
 import { type Raft, send } from './state.js';
 import { startTransfer } from './transfer.js';
 import type { Effect, Input, SnapshotMeta } from './types.js';
@@ -89,6 +89,10 @@ function dispatch(raft: Raft, input: Input): void {
       return;
     case 'stalled':
       onStalled(raft, input.stalled);
+      return;
+    case 'sync':
+      raft.persistence.hardChanged = true;
+      if (raft.role.type === 'leader') repeatCommit(raft.role);
       return;
     case 'diskLow':
       raft.diskLow = input.low;

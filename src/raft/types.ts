@@ -2,7 +2,7 @@
  * The inputs, effects, messages and log entries of the Raft core. The core knows nothing of leases, sockets, clocks or
  * disks. Terms and indexes are non-negative safe integers; index 0 and term 0 mean "none".
  */
-import type { AccessReport, AccessResponse } from '../base/generated/internal.js';
+import type { AccessReport, AccessResponse, DiskResult } from '../base/generated/internal.js';
 import type { Brand, DirectoryId, NodeId } from '../base/ids.js';
 
 /**
@@ -115,6 +115,8 @@ export interface Append extends Envelope {
   readonly commit: number;
   /** Rises with each append to this follower in this term. The reply echoes it. */
   readonly request: number;
+  /** The core neither sets nor reads it. */
+  readonly diskTest?: number | undefined;
 }
 /** The reply to an append or a snapshot. It is sent only after the state that it reports is durable. */
 export interface AppendReply extends Envelope {
@@ -160,6 +162,8 @@ export interface HeartbeatReply extends Envelope {
   readonly ailment?: string | undefined;
   /** The core neither sets nor reads it. */
   readonly access?: AccessReport | undefined;
+  /** The core neither sets nor reads it. */
+  readonly disk?: DiskResult | undefined;
 }
 /**
  * Asks the core to install a snapshot from `from` that is fully staged. The receiving node creates this message itself
@@ -291,6 +295,8 @@ export type Input =
   | { readonly type: 'path'; readonly node: NodeId; readonly state: PathState }
   /** The disk or the event loop has stalled beyond the election timeout, or the stall has ended. */
   | { readonly type: 'stalled'; readonly stalled: boolean }
+  /** Makes a write, even if nothing has changed. A leader also sends each follower an append. */
+  | { readonly type: 'sync' }
   /** Whether this node's free disk space is below the minimum. */
   | { readonly type: 'diskLow'; readonly low: boolean };
 

@@ -12,7 +12,9 @@ import { createContext } from './create-context.js';
 import { alarmRolledBack } from './health/alarms.js';
 import { recordDescriptors } from './health/descriptors.js';
 import { recordDiskFree } from './health/disk-space.js';
+import { diskTestWritten, noteDiskReport, noteDiskTest, withDiskTest } from './health/disk-test.js';
 import { reportServing, startStopping, stopWhenIdle } from './health/serving.js';
+import { startDraining } from './health/state.js';
 import { withAilment } from './health/verdicts.js';
 import { quorumTimeouts, watchLoop, writeEnded, writeStarted } from './health/watchdog.js';
 import { idleMs, skipIdleTicks } from './idle.js';
@@ -126,12 +128,13 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
         noteClock(context, event.message);
         noteAilment(context, event.message);
         noteAccessReport(context, event.message);
+        noteDiskReport(context, event.message);
       }
       handle(context, step(context.raft, { type: 'message', message: event.message }));
       if (event.message.type === 'heartbeat') {
         stopIfSpared(context, event.message);
         noteAccessResponse(context, event.message);
-      }
+      } else if (event.message.type === 'append') noteDiskTest(context, event.message);
       return;
     case 'call':
       acceptCall(context, event);
@@ -192,6 +195,7 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       const ms = writeEnded(context, `log ${event.seq}`);
       context.meter?.written(ms);
       handle(context, step(context.raft, { type: 'written', seq: event.seq }));
+      diskTestWritten(context, event.seq);
       return;
     }
     case 'snapshotWritten':
@@ -226,10 +230,14 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
     case 'diskFree':
       recordDiskFree(context, event.bytes);
       return;
+    case 'draining':
+      startDraining(context.health);
+      return;
     case 'resign':
       resign(context);
       return;
     case 'stop':
+      startDraining(context.health);
       startStopping(context);
       endLifelines(context);
   }
@@ -278,7 +286,7 @@ function handleOne(context: Context, effect: RaftEffect): void {
   switch (effect.type) {
     case 'send': {
       const message = withSpared(context, withAilment(context, withClock(context, effect.message)));
-      context.out.push({ type: 'send', message: withAccess(context, message) });
+      context.out.push({ type: 'send', message: withDiskTest(context, withAccess(context, message)) });
       return;
     }
     case 'persist':

@@ -199,6 +199,8 @@ export type Event =
   | { readonly type: 'diskFree'; readonly bytes: number }
   /** The process has run out of file descriptors, or has some again. */
   | { readonly type: 'descriptors'; readonly areExhausted: boolean }
+  /** The process has been told to stop, and serves for a little longer. */
+  | { readonly type: 'draining' }
   /** The process will soon shut down. The replica transfers leadership, and keeps forwarding calls. */
   | { readonly type: 'resign' }
   /** The process is shutting down. The replica transfers leadership, rejects new calls and then emits `stopped`. */
@@ -356,6 +358,8 @@ export interface ReplicaOptions {
   readonly floor?: Revision;
   /** The setting `autoRepair`. */
   readonly autoRepair?: boolean;
+  /** The time between two tests of the members' disks, in milliseconds. Without it, a leader makes none. */
+  readonly diskTestMs?: number;
   /** The shortest pause between two scrubs, in milliseconds. Without it, the node does not scrub. */
   readonly scrubPauseMs?: number;
   /** See the Raft option of this name. */

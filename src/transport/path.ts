@@ -4,14 +4,13 @@
  * on which the peer returns each frame.
  */
 import type { BootId } from '../base/ids.js';
+import { ECHO_PAUSE_MS } from '../base/verdict.js';
 import type { PathState } from '../raft/types.js';
 import { partFrame } from '../wire/peer/frames.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import type { Platform } from './platform.js';
 import { SendQueue } from './send-queue.js';
 
-/** The pause between an echo and the next test. */
-const PAUSE_MS = 1_000;
 /** It fills a packet of Ethernet's 1 500 bytes. */
 const LARGE = partFrame(new Uint8Array(2_000));
 /** It fills a jumbo frame of 9 000 bytes. It costs more, so it is sent less often. */
@@ -84,7 +83,7 @@ export class PathTest {
       this.#owed = Math.max(0, this.#owed - 1);
       this.#enter(this.#owed === 0 ? 'steady' : 'recovering');
     }
-    this.#cancelTimer = this.#ports.platform.after(PAUSE_MS, () => {
+    this.#cancelTimer = this.#ports.platform.after(ECHO_PAUSE_MS, () => {
       this.#begin();
     });
   }

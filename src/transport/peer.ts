@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.js';
-import type { DirectoryId, NodeId } from '../base/ids.js';
+import type { BootId, DirectoryId, NodeId } from '../base/ids.js';
 import { MAX_PARKED_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
 import type { Message, Position } from '../raft/types.js';
 import type { CallId, Effect, Event, Hello } from '../replica/types.js';
@@ -100,8 +100,9 @@ export class Peer {
     if (address !== undefined) for (const link of [control, append, forward]) link.start();
   }
 
-  /** Ends any backoff early, because the peer has just connected to this node. */
-  wake(): void {
+  /** Ends any backoff early, because the peer has just connected to this node. The peer may still be impossible to dial. */
+  dialledBy(boot: BootId): void {
+    if (this.#address !== undefined && this.#links.control.phase !== 'open') this.path.start(boot);
     for (const link of Object.values(this.#links)) link.wake();
   }
 

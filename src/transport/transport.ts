@@ -236,7 +236,7 @@ export class PeerTransport implements Transport {
   #admitted(incoming: Incoming, hello: Hello): StreamHandler {
     const { node, directory, boot, format, memoryQuotaBytes, repairs } = hello;
     this.#emit({ type: 'hello', node, directory, boot, format, memoryQuotaBytes, repairs });
-    this.#peers.get(hello.node)?.wake();
+    this.#peers.get(hello.node)?.dialledBy(boot);
     switch (incoming.kind) {
       case 'control':
       case 'append': {

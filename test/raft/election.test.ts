@@ -83,10 +83,11 @@ describe('pre-vote', () => {
 });
 
 describe('an election', () => {
-  it('counts each response once, only for its own attempt, and never a pre-vote as a vote', () => {
+  it('counts each response once, only for a recent attempt, and never a pre-vote as a vote', () => {
     const five = configurationOf([A, B, C, D, member('E')]);
     const core = new Core(A, fresh(five));
     const [old] = only(core.tickUntil('preVote'), 'preVote');
+    for (let attempts = 0; attempts < 4; attempts++) core.tickUntil('preVote');
     const [now] = only(core.tickUntil('preVote'), 'preVote');
     expect(now?.attempt).toBeGreaterThan(old?.attempt ?? 0);
     const reply = { type: 'preVoteReply', to: A, term: 1, granted: true } as const;

@@ -153,7 +153,7 @@ describe('a replicating leader', () => {
     expect(core.rejection()).toBe('notLeader');
   });
 
-  it('probes with one append, and repeats it only after the follower responds', () => {
+  it('probes with one append, and repeats it without entries after the follower responds', () => {
     const core = new Core(A, fresh(VOTERS));
     expect(to(core.elect(B), 'C')).toHaveLength(1);
     core.flush();
@@ -165,9 +165,7 @@ describe('a replicating leader', () => {
       ),
     ).toEqual([]);
     expect(to(core.tick(4), 'C')).toEqual([]);
-    expect(to(core.receive(heartbeatReply(C)), 'C')).toMatchObject([
-      { prev: { index: 0 }, entries: [{ index: 1 }, { index: 2 }] },
-    ]);
+    expect(to(core.receive(heartbeatReply(C)), 'C')).toMatchObject([{ prev: { index: 0 }, entries: [] }]);
   });
 
   it('detects lost appends by sending an empty append after them', () => {

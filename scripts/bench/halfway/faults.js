@@ -1,4 +1,4 @@
-/** The ways in which one of three servers fails halfway. A fault lasts until its signal aborts. */
+/** The ways in which one of three servers, or each of them, fails halfway. A fault lasts until its signal aborts. */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,6 +8,8 @@ import { cut, drop, dropNothing, groupOf, refuseSilently, throttle } from './lin
 /** @typedef {{ at: number, server: import('../systems/cluster.js').Server }} Host */
 /** @typedef {(victim: Host, others: readonly [Host, Host], end: AbortSignal) => unknown} Fault */
 
+/** Longer than a cell lasts. */
+const HUNG_MS = 120_000;
 const LARGE_PACKETS = 'ip length > 1400';
 
 /** @type {Readonly<Record<string, Fault>>} */
@@ -24,6 +26,11 @@ export const FAULTS = {
     await stopProcess(server.child);
     await server.restart();
   },
+  async 'no-new-connections-cold'(victim, others) {
+    refuseSilently(pidOf(victim));
+    await Promise.all(others.map(({ server }) => stopProcess(server.child)));
+    await Promise.all(others.map(({ server }) => server.restart()));
+  },
   'no-clients': ({ at }) => drop(at, 'clients'),
   'no-peers': ({ at }) => drop(at, 'peers'),
   'flap-1-1': flapping(1_000, 1_000),
@@ -37,6 +44,9 @@ export const FAULTS = {
     }
   },
   'slow-fsync': (victim, _, end) => delayFsyncs(victim, end),
+  'hung-fsync': (victim, _, end) => delayFsyncs(victim, end, HUNG_MS),
+  'all-slow-fsync': (victim, others, end) =>
+    Promise.all([victim, ...others].map((host) => delayFsyncs(host, end, 1_300))),
   'no-descriptors': exhaustDescriptors,
   'one-slow-follower'(victim, [unreached, slow], end) {
     cut(victim.at, unreached.at);
@@ -74,13 +84,21 @@ function flapping(upMs, downMs) {
 }
 
 /**
- * Makes each fsync take 0.9 s longer. Rejects if strace cannot attach.
+ * Makes each fsync take `ms` longer. Rejects if strace cannot attach.
  * @param {Host} host
  * @param {AbortSignal} end
  */
-async function delayFsyncs(host, end) {
+async function delayFsyncs(host, end, ms = 900) {
   const calls = 'fsync,fdatasync';
-  const flags = ['-f', '-p', String(pidOf(host)), '-e', `trace=${calls}`, '-e', `inject=${calls}:delay_enter=900000`];
+  const flags = [
+    '-f',
+    '-p',
+    String(pidOf(host)),
+    '-e',
+    `trace=${calls}`,
+    '-e',
+    `inject=${calls}:delay_enter=${1_000 * ms}`,
+  ];
   const tracer = startProcess(['strace', ...flags], 'ignore');
   end.addEventListener('abort', () => tracer.kill());
   const code = await new Promise((resolve, reject) => tracer.once('exit', resolve).once('error', reject));

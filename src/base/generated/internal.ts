@@ -338,6 +338,8 @@ export interface Append {
   readonly commit: number;
   /** A request number, which the reply echoes. */
   readonly request: number;
+  /** The number of the leader's latest test of the disks, until the receiver has passed it by syncing a write. */
+  readonly diskTest?: number | undefined;
 }
 
 /** Reports how far a follower's log matches the leader's. */
@@ -368,6 +370,16 @@ export interface Heartbeat {
   readonly spared?: boolean | undefined;
   /** The response to the receiver's latest AccessReport. */
   readonly access?: AccessResponse | undefined;
+}
+
+/** What a follower tells its leader about its disk. */
+export interface DiskResult {
+  /** The number of the latest test for which the follower has synced a write. Unset if there is none. */
+  readonly passed: number | undefined;
+  /** The duration of the follower's last write, or the age of its oldest write in flight if that is more, in milliseconds. */
+  readonly writeMs: number;
+  /** Whether the follower is about to stop. */
+  readonly isDraining: boolean;
 }
 
 /** What a follower tells its leader about access rules. A member that knows no rules sends none. */
@@ -407,6 +419,8 @@ export interface HeartbeatReply {
   readonly ailment?: string | undefined;
   /** The follower's access file. */
   readonly access?: AccessReport | undefined;
+  /** The follower's disk. Set once the leader has asked for a test. */
+  readonly disk?: DiskResult | undefined;
 }
 
 /** Asks the receiver to install the snapshot that it has staged. */

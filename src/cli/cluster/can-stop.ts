@@ -22,14 +22,16 @@ type Judgement = StopVerdict & { readonly awaitsEvidence?: boolean };
  * polled by itself, because the node in question may hang, or may deny the caller's token. Rejects if every endpoint fails.
  */
 export async function canStop(cluster: Cluster, node: NodeId, waitMs: number): Promise<StopVerdict> {
-  const waitEnd = performance.now() + waitMs;
+  const askedAt = performance.now();
+  const waitEnd = askedAt + waitMs;
   let evidenceEnd: number | undefined;
   let latest: Judgement | undefined;
   let namedLeader: NodeId | undefined;
   const poll = async (endpoint: string): Promise<void> => {
     for (;;) {
+      const waitedMs = performance.now() - askedAt;
       const { answer } = await cluster.ask(endpoint, STATUS);
-      latest = judgeStop(answer, node) ?? latest;
+      latest = judgeStop(answer, node, waitedMs) ?? latest;
       namedLeader = answer.leader;
       let end = waitEnd;
       if (latest?.awaitsEvidence === true) {
@@ -49,8 +51,11 @@ export async function canStop(cluster: Cluster, node: NodeId, waitMs: number): P
   return { canStop: false, reason: `do not stop ${node}: ${obstacle}; run fencepost health` };
 }
 
-/** Judges a stop by one node's status and that of its peers. Returns undefined if those include no leader's. */
-export function judgeStop(own: GetStatusAnswer, node: NodeId): Judgement | undefined {
+/**
+ * Judges a stop by one node's status and that of its peers, which was requested `waitedMs` after the question. Returns
+ * undefined if those include no leader's.
+ */
+export function judgeStop(own: GetStatusAnswer, node: NodeId, waitedMs: number): Judgement | undefined {
   const peers = (own.peers ?? []).flatMap((peer) => (peer.type === 'answered' ? [peer.status] : []));
   const answers = [own, ...peers].toSorted((left, right) => right.term - left.term);
   const leader = answers.find(({ role }) => role === 'leader');
@@ -68,7 +73,10 @@ export function judgeStop(own: GetStatusAnswer, node: NodeId): Judgement | undef
   const staying = others.filter((voter) => !stopping.includes(voter));
   const down = staying.filter((voter) => !voter.reachable || !following.includes(voter.node));
   const impaired = staying.filter((voter) => !down.includes(voter) && !canStandIn(voter.verdict, target.verdict));
-  const working = staying.filter((voter) => !down.includes(voter) && !impaired.includes(voter));
+  const able = staying.filter((voter) => !down.includes(voter) && !impaired.includes(voter));
+  // A verdict takes seconds to change, so each one must also have synced a write since the question.
+  const untested = able.filter(({ evidenceAgeMs = 0 }) => evidenceAgeMs > waitedMs);
+  const working = able.filter((voter) => !untested.includes(voter));
   const up = node === leader.node ? largestGroup(working, answers) : working.length;
   const needed = Math.floor(voters.length / 2) + 1;
   const count = `without it, ${up} of ${voters.length} voters are up, and a majority is ${needed}`;
@@ -82,10 +90,13 @@ export function judgeStop(own: GetStatusAnswer, node: NodeId): Judgement | undef
     ...stopping.map((voter) => `${voter.node} is shutting down, so wait until it is up again`),
     ...(down.length > 0 ? [`repair ${down.map((voter) => voter.node).join(', ')} first`] : []),
     ...impaired.flatMap(({ verdict }) => verdict?.reason ?? []),
+    ...untested.map(
+      (voter) => `${voter.node} has not synced a write since this question, so check its disk and its link`,
+    ),
     ...(up < working.length ? ['the other voters exchange no large messages, so run fencepost health'] : []),
   ];
   const next = steps.length === 0 ? 'add members first' : steps.join('; ');
-  const pending = impaired.filter(({ verdict }) => verdict !== undefined && isPending(verdict));
+  const pending = [...untested, ...impaired.filter(({ verdict }) => verdict !== undefined && isPending(verdict))];
   const awaitsEvidence = pending.length > 0 && up + pending.length >= needed;
   return { canStop: false, reason: `do not stop ${node}: ${count}; ${next}`, awaitsEvidence };
 }

@@ -137,6 +137,7 @@ export interface Member {
   readonly directoryId?: string;
   readonly condition?: string;
   readonly reason?: string;
+  readonly evidenceAgeMs?: number;
 }
 
 export interface TransferLeadershipRequest {

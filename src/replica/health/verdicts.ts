@@ -18,6 +18,7 @@ import { hasBadDisk } from '../repair/state.js';
 import type { Context } from '../state.js';
 import { hasAlarm } from './alarms.js';
 import { DESCRIPTORS_ALARM } from './descriptors.js';
+import { diskReportOf } from './disk-test.js';
 import { slowDiskAlarm } from './watchdog.js';
 
 /** Adds this node's ailment to a heartbeat reply. */
@@ -41,7 +42,10 @@ export function verdictOn(context: Context, member: Member): Verdict | undefined
   const { raft, options } = context;
   const { node } = member;
   if (!isLeader(raft)) {
-    if (latePathMs(context, node) < EVIDENCE_MS) return undefined;
+    if (latePathMs(context, node) < EVIDENCE_MS)
+      return peerView(context.peers, node)?.path === 'late'
+        ? { condition: 'unproven', reason: reasonOf('unproven', node) }
+        : undefined;
     const reason = `${options.self.node} and ${node} exchange no large messages: check the network and the MTU between them`;
     return { condition: 'no_large_messages', reason };
   }
@@ -79,13 +83,21 @@ function conditionOf(context: Context, follower: FollowerView): Condition {
   if (isUnsteady(context, follower)) return 'unsteady';
   if (!follower.active || !lasts(follower.contactTicks)) return 'unproven';
   if (latePathMs(context, node) >= EVIDENCE_MS) return 'no_large_messages';
-  if (lasts(follower.stalledTicks)) return 'stuck';
+  if (lasts(follower.stalledTicks) || failsDiskTest(context, follower)) return 'stuck';
   if (follower.needsSnapshot || lastIndex(raft) - follower.match > CAUGHT_UP_ENTRIES) return 'catching_up';
   const isShaky = view?.path === 'late' || view?.path === 'recovering';
   // A very slow disk never keeps up for long. Unlike one that hangs, it has moments at which no write is overdue.
   const writesSlowly = view?.ailment === 'slow_disk' && follower.stalledTicks < raft.options.electionMaxTicks;
   const keepsUp = lasts(follower.keptUpTicks) || writesSlowly;
   return isShaky || !keepsUp ? 'unproven' : (view?.ailment ?? 'working');
+}
+
+/** Whether a member in steady contact has left a test of its disk unanswered for as long as a verdict needs. */
+function failsDiskTest(context: Context, { member, contactTicks, keptUpTicks }: FollowerView): boolean {
+  const { options, time } = context;
+  const passed = diskReportOf(context, member)?.passed ?? time.nowMs;
+  const unprovenMs = Math.min(time.nowMs - passed, Math.min(contactTicks, keptUpTicks) * options.tickMs);
+  return unprovenMs >= (options.diskTestMs ?? Infinity) + EVIDENCE_MS;
 }
 
 /**

@@ -1,16 +1,12 @@
 /**
- * Detects stalls of the disk and the event loop. A stall is a write, or a gap between steps, that exceeds the maximum
- * election timeout. A stalled leader steps down, so that a healthy member can take over. A node does not campaign while
- * its disk is stalled. While elections back off, a write may take longer too, or slow disks would end every campaign.
- * The leader of a large fleet outlasts a longer gap; see {@link quorumTimeouts}.
+ * Measures writes, and the gaps between steps. A gap that exceeds the maximum election timeout is a stall, at which a leader
+ * steps down. The leader of a large fleet outlasts a longer gap; see {@link quorumTimeouts}.
  */
 import { NODE_CALLS_PER_QUORUM_TIMEOUT } from '../../base/protocol-times.js';
-import { backoff } from '../../raft/backoff.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect } from '../../raft/types.js';
 import { type Context, log } from '../state.js';
 import { countRequests } from '../leader/state.js';
-import { clearAlarm, raiseAlarm } from './alarms.js';
 
 /** This many slow writes in a row raise an alarm. */
 const SLOW_WRITES = 3;
@@ -46,6 +42,7 @@ export function writeEnded(context: Context, name: string): number {
   const { watchdog } = context.health;
   const ms = time.nowMs - (watchdog.writes.get(name) ?? time.nowMs);
   watchdog.writes.delete(name);
+  watchdog.lastWriteMs = ms;
   const count = (watchdog.slow?.count ?? 0) + 1;
   watchdog.slow = 2 * ms < options.electionMinMs ? undefined : { count, ms, at: time.nowMs };
   const alarm = count === SLOW_WRITES ? slowDiskAlarm(context) : undefined;
@@ -72,7 +69,7 @@ export function watchLoop(context: Context): RaftEffect[] {
   const { watchdog } = context.health;
   const gap = watchdog.lastStepAt === undefined ? 0 : time.nowMs - watchdog.lastStepAt;
   watchdog.lastStepAt = time.nowMs;
-  if (gap <= options.electionMaxMs || watchdog.stalled) return [];
+  if (gap <= options.electionMaxMs || context.raft.stalled) return [];
   log(context, 'warn', 'the process did not run for longer than the election timeout', { ms: Math.round(gap) });
   // With many clients, a garbage collection on a slow host takes this long, and an election would take longer.
   if (gap <= quorumTimeouts(context) * options.electionMinMs) return [];
@@ -82,22 +79,14 @@ export function watchLoop(context: Context): RaftEffect[] {
   ];
 }
 
-/** Checks whether the oldest write has stalled. Called at each tick. */
-export function watchDisk(context: Context): RaftEffect[] {
-  const { options, time, raft } = context;
-  const { watchdog } = context.health;
+/** Returns the age of the oldest write in flight, or 0. */
+export function pendingWriteMs({ health, time }: Context): number {
   // The map keeps insertion order, so its first value is the oldest write.
-  const [oldest] = watchdog.writes.values();
-  const limitMs = options.electionMaxMs * backoff(raft);
-  const stalled = oldest !== undefined && time.nowMs - oldest > limitMs;
-  if (stalled === watchdog.stalled) return [];
-  watchdog.stalled = stalled;
-  if (stalled) {
-    const text = `a write to the disk has taken more than ${limitMs} ms: this node will not lead until the write completes`;
-    raiseAlarm(context, 'stall', text);
-  } else {
-    clearAlarm(context, 'stall');
-    log(context, 'info', 'the disk responds again');
-  }
-  return step(raft, { type: 'stalled', stalled });
+  const [oldest = time.nowMs] = health.watchdog.writes.values();
+  return time.nowMs - oldest;
+}
+
+/** Returns the duration of the last write, or the age of the oldest write in flight if that is more. */
+export function recentWriteMs(context: Context): number {
+  return Math.max(context.health.watchdog.lastWriteMs, pendingWriteMs(context));
 }

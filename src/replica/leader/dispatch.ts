@@ -200,7 +200,7 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
     case 'changeMembers':
       // The round also covers calls that change nothing: a deposed leader must not report an outdated configuration.
       afterRound(context, leadership, () => {
-        changeMembers(leadership, request, call);
+        changeMembers(context, leadership, request, call);
       });
       return;
     case 'transferLeadership':

@@ -3,11 +3,13 @@
  * again after every batch of events. Each step ends in a configuration from which any leader can continue.
  */
 import type { ChangeMembersCall } from '../../base/api.js';
+import { EVIDENCE_WAIT_MS } from '../../base/verdict.js';
 import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
-import type { MemberAddress, Roster } from '../../raft/types.js';
+import type { Member, MemberAddress, Roster } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
 import { rolledBackMembers } from '../health/alarms.js';
+import { diskReportOf, evidenceSince, testDisks } from '../health/disk-test.js';
 import { impairedMembers } from '../health/verdicts.js';
 import { reject, respond } from '../leader/respond.js';
 import type { LeaderRequest } from '../leader/state.js';
@@ -20,8 +22,19 @@ import { type MemberFacts, type MemberStep, nextStep, type WantedChange } from '
 import type { ChangeAudit, MemberWork } from './state.js';
 
 /** Accepts a membership call. A ReadIndex round must have confirmed that this node is the leader. */
-export function changeMembers(leadership: Leadership, request: LeaderRequest, call: ChangeMembersCall): void {
-  leadership.membership.work.push({ request, call, asked: undefined, found: undefined });
+export function changeMembers(
+  context: Context,
+  leadership: Leadership,
+  request: LeaderRequest,
+  call: ChangeMembersCall,
+): void {
+  const { unfinished } = leadership.membership;
+  // A caller with a short deadline repeats its call, and could otherwise never wait long enough for the evidence.
+  const isRepeated =
+    unfinished?.change === describe(call) && request.arrivedAt - unfinished.repliedAt < context.options.electionMaxMs;
+  const askedAt = isRepeated ? unfinished.askedAt : request.arrivedAt;
+  if (!isRepeated && context.options.diskTestMs !== undefined) testDisks(context);
+  leadership.membership.work.push({ request, call, askedAt, asked: undefined, found: undefined });
 }
 
 /** Records the identity that the process at a peer address reported. */
@@ -43,7 +56,7 @@ export function advanceMemberWork(context: Context, leadership: Leadership): voi
 
 function advance(context: Context, leadership: Leadership, work: MemberWork): void {
   const { request, call } = work;
-  const next = plannedStep(context, call, work.found);
+  const next = plannedStep(context, call, work.found, work.askedAt);
   let { progress } = next;
   switch (next.type) {
     case 'refuse':
@@ -61,12 +74,23 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
       }
       break;
     case 'reconfigure': {
-      const audit = { by: request.principal.name, change: `${call.change.type} ${call.change.node}` };
+      const audit = { by: request.principal.name, change: describe(call) };
       if (proposeChange(context, leadership, next.to, audit)) request.proposed = true;
       else progress = 'a leadership transfer is in progress';
     }
   }
-  if (context.time.nowMs >= request.longPollUntil) reply(context, request, false, progress);
+  const { nowMs } = context.time;
+  if (nowMs < request.longPollUntil) return;
+  // A change may wait much longer for a learner, and must not rest on evidence from its beginning.
+  const isRecent = nowMs - work.askedAt < EVIDENCE_WAIT_MS;
+  leadership.membership.unfinished = isRecent
+    ? { change: describe(call), askedAt: work.askedAt, repliedAt: nowMs }
+    : undefined;
+  reply(context, request, false, progress);
+}
+
+function describe({ change }: WantedChange): string {
+  return `${change.type} ${change.node}`;
 }
 
 /** Whether an operator's membership call is open. */
@@ -81,11 +105,23 @@ export function proposeChange(context: Context, { membership }: Leadership, to: 
   return effect?.type === 'proposed';
 }
 
-/** Returns the next step of a change at this leader. `found` is the identity of the process that the change concerns. */
-export function plannedStep(context: Context, call: WantedChange, found: Identity | undefined): MemberStep {
+/**
+ * Returns the next step of a change at this leader. `found` is the identity of the process that the change concerns.
+ * The new voters must have synced a write since the time `askedAt`.
+ */
+export function plannedStep(
+  context: Context,
+  call: WantedChange,
+  found: Identity | undefined,
+  askedAt: number,
+): MemberStep {
   const { raft, options, genesis } = context;
   const { configuration, index, settled } = membershipOf(raft);
   if (!settled) return { type: 'wait', progress: 'a change is in progress: a majority of the voters must commit it' };
+  const members = listedMembers(context);
+  // The evidence about the paths takes two seconds, which only a change that lowers the redundancy is worth.
+  const provenSince = (member: Member): number | undefined =>
+    call.change.type === 'remove' ? evidenceSince(context, member) : diskReportOf(context, member)?.passed;
   const facts: MemberFacts = {
     self: options.self,
     cluster: genesis.cluster,
@@ -96,6 +132,8 @@ export function plannedStep(context: Context, call: WantedChange, found: Identit
     lastIndex: lastIndex(raft),
     followers: followers(raft),
     impaired: impairedMembers(context),
+    untested: members.filter((member) => (provenSince(member) ?? askedAt) < askedAt),
+    draining: members.filter((member) => diskReportOf(context, member)?.isDraining === true),
     rolledBack: rolledBackMembers(context),
   };
   return nextStep(facts, call, found);

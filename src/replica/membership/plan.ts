@@ -28,6 +28,10 @@ export interface MemberFacts {
   readonly followers: readonly Pick<FollowerView, 'member' | 'match' | 'active' | 'diskLow' | 'voter'>[];
   /** The members that fail halfway, with the cause. */
   readonly impaired: readonly { readonly member: Member; readonly reason: string }[];
+  /** The members that have not synced a write since the change was asked for. */
+  readonly untested: readonly Member[];
+  /** The members that are about to stop. */
+  readonly draining: readonly Member[];
   /** The members that have lost acknowledged entries. */
   readonly rolledBack: readonly Member[];
 }
@@ -212,7 +216,7 @@ function waitForCatchUp({ followers, since, lastIndex }: MemberFacts, learner: M
 
 /** Returns undefined if a majority of the new `voters` responds or the change is forced; otherwise waits or rejects. */
 function checkQuorum(
-  { self, followers, impaired }: MemberFacts,
+  { self, followers, impaired, untested, draining }: MemberFacts,
   voters: readonly Member[],
   force: boolean,
 ): MemberStep | undefined {
@@ -221,9 +225,16 @@ function checkQuorum(
     followers.find(({ member }) => sameMember(member, voter));
   // A new leader counts all followers as active for one election timeout. Only a match above 0 proves a response.
   const unresponsive = others.filter((voter) => viewOf(voter)?.active !== true || viewOf(voter)?.match === 0);
-  const failing = impaired.filter(({ member }) => others.some((voter) => sameMember(voter, member)));
+  const isVoter = (member: Member): boolean => voters.some((voter) => sameMember(voter, member));
+  const stopping = draining.map((member) => ({ member, reason: `${member.node} is shutting down` }));
+  const failing = [...impaired, ...stopping].filter(({ member }) => isVoter(member));
   const unusable = new Set([...unresponsive, ...failing.map(({ member }) => member)].map(keyOf));
-  if (force || 2 * unusable.size < voters.length) return undefined;
+  if (force) return undefined;
+  if (2 * unusable.size < voters.length) {
+    const awaited = untested.filter((member) => isVoter(member) && !unusable.has(keyOf(member)));
+    if (2 * (unusable.size + awaited.length) < voters.length) return undefined;
+    return wait(`${namesOf(awaited)} must first show a working disk and link; if this persists, run fencepost health`);
+  }
   if (2 * unresponsive.length < voters.length) {
     const causes = failing.map(({ reason }) => reason).join('; ');
     const text = `the new configuration would have ${voters.length} voters, of which too few work (${causes})`;

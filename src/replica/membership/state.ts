@@ -10,6 +10,8 @@ import type { Identity } from '../types.js';
 export interface MemberWork {
   readonly request: LeaderRequest;
   readonly call: ChangeMembersCall;
+  /** When the change was asked for. The evidence about the voters must be newer. */
+  readonly askedAt: number;
   /** The peer address that the leader asked for its identity. `found` is the result. */
   asked: string | undefined;
   found: Identity | undefined;
@@ -46,6 +48,8 @@ export interface MembershipLeaderState {
   work: MemberWork[];
   /** The audit fields of the membership change in progress. */
   change: ChangeAudit | undefined;
+  /** The latest call that ended before its change did. */
+  unfinished?: { readonly change: string; readonly askedAt: number; readonly repliedAt: number } | undefined;
 }
 
 export function createLeaderState(raft: Raft): MembershipLeaderState {

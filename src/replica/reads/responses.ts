@@ -17,6 +17,7 @@ import { commitIndex, isMember, lastIndex, leaderOf, roleName, stableIndex } fro
 import { accessAlarm } from '../access/alarm.js';
 import { grantFreezeAlarm, leaseLeftMs } from '../expiry/tracking.js';
 import { lostEntryAlarms, raisedAlarms } from '../health/alarms.js';
+import { evidenceSince } from '../health/disk-test.js';
 import { impairedMembers, verdictOn } from '../health/verdicts.js';
 import { slowDiskAlarm } from '../health/watchdog.js';
 import { coolDownLeftMs } from '../holds/cool-down.js';
@@ -109,10 +110,17 @@ export function statusResponse(context: Context): GetStatusAnswer {
   };
 }
 
+/** The age that a status shows for a member without evidence. */
+const MAX_AGE_MS = 2 ** 31 - 1;
+
 function withVerdict(context: Context, view: MemberView): MemberView {
   const { node, directory } = view;
   const verdict = directory && verdictOn(context, { node, directory });
-  return verdict === undefined ? view : { ...view, verdict };
+  if (directory === undefined || verdict === undefined) return view;
+  const since = context.leadership && evidenceSince(context, { node, directory });
+  if (since === undefined) return { ...view, verdict };
+  const evidenceAgeMs = Math.min(MAX_AGE_MS, Math.max(0, Math.ceil(context.time.nowMs - since)));
+  return { ...view, verdict, evidenceAgeMs };
 }
 
 /** Tells the operator what to do if this node has the cluster's Genesis but is not a member, as far as it knows. */

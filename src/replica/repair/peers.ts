@@ -58,7 +58,14 @@ export function continueRepair(context: Context, event: Extract<Event, { type: '
   const isListed = listedMembers(context).some((each) => each.node === node && each.directory === found.directory);
   // An unlisted directory that does not ask may be that of a replaced host.
   if (cause === undefined && !isListed) return;
-  const next = plannedStep(context, { change: { type: 'replace', node, peerAddress }, force: false }, found);
+  // Nobody waits for a repair's response, so the regular tests of the disks are its evidence.
+  const testedSince = context.time.nowMs - 2 * (context.options.diskTestMs ?? 0);
+  const next = plannedStep(
+    context,
+    { change: { type: 'replace', node, peerAddress }, force: false },
+    found,
+    testedSince,
+  );
   if (next.type === 'refuse') logObstacle(context, leadership, node, next.progress);
   if (next.type !== 'reconfigure') return;
   if (cause !== undefined) noteRepairs(context, node);

@@ -1,6 +1,7 @@
 /** The search for damage on this node's disk, and the repairs of this node and of its peers. */
 import type { NodeId } from '../../base/ids.js';
 import type { Repair } from '../../base/repair.js';
+import type { Member } from '../../raft/types.js';
 
 /** The state of every member. */
 export interface RepairState {
@@ -57,6 +58,8 @@ export interface RepairLeaderState {
   obstacle: string | undefined;
   /** The earliest time at which a leader with a bad disk tries to transfer its leadership. */
   resignAt: number;
+  /** The target of that leader's last transfer. */
+  triedLast?: Member;
 }
 
 export function createLeaderState(): RepairLeaderState {

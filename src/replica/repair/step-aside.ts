@@ -1,6 +1,6 @@
 /**
  * A node with a bad disk gives up what the others can do without. It transfers its leadership, because it may be unable to
- * send a snapshot. If its disk is failing, it also stops, but only when its leader says that it can be spared.
+ * grant, or to send a snapshot. If its disk is failing, it also stops, but only when its leader says that it can be spared.
  */
 import { CAUGHT_UP_ENTRIES } from '../../base/limits.js';
 import { sameMember } from '../../raft/member.js';
@@ -16,20 +16,27 @@ import { hasBadDisk } from './state.js';
 /** A transfer delays grants, so one that fails is repeated only after this many maximum election timeouts. */
 const RESIGN_TIMEOUTS = 5;
 
-/** Transfers the leadership of a node with a bad disk, if some voter would do better. */
-export function resignIfDamaged(context: Context, leadership: Leadership): void {
-  const { repair, options, time, raft } = context;
-  if (!hasBadDisk(repair) || time.nowMs < leadership.repair.resignAt) return;
-  const to = successor(context);
+/** Whether this node, as a leader, could not do all that its clients and its followers need. */
+export function isUnfitToLead({ repair, raft }: Context): boolean {
+  return hasBadDisk(repair) || raft.diskLow;
+}
+
+/** Transfers the leadership of a node that is unfit to lead, if some voter would do better. */
+export function resignIfUnfit(context: Context, leadership: Leadership): void {
+  const { options, time, raft } = context;
+  if (!isUnfitToLead(context) || time.nowMs < leadership.repair.resignAt) return;
+  const to = successor(context, leadership.repair.triedLast);
   if (to === undefined) return;
-  leadership.repair.resignAt = time.nowMs + RESIGN_TIMEOUTS * options.electionMaxMs;
+  // A leader without space grants nothing, so a failed transfer costs nothing.
+  leadership.repair.resignAt = time.nowMs + (raft.diskLow ? 1 : RESIGN_TIMEOUTS) * options.electionMaxMs;
+  leadership.repair.triedLast = to;
   checkpointBefore(context, leadership, () => {
     step(raft, { type: 'transfer', to });
   });
 }
 
-/** If all disks are damaged, there is no successor, and the leadership stays where it is. */
-function successor({ raft, peers, options }: Context): Member | undefined {
+/** If all disks are as bad, there is no successor, and the leadership stays where it is. */
+function successor({ raft, peers, options }: Context, triedLast: Member | undefined): Member | undefined {
   const able = followers(raft).filter(({ member, voter, active, diskLow, match, needsSnapshot, contactTicks }) => {
     const view = peerView(peers, member.node);
     // A new leader learns of an ailment only from the reply to a heartbeat.
@@ -37,7 +44,8 @@ function successor({ raft, peers, options }: Context): Member | undefined {
     const isCaughtUp = match > 0 && !needsSnapshot && lastIndex(raft) - match <= CAUGHT_UP_ENTRIES;
     return voter && isKnown && isCaughtUp && !diskLow && view?.ailment === undefined && view?.path !== 'late';
   });
-  return able.sort((left, right) => right.match - left.match)[0]?.member;
+  const ranked = able.sort((left, right) => right.match - left.match).map(({ member }) => member);
+  return ranked.find((member) => !sameMember(triedLast, member)) ?? ranked[0];
 }
 
 /**

@@ -1425,6 +1425,7 @@ function readAppend(from: FieldReader, outer: number): types.Append {
   let $entries: types.Append['entries'][number][] | undefined;
   let $commit = 0;
   let $request = 0;
+  let $diskTest: number | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1444,6 +1445,10 @@ function readAppend(from: FieldReader, outer: number): types.Append {
         rules.wireType(tag, 0, 'request');
         $request = from.safeInteger('request');
         break;
+      case 5:
+        rules.wireType(tag, 0, 'diskTest');
+        $diskTest = from.safeInteger('diskTest');
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1458,6 +1463,7 @@ function readAppend(from: FieldReader, outer: number): types.Append {
     commit: $commit,
     request: $request,
   };
+  if ($diskTest !== undefined) message.diskTest = $diskTest;
   return message;
 }
 
@@ -1474,6 +1480,7 @@ function writeAppend(to: FieldWriter, message: types.Append): void {
   }
   to.uint64(3, message.commit, 'commit');
   to.uint64(4, message.request, 'request');
+  if (message.diskTest !== undefined) to.uint64(5, message.diskTest, 'diskTest');
 }
 
 export const AppendReply: runtime.Codec<types.AppendReply> = { read: readAppendReply, write: writeAppendReply };
@@ -1594,6 +1601,44 @@ function writeHeartbeat(to: FieldWriter, message: types.Heartbeat): void {
   }
 }
 
+export const DiskResult: runtime.Codec<types.DiskResult> = { read: readDiskResult, write: writeDiskResult };
+
+function readDiskResult(from: FieldReader, outer: number): types.DiskResult {
+  let $passed: number | undefined;
+  let $writeMs = 0;
+  let $isDraining = false;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 0, 'passed');
+        $passed = from.safeInteger('passed');
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'writeMs');
+        $writeMs = from.safeInteger('writeMs');
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'isDraining');
+        $isDraining = from.bool();
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.DiskResult> = { passed: $passed, writeMs: $writeMs, isDraining: $isDraining };
+  return message;
+}
+
+function writeDiskResult(to: FieldWriter, message: types.DiskResult): void {
+  if (message.passed !== undefined) to.uint64(1, message.passed, 'passed');
+  to.uint64(2, message.writeMs, 'writeMs');
+  to.bool(3, message.isDraining);
+}
+
 export const AccessReport: runtime.Codec<types.AccessReport> = { read: readAccessReport, write: writeAccessReport };
 
 function readAccessReport(from: FieldReader, outer: number): types.AccessReport {
@@ -1710,6 +1755,7 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
   let $unixMs = 0;
   let $ailment: string | undefined;
   let $access: types.HeartbeatReply['access'] | undefined;
+  let $disk: types.HeartbeatReply['disk'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -1733,6 +1779,10 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
         rules.wireType(tag, 2, 'access');
         $access = readAccessReport(from, from.enter());
         break;
+      case 6:
+        rules.wireType(tag, 2, 'disk');
+        $disk = readDiskResult(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -1744,6 +1794,7 @@ function readHeartbeatReply(from: FieldReader, outer: number): types.HeartbeatRe
   if ($unixMs !== 0) message.unixMs = $unixMs;
   if ($ailment !== undefined) message.ailment = rules.text($ailment, 'ailment');
   if ($access !== undefined) message.access = $access;
+  if ($disk !== undefined) message.disk = $disk;
   return message;
 }
 
@@ -1755,6 +1806,11 @@ function writeHeartbeatReply(to: FieldWriter, message: types.HeartbeatReply): vo
   if (message.access !== undefined) {
     const begun = to.begin(5);
     writeAccessReport(to, message.access);
+    to.end(begun);
+  }
+  if (message.disk !== undefined) {
+    const begun = to.begin(6);
+    writeDiskResult(to, message.disk);
     to.end(begun);
   }
 }

@@ -1270,6 +1270,14 @@ export const OPENAPI: object = {
             description: 'One line with the cause and the next step. Empty if the condition is "working" or empty.',
             type: 'string',
           },
+          evidenceAgeMs: {
+            description:
+              'The leader has seen the member sync a write within this many milliseconds. Unset if the member takes no such test, or\nif the responding node does not lead.',
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
         },
       },
       Limits: {

@@ -765,6 +765,7 @@ export interface Member {
   readonly directoryId: string;
   readonly condition: string;
   readonly reason: string;
+  readonly evidenceAgeMs: number | undefined;
 }
 
 export const Member: runtime.MessageType<Member> = {
@@ -778,6 +779,7 @@ export const Member: runtime.MessageType<Member> = {
     { id: 6, name: 'directoryId', protoName: 'directory_id', kind: 'string' },
     { id: 7, name: 'condition', protoName: 'condition', kind: 'string' },
     { id: 8, name: 'reason', protoName: 'reason', kind: 'string' },
+    { id: 9, name: 'evidenceAgeMs', protoName: 'evidence_age_ms', kind: 'uint32' },
   ],
   read: readMember,
   write: writeMember,
@@ -792,6 +794,7 @@ function readMember(from: FieldReader, outer: number): Member {
   let $directoryId: string = '';
   let $condition: string = '';
   let $reason: string = '';
+  let $evidenceAgeMs: number | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -819,6 +822,9 @@ function readMember(from: FieldReader, outer: number): Member {
       case 8:
         $reason = from.string();
         break;
+      case 9:
+        $evidenceAgeMs = from.uint32();
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -833,6 +839,7 @@ function readMember(from: FieldReader, outer: number): Member {
     directoryId: $directoryId,
     condition: $condition,
     reason: $reason,
+    evidenceAgeMs: $evidenceAgeMs,
   };
 }
 
@@ -845,6 +852,7 @@ function writeMember(to: FieldWriter, message: runtime.Init<Member>): void {
   if (message.directoryId !== undefined && message.directoryId !== '') to.string(6, message.directoryId);
   if (message.condition !== undefined && message.condition !== '') to.string(7, message.condition);
   if (message.reason !== undefined && message.reason !== '') to.string(8, message.reason);
+  if (message.evidenceAgeMs !== undefined) to.uint32(9, message.evidenceAgeMs, 'evidenceAgeMs');
 }
 
 export interface TransferLeadershipRequest {

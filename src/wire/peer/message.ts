@@ -18,8 +18,9 @@ export function encodeMessage(message: Message): Uint8Array {
 export function decodeMessage(bytes: Uint8Array): Message {
   const { from, to, term, body } = decodeInternal(CoreMessage, bytes, 'message');
   if (body.type === 'append') {
-    const { type, prev, commit, request } = body;
-    return { type, from, to, term, prev, entries: readEntries(body), commit, request };
+    const { type, prev, commit, request, diskTest } = body;
+    const append = { type, from, to, term, prev, entries: readEntries(body), commit, request };
+    return diskTest === undefined ? append : { ...append, diskTest };
   }
   if (body.type !== 'appendReply') return { from, to, term, ...body };
   const { type, request, durable, diskLow } = body;

@@ -329,6 +329,7 @@ function readMember(member: v1.Member): MemberView {
     reachable: member.reachable,
     lag: integer('lag', member.lag),
     ...(member.condition !== '' && { verdict: { condition: member.condition, reason: member.reason } }),
+    ...(member.evidenceAgeMs !== undefined && { evidenceAgeMs: member.evidenceAgeMs }),
   };
 }
 

@@ -43,6 +43,8 @@ function factsOf(given: Given): MemberFacts {
     roster: { ...roster, addresses: nodes.map((node) => ({ node, peerAddress: `${node}:1` })) },
     since,
     lastIndex: 5_000,
+    untested: [],
+    draining: [],
     rolledBack: [],
     impaired: members(impaired).map((member) => ({ member, reason: `${member.node} is stuck` })),
     followers: all.slice(1).map((member) => ({

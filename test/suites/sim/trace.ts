@@ -103,6 +103,7 @@ function eventText(event: Event): string {
       return `fsync write ${event.seq}`;
     case 'accessFile':
       return `access file ${event.rules.digest}`;
+    case 'draining':
     case 'tick':
     case 'cancel':
     case 'forwardCancelled':

@@ -32,7 +32,7 @@ export async function allowsStop(stage: Stage, { node }: SimMember): Promise<boo
   for (let waitedMs = 0; waitedMs < EVIDENCE_WAIT_MS; waitedMs += POLL_MS) {
     const [own, ...others] = statuses(stage);
     const peers = others.map((status) => ({ type: 'answered', node: status.node, status, version: '' }) as const);
-    if (own !== undefined && judgeStop({ ...own, peers }, node)?.canStop === true) return true;
+    if (own !== undefined && judgeStop({ ...own, peers }, node, waitedMs)?.canStop === true) return true;
     await stage.wait(POLL_MS);
   }
   return false;

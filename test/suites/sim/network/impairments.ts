@@ -12,12 +12,15 @@ const PACKET_BYTES = 1_400;
 /** TCP divides a slow link among its busy connections, of which a node has about this many. */
 const SHARING_CONNECTIONS = 3;
 
-/** What is wrong with one machine's link. */
+/** What is wrong with one machine's link, or with one direction between two machines. */
 export type Impairment =
   /** As with a wrong MTU, no message above `maxBytes` arrives. With `sparesClients`, only the peers are affected. */
   | { readonly type: 'size'; readonly maxBytes: number; readonly sparesClients: boolean }
   /** No message of this kind of stream arrives, even on a new connection. */
-  | { readonly type: 'stream'; readonly kind: IncomingKind }
+  | { readonly type: 'stream'; readonly kind: IncomingKind | 'client' }
+  /** No connect arrives, but connections that were dialled in the other direction work. */
+  | { readonly type: 'dial' }
+  | { readonly type: 'delay'; readonly ms: number }
   /** With `kind`, only that kind of stream is slow. */
   | { readonly type: 'bandwidth'; readonly bytesPerSecond: number; readonly kind?: IncomingKind }
   | { readonly type: 'loss'; readonly perMille: number }
@@ -36,6 +39,8 @@ export interface Flow {
 export class Impairments {
   readonly #runtime: SimRuntime;
   readonly #byNode = new Map<NodeId, Impairment>();
+  /** By `from>to`. */
+  readonly #byLink = new Map<string, Impairment>();
 
   constructor(runtime: SimRuntime) {
     this.#runtime = runtime;
@@ -47,14 +52,26 @@ export class Impairments {
     this.#byNode.set(node, impairment);
   }
 
+  /** Impairs what `from` sends to `to`, until {@link clear}. */
+  setLink(from: NodeId, to: NodeId, impairment: Impairment): void {
+    this.#runtime.trace(`impair ${from}>${to} ${JSON.stringify(impairment)}`);
+    this.#byLink.set(`${from}>${to}`, impairment);
+  }
+
+  blocksDial(from: NodeId, to: NodeId): boolean {
+    return this.#byLink.size > 0 && this.#byLink.get(`${from}>${to}`)?.type === 'dial';
+  }
+
   clear(): void {
+    this.#byLink.clear();
     this.#byNode.clear();
   }
 
   /** Returns the further delay of a message that is sent now. With Infinity, it blocks its connection for good. */
   delayMs(flow: Flow, bytes: number): number {
-    if (this.#byNode.size === 0) return 0;
-    const impairments = flow.nodes.flatMap((node) => this.#byNode.get(node) ?? []);
+    if (this.#byNode.size + this.#byLink.size === 0) return 0;
+    const ofNodes = flow.nodes.map((node) => this.#byNode.get(node));
+    const impairments = [...ofNodes, this.#byLink.get(flow.nodes.join('>'))].filter((each) => each !== undefined);
     return impairments.reduce((sum, impairment) => sum + this.#delayBy(impairment, flow, bytes + OVERHEAD_BYTES), 0);
   }
 
@@ -65,6 +82,10 @@ export class Impairments {
         return bytes > impairment.maxBytes && !(impairment.sparesClients && flow.kind === 'client') ? Infinity : 0;
       case 'stream':
         return flow.kind === impairment.kind ? Infinity : 0;
+      case 'dial':
+        return 0;
+      case 'delay':
+        return impairment.ms;
       case 'bandwidth': {
         if (flow.kind !== (impairment.kind ?? flow.kind)) return 0;
         const sendingMs = (1_000 * bytes * SHARING_CONNECTIONS) / impairment.bytesPerSecond;

@@ -137,7 +137,9 @@ export class Pipe {
     if (this.#closed || this.#isJammed) return;
     const { scheduler, coverage } = this.#wire.runtime;
     const packet: Packet = { arrive, connect: delivery === 'connect' };
-    const impairedMs = this.#wire.impairments.delayMs(this.#flow, bytes);
+    const { impairments } = this.#wire;
+    const isDropped = packet.connect && impairments.blocksDial(this.#from, this.#to);
+    const impairedMs = isDropped ? Infinity : impairments.delayMs(this.#flow, bytes);
     if (impairedMs === Infinity) {
       this.#isJammed = true;
       this.jammed?.();

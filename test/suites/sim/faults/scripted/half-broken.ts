@@ -5,6 +5,7 @@ import { allowsStop, healthProblems } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
 import type { Impairment } from '../../network/impairments.js';
 import type { Step } from '../../observation.js';
+import { sameMachines } from '../../profiles/alike.js';
 import { between, pick } from '../../random.js';
 import { Load, loadOverrides as overrides } from './load.js';
 import type { Scenario, Stage } from './stage.js';
@@ -43,6 +44,19 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   '40 % loss': impairing({ type: 'loss', perMille: 400 }),
   'link down every other second': impairing({ type: 'flapping', upMs: 1_000, downMs: 1_000 }),
   'link down now and then': impairing({ type: 'flapping', upMs: 3_000, downMs: 700 }),
+  'disk nearly full': (_, victim) => {
+    victim.freeBytes = 0;
+  },
+  'nobody can dial it': ({ world }, victim) => {
+    const { impairments } = world.network.wire;
+    impairments.set(victim.node, { type: 'stream', kind: 'client' });
+    // Only new processes have never reached it, and it leads again if it is the first to campaign.
+    for (const other of world.members.filter((member) => member !== victim)) {
+      impairments.setLink(other.node, victim.node, { type: 'dial' });
+      other.kill({ lose: 'none', inFlight: 'lost' });
+      other.start();
+    }
+  },
   'process mostly paused': (stage, victim) => {
     stage.begin(pauseAgainAndAgain(stage, victim));
   },
@@ -57,6 +71,12 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
     run: (stage, leader) => surviveOneNode(stage, leader, fault),
   })),
   { name: 'a challenge ends in a split vote', weight: 4, overrides, run: splitVote },
+  {
+    name: 'a stuck leader feeds one follower',
+    weight: 2,
+    overrides: (parameters) => ({ ...overrides(parameters), ...sameMachines(5) }),
+    run: feedOneFollower,
+  },
   { name: 'only the deposed leader can lead', weight: 4, overrides, run: reelect },
   { name: 'a transfer beside a wrong MTU', weight: 2, overrides, run: transferToFitVoter },
   { name: 'all nodes: lossy links', weight: 4, overrides, run: surviveLossEverywhere },
@@ -70,15 +90,19 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
     name: 'all nodes: slow disk',
     weight: 4,
     overrides,
-    run: (stage) =>
-      keepLeader(
+    run(stage) {
+      const syncMs = between(stage.random, 300, 2_000);
+      return keepLeader(
         stage,
         (_, { disk }) => {
-          disk.delaySyncs(between(stage.random, 300, 900));
+          disk.delaySyncs(syncMs);
         },
-        Infinity,
-      ),
+        // A grant may wait for a write of the log and one of a snapshot, each with several syncs.
+        1_000 + 6 * syncMs,
+      );
+    },
   },
+  { name: 'all nodes: slow links', weight: 4, overrides, run: electOverSlowLinks },
 ];
 
 async function surviveOneNode(stage: Stage, leader: SimMember, fault: Fault): Promise<void> {
@@ -146,6 +170,20 @@ async function reelect(stage: Stage, leader: SimMember): Promise<void> {
   await recover(stage, load);
 }
 
+/** Of five nodes, one is down and two get no entries. They need the follower that gets them, and has the longest log. */
+async function feedOneFollower(stage: Stage, leader: SimMember): Promise<void> {
+  const { network, report } = stage.world;
+  const load = await Load.start(stage, 1);
+  const [down, , ...starved] = stage.others(leader);
+  down?.kill({ lose: 'none', inFlight: 'lost' });
+  for (const { node } of starved) network.wire.impairments.setLink(leader.node, node, WRONG_MTU);
+  const gapMs = await load.longestGapMs(FAULT_MS);
+  if (gapMs > MAX_GAP_MS)
+    report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms, beside three intact voters` });
+  down?.start();
+  await recover(stage, load);
+}
+
 /** Resolves to the next member that asks for votes. */
 function nextCandidate({ world }: Stage): Promise<SimMember> {
   return new Promise((resolve) => {
@@ -188,13 +226,35 @@ async function surviveLossEverywhere(stage: Stage): Promise<void> {
   await recover(stage, load);
 }
 
+/** A round trip takes longer than the election timeout. The cluster must elect a leader, and keep it. */
+async function electOverSlowLinks(stage: Stage, leader: SimMember): Promise<void> {
+  const { members, network, report } = stage.world;
+  const load = await Load.start(stage, Infinity);
+  const ms = between(stage.random, 200, 800);
+  for (const from of members)
+    for (const to of stage.others(from)) network.wire.impairments.setLink(from.node, to.node, { type: 'delay', ms });
+  leader.kill({ lose: 'none', inFlight: 'lost' });
+  leader.start();
+  await stage.wait(2 * FAULT_MS);
+  const elected = stage.world.leader();
+  const gapMs = await load.longestGapMs(FAULT_MS);
+  if (gapMs > MAX_GAP_MS)
+    report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms, at a delay of ${ms.toFixed(0)} ms` });
+  if (stage.world.leader() !== elected)
+    report({ code: 'CHALLENGE', text: 'the leader changed, although all links are equally slow' });
+  await recover(stage, load);
+}
+
 /** No node would do better, so no follower may challenge the leader, and the cluster must say what is wrong. */
 async function keepLeader(stage: Stage, fault: Fault, maxGapMs: number): Promise<void> {
   const { members, report } = stage.world;
   const load = await Load.start(stage, Infinity);
   forbidChallenges(stage.world, FAULT_MS, 'all have the same fault');
+  const leadership = stage.world.leader()?.replica?.context.leadership;
   for (const member of members) fault(stage, member);
   const gapMs = await load.longestGapMs(FAULT_MS);
+  if (stage.world.leader()?.replica?.context.leadership !== leadership)
+    report({ code: 'CHALLENGE', text: 'the leader stepped down, although all nodes have the same fault' });
   if (gapMs > maxGapMs) report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
   if ((await healthProblems(stage)).length === 0)
     report({ code: 'VERDICT', text: 'health finds no problem, although all nodes have one' });
@@ -205,6 +265,7 @@ async function keepLeader(stage: Stage, fault: Fault, maxGapMs: number): Promise
 async function recover(stage: Stage, load: Load): Promise<void> {
   load.stop();
   stage.world.network.wire.impairments.clear();
+  for (const member of stage.world.members) member.freeBytes = Infinity;
   await stage.wait(RECOVERY_MS);
 }
 

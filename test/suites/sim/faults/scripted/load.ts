@@ -1,5 +1,6 @@
 /** The workload of the scenarios that measure for how long a cluster grants nothing. */
 import type { Domain } from '../../../../../src/base/ids.js';
+import { DISK_TEST_MS } from '../../../../../src/base/verdict.js';
 import { Actor } from '../../clients/actor.js';
 import type { Parameters } from '../../parameters.js';
 import { between } from '../../random.js';
@@ -16,7 +17,8 @@ const LARGE = { filler: 'x'.repeat(2_000) };
 export function loadOverrides(parameters: Parameters): Partial<Parameters> {
   const network = { ...parameters.network, reorder: false, duplicate: 0, replay: 0, spikeChance: 0 };
   const fleet = fleetOverrides(parameters, [DOMAIN, ...DOMAINS], 1);
-  return { ...fleet, network, codecs: true, costs: parameters.costs };
+  const replica = { ...parameters.replica, ...fleet.replica, diskTestMs: DISK_TEST_MS };
+  return { ...fleet, replica, network, codecs: true, costs: parameters.costs };
 }
 
 /** A client that reaches all nodes. It holds one lease, and keeps acquiring and releasing others. */
@@ -25,6 +27,7 @@ export class Load {
   readonly #stage: Stage;
   readonly #grantedAt: number[] = [];
   #isStopped = false;
+  #isPaused = false;
 
   private constructor(stage: Stage, held: Load['held']) {
     this.#stage = stage;
@@ -44,6 +47,15 @@ export class Load {
   static async holdLarge(stage: Stage, count: number): Promise<void> {
     const client = stage.world.clients.join('large', (ports) => new Actor(ports));
     for (const domain of DOMAINS.slice(0, count)) await client.hold(domain, DEFAULT_TTL_MS, 0, LARGE);
+  }
+
+  /** Leaves only the renewals, until {@link resume}. */
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
   }
 
   stop(): void {
@@ -68,7 +80,7 @@ export class Load {
       await lease.release();
     };
     for (let number = 1; !this.#isStopped; number++) {
-      this.#stage.begin(cycle(number));
+      if (!this.#isPaused) this.#stage.begin(cycle(number));
       await this.#stage.wait(CYCLE_MS);
     }
   }

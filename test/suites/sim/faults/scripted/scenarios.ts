@@ -9,6 +9,7 @@ import { FLEET_SCENARIOS } from './fleet.js';
 import { HALF_BROKEN_SCENARIOS } from './half-broken.js';
 import { HISTORY_SCENARIO } from './history.js';
 import { HOLDER_SCENARIOS } from './holders.js';
+import { INTACT_MAJORITY_SCENARIOS } from './intact-majority.js';
 import { LEADER_SCENARIOS } from './leaders.js';
 import { LIFELINE_SCENARIO } from './lifelines/scenario.js';
 import { MEMBER_SCENARIOS } from './members.js';
@@ -27,6 +28,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...HOLDER_SCENARIOS,
   ...BALANCER_SCENARIOS,
   ...HALF_BROKEN_SCENARIOS,
+  ...INTACT_MAJORITY_SCENARIOS,
   ...NEEDLESS_ELECTION_SCENARIOS,
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,
