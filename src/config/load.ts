@@ -58,10 +58,8 @@ export function examineConfig(sources: ConfigSources): ExaminedConfig {
   }
   // Stored settings may still hold a cluster back for a downgrade that is no longer possible.
   if (valid.maxClusterVersion !== undefined && valid.maxClusterVersion < BASELINE_CLUSTER_VERSION) {
-    const reason = `every leader of this release raises the cluster to version ${BASELINE_CLUSTER_VERSION}`;
-    warnings.push(
-      `${given.maxClusterVersion?.locate([]) ?? ''}: maxClusterVersion has no effect, because ${reason}; remove it`,
-    );
+    const effect = `counts as version ${BASELINE_CLUSTER_VERSION}, at which a revocation may miss a node that was down`;
+    warnings.push(`${given.maxClusterVersion?.locate([]) ?? ''}: maxClusterVersion ${effect}; remove it`);
     valid.maxClusterVersion = BASELINE_CLUSTER_VERSION;
   }
   checkRelations(valid, (settings, problem) => {

@@ -137,7 +137,7 @@ describe('a file', () => {
 it('a maxClusterVersion below the baseline counts as the baseline, with a warning', () => {
   expect(explain('a.yaml', `${YAML_TEXT}\nmaxClusterVersion: 7`)).toMatchObject({
     config: { maxClusterVersion: 8 },
-    warnings: [expect.stringMatching(/a\.yaml:\d+:1: maxClusterVersion has no effect.*version 8; remove it/)],
+    warnings: [expect.stringMatching(/a\.yaml:\d+:1: maxClusterVersion counts as version 8.*; remove it/)],
   });
 });
 

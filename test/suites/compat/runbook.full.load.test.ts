@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type * as fencepost from 'fencepost';
 import type * as guard from 'fencepost/guard/postgres';
 import { expect, test } from 'vitest';
-import { LATEST_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
+import { BASELINE_CLUSTER_VERSION } from '../../../src/base/cluster-version.js';
 import type { ProcessNode } from '../../../src/testing/processes/nodes.js';
 import { FencedDatabase } from '../../guard/postgres/database.js';
 import { execute } from '../../support/processes/child.js';
@@ -136,10 +136,10 @@ test(
     // Upgrade, with one step back. The first leader of this release raises the cluster version, also beside old nodes.
     expect(await fencepost('status')).toMatch(/cluster version +7, held back by n1/);
     await restart(first, CURRENT.root);
-    expect(first.log).toContain('maxClusterVersion has no effect');
+    expect(first.log).toContain('maxClusterVersion counts as version 8');
     await fencepost('transfer-leadership', first.name);
-    const latest = new RegExp(`cluster version +${LATEST_CLUSTER_VERSION}\\n`);
-    await until('the latest cluster version', async () => latest.test(await fencepost('status')));
+    const baseline = new RegExp(`cluster version +${BASELINE_CLUSTER_VERSION}, held back`);
+    await until('the baseline version', async () => baseline.test(await fencepost('status')));
     await restart(first, old.root);
     for (const node of [...others, first]) await restart(node, CURRENT.root);
 
