@@ -95,7 +95,7 @@ export class SimMember implements Server {
   readonly handshakes: string[] = [];
   /** The nodes of other incarnations about which a process has raised an alarm. */
   readonly rivals = new Set<NodeId>();
-  readonly #ports: MemberPorts;
+  #ports: MemberPorts;
   #state: ProcessState | undefined;
   #directory: DirectoryId | undefined;
 
@@ -175,6 +175,11 @@ export class SimMember implements Server {
     const ended = (): void => undefined;
     const unseen = { observer: { started: ended, stepped, ended }, nextRun: () => 0, ended };
     return new SimMember(this.node, false, this.machine, disk, { ...this.#ports, ...unseen });
+  }
+
+  /** Changes the settings of the next process. Call it only while none is up. */
+  reconfigure(parameters: Parameters): void {
+    this.#ports = { ...this.#ports, parameters };
   }
 
   /** Starts a process from the contents of the disk, unless one is already up. */

@@ -1,7 +1,7 @@
 /**
- * Runs one seed in three phases. In the safety phase, faults are injected and no invariant may break. In the liveness
- * phase, the faults are healed and the cluster must converge and serve within a time limit. In the final phase, the
- * clients stop and nothing may be left behind.
+ * Runs one seed in four phases. In the safety phase, faults are injected and no invariant may break. In the liveness
+ * phase, the faults are healed and the cluster must converge and serve within a time limit. Then the clients stop and
+ * nothing may be left behind. Last, the cluster must keep granting beside faults that leave a majority intact.
  */
 import { ERRORS } from '../../../src/base/errors.js';
 import type { Domain } from '../../../src/base/ids.js';
@@ -12,10 +12,12 @@ import { isIdle } from './checkers/safety/forgotten.js';
 import { Actor } from './clients/actor.js';
 import { FaultInjector } from './faults/inject.js';
 import { planFaults } from './faults/plan.js';
+import { restartAndTestMajority, survivesFault } from './faults/scripted/intact-majority.js';
+import { Stage } from './faults/scripted/stage.js';
 import type { SimMember } from './member.js';
 import { describeMembers, isListed, isSettled, canLoseDisk } from './membership.js';
 import { parametersOf } from './profiles/draw.js';
-import { between } from './random.js';
+import { between, stream } from './random.js';
 import type { RunOptions, RunResult } from './result.js';
 import { World } from './world.js';
 
@@ -31,6 +33,8 @@ const LISTENING_MS = 10;
 const STOPPING_MS = 20;
 /** The busy client of a stretched run acquires this many domains at once. */
 const BUSY_DOMAINS = 6;
+/** Far longer than the phase of partial faults takes. */
+const PARTIAL_FAULTS_MS = 180_000;
 /** The number of tasks per iteration of Node's event loop. */
 const TURN_EVERY = 64;
 
@@ -135,6 +139,7 @@ class Run {
     world.clients.endWatchers();
     await this.#expectWithin('every watcher has closed', bound, () => world.clients.watchersIdle);
     await this.#expectWithin('no node keeps a watch', WATCH_SILENCE_MS, () => this.#unwatched());
+    await this.#runBesideIntactMajority();
     if (world.failure !== undefined) return;
     world.finish();
     await world.tenures.checkMembers();
@@ -168,6 +173,22 @@ class Run {
         (world.eventsSinceLoss >= stretch * safetyEvents || world.lostLeader !== undefined || world.scenarioFinished) &&
         this.#injector.mayHeal,
     );
+  }
+
+  /** A scripted scenario has no such phase, and a run that has used copies of directories has no guarantees left. */
+  async #runBesideIntactMajority(): Promise<void> {
+    const world = this.#world;
+    const isOrdinary = world.parameters.scenario === undefined && !world.rolledBack && !world.checksDisabled;
+    if (!isOrdinary || world.failure !== undefined || !survivesFault(world)) return;
+    let hasEnded = false;
+    const random = stream(this.#seed, 'intact majority');
+    const faults = this.#injector.stageFaults({ number: 0, at: world.scheduler.now, ms: 0, seed: this.#seed });
+    const stage = new Stage(world, random, faults, () => hasEnded);
+    stage.begin(restartAndTestMajority(stage).then(() => (hasEnded = true)));
+    await this.#expectWithin('the partial faults have ended', PARTIAL_FAULTS_MS, () => hasEnded);
+    world.clients.stop();
+    await this.#runUntil(world.scheduler.now + STOPPING_MS, () => false);
+    await this.#expectWithin('every call has ended', PARTIAL_FAULTS_MS, () => world.clients.idle && this.#idle());
   }
 
   /** Late in a run, the other clients mostly wait for held domains. This one keeps grants in flight when a fault hits. */

@@ -54,7 +54,7 @@ const START_UNIX_MS = Date.UTC(2026, 11, 2, 12);
 
 /** Everything in one simulated run: machines, members, network, clients, the fenced resource and the checkers. */
 export class World {
-  readonly parameters: Parameters;
+  parameters: Parameters;
   readonly scheduler = new Scheduler();
   readonly coverage = new Coverage();
   readonly resource = new Resource(this.coverage);
@@ -193,6 +193,19 @@ export class World {
     this.scheduler.after(ms, () => {
       if (!member.gone) member.start();
     });
+  }
+
+  /** Kills all members, and starts them again with other settings. Disks, clocks and the membership stay as they are. */
+  restartWith(parameters: Parameters): void {
+    this.parameters = parameters;
+    this.network.wire.parameters = parameters.network;
+    this.network.endRandomFaults();
+    this.clients.reconfigure(parameters.clients);
+    for (const member of this.members) member.kill({ lose: 'none', inFlight: 'lost' });
+    for (const member of this.members) {
+      member.reconfigure(parameters);
+      this.startLater(member, 0);
+    }
   }
 
   /** Tells the bootstrap checker that all disks are empty again, so a new incarnation may begin. */

@@ -61,7 +61,7 @@ export class Clients {
   readonly attempts: Attempts;
   readonly #runtime: SimRuntime;
   readonly #streams: Streams;
-  readonly #parameters: ClientParameters & { readonly codecs: boolean };
+  #parameters: ClientParameters & { readonly codecs: boolean };
   readonly #servers: () => readonly Server[];
   readonly #impairments: Impairments;
   readonly #resource: Resource;
@@ -224,6 +224,11 @@ export class Clients {
     const host = this.#createHost(name, make, rate);
     this.#hosts.push(host);
     return host.client;
+  }
+
+  /** Changes the parameters of the clients that join from now on. */
+  reconfigure(parameters: ClientParameters): void {
+    this.#parameters = { ...this.#parameters, ...parameters };
   }
 
   /** Whether the run has no client machine that a fault could hit. */

@@ -10,6 +10,7 @@ import type { NetworkFaultKind } from './kinds.js';
 import { LostDisks } from './lost-disks.js';
 import type { PlannedFault } from './plan.js';
 import { startScenario } from './scripted/scenarios.js';
+import type { StageFaults } from './scripted/stage.js';
 import { injectSequence } from './sequences.js';
 
 /** An amount of free disk space that is below the limit in every run. */
@@ -142,13 +143,7 @@ export class FaultInjector {
         injectSequence(world, kind, member, ms, random);
         return;
       case 'plot':
-        startScenario(world, random, {
-          copies: this.#copies,
-          lostDisks: this.#lostDisks,
-          inject: (other, choices) => {
-            this.inject({ ...fault, ...choices, kind: other });
-          },
-        });
+        startScenario(world, random, this.stageFaults(fault));
         return;
       case 'transfer':
         this.#count('hand-over asked for');
@@ -201,6 +196,17 @@ export class FaultInjector {
       case 'client cut':
         world.clients.partition(random, ms);
     }
+  }
+
+  /** Returns the faults of a stage. Those that it injects default to the choices of `fault`. */
+  stageFaults(fault: Omit<PlannedFault, 'kind'>): StageFaults {
+    return {
+      copies: this.#copies,
+      lostDisks: this.#lostDisks,
+      inject: (kind, choices) => {
+        this.inject({ ...fault, ...choices, kind });
+      },
+    };
   }
 
   /** False while a fault is still scheduled to break more links, which healing would not prevent. */

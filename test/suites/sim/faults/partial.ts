@@ -4,6 +4,7 @@ import type { SimMember } from '../member.js';
 import type { Impairment } from '../network/impairments.js';
 import { between, chance, pick } from '../random.js';
 import type { World } from '../world.js';
+import type { Stage } from './scripted/stage.js';
 
 /** What a fault may use while it lasts. */
 interface Site {
@@ -145,8 +146,7 @@ export interface PartialFaults {
 
 /** Starts faults on the `faulty` members, and on their links. All other members and links stay intact. */
 export function startPartialFaults(
-  world: World,
-  random: Random,
+  { world, random, isOver }: Stage,
   faulty: readonly SimMember[],
   allowsHidden: boolean,
 ): PartialFaults {
@@ -154,7 +154,7 @@ export function startPartialFaults(
   let hasEnded = false;
   const later: Site['later'] = (ms, task) => {
     scheduler.after(ms, () => {
-      if (!hasEnded && !world.healed) task();
+      if (!hasEnded && !isOver()) task();
     });
   };
   const repeat: Site['repeat'] = (ms, task) => {

@@ -41,6 +41,8 @@ export class Impairments {
   readonly #byNode = new Map<NodeId, Impairment>();
   /** By `from>to`. */
   readonly #byLink = new Map<string, Impairment>();
+  /** By `from>to`. A capacity is no fault, and outlasts {@link clear}. */
+  readonly #capacities = new Map<string, Impairment>();
 
   constructor(runtime: SimRuntime) {
     this.#runtime = runtime;
@@ -58,6 +60,11 @@ export class Impairments {
     this.#byLink.set(`${from}>${to}`, impairment);
   }
 
+  /** Limits what `from` can send to `to`, for the rest of the run. */
+  setCapacity(from: NodeId, to: NodeId, bytesPerSecond: number): void {
+    this.#capacities.set(`${from}>${to}`, { type: 'bandwidth', bytesPerSecond });
+  }
+
   blocksDial(from: NodeId, to: NodeId): boolean {
     return this.#byLink.size > 0 && this.#byLink.get(`${from}>${to}`)?.type === 'dial';
   }
@@ -69,9 +76,12 @@ export class Impairments {
 
   /** Returns the further delay of a message that is sent now. With Infinity, it blocks its connection for good. */
   delayMs(flow: Flow, bytes: number): number {
-    if (this.#byNode.size + this.#byLink.size === 0) return 0;
+    if (this.#byNode.size + this.#byLink.size + this.#capacities.size === 0) return 0;
+    const link = flow.nodes.join('>');
     const ofNodes = flow.nodes.map((node) => this.#byNode.get(node));
-    const impairments = [...ofNodes, this.#byLink.get(flow.nodes.join('>'))].filter((each) => each !== undefined);
+    const impairments = [...ofNodes, this.#byLink.get(link)].filter((each) => each !== undefined);
+    const capacity = this.#capacities.get(link);
+    if (capacity !== undefined && !impairments.some(({ type }) => type === 'bandwidth')) impairments.push(capacity);
     return impairments.reduce((sum, impairment) => sum + this.#delayBy(impairment, flow, bytes + OVERHEAD_BYTES), 0);
   }
 

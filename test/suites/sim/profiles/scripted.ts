@@ -4,28 +4,21 @@ import type { Parameters } from '../parameters.js';
 import { costsAt } from '../processor.js';
 import { between, chance, type Streams } from '../random.js';
 import { sameMachines } from './alike.js';
+import { withDefaultTimes } from './default-times.js';
 
 /**
  * Profile: one scenario of `faults/scripted/` runs alongside the usual clients, with the production timeouts and a fast
  * network. It is usually the only fault.
  */
 export function scripted(of: Streams, drawn: Parameters, scenario: Scenario): Parameters {
-  const { replica, network, disk, clients } = drawn;
+  const { replica, network, disk, clients } = withDefaultTimes(drawn);
   const latencyMs = [0.05, between(of('latencyMs'), 0.2, 3)] as const;
   const parameters: Parameters = {
     ...drawn,
     ...sameMachines(3),
     scenario: scenario.name,
-    replica: {
-      ...replica,
-      tickMs: 50,
-      heartbeatMs: 125,
-      electionMinMs: 500,
-      electionMaxMs: 1_000,
-      maxInflightAppends: 64,
-      maxInflightBytes: 1_000_000,
-    },
-    network: { ...network, latencyMs, loss: 0, keepAliveMs: 10_000, room: 1_000 },
+    replica,
+    network: { ...network, latencyMs },
     disk: { ...disk, syncMs: latencyMs, stepMs: [0.01, 0.1] },
     clients: {
       ...clients,
@@ -36,7 +29,6 @@ export function scripted(of: Streams, drawn: Parameters, scenario: Scenario): Pa
       ttlMs: [TTL_MS, TTL_MS],
       pauseMs: [1, 120],
       latencyMs,
-      loss: 0,
       semaphoresEveryMs: 0,
       minHolds: 0,
       readers: 0,

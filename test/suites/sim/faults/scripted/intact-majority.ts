@@ -1,13 +1,18 @@
 /** A majority and the links among it stay intact, and anything may happen to the rest. */
 import type { Call } from '../../../../../src/base/api.js';
+import { STATE_LIMITS } from '../../../../../src/base/limits.js';
+import { sameMember } from '../../../../../src/raft/member.js';
 import { membershipOf } from '../../../../../src/raft/view.js';
 import { leaderVerdicts } from '../../../../../src/replica/health/verdicts.js';
 import { checkKept } from '../../checkers/kept.js';
 import { allowsStop, healthProblems } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
+import { isListed } from '../../membership.js';
 import type { Parameters } from '../../parameters.js';
 import { sameMachines } from '../../profiles/alike.js';
+import { withDefaultTimes } from '../../profiles/default-times.js';
 import { between, chance, pick } from '../../random.js';
+import type { World } from '../../world.js';
 import { type PartialFaults, startPartialFaults } from '../partial.js';
 import { Load, loadOverrides } from './load.js';
 import type { Scenario, Stage } from './stage.js';
@@ -20,37 +25,83 @@ const RECOVERY_MS = 45_000;
 const LARGE_EVERY = 7;
 const KILLED = { lose: 'none', inFlight: 'lost' } as const;
 
-const withNodes = (nodes: number) => (parameters: Parameters) => ({
+/** The capacities of intact links: 1, 10, 100 and 1 000 Mbit/s. */
+const BYTES_PER_SECOND = [125e3, 125e4, 125e5, 125e6];
+
+const withFiveNodes = (parameters: Parameters): Partial<Parameters> => ({
   ...loadOverrides(parameters),
-  ...sameMachines(nodes),
-  deaf: 'nobody' as const,
+  ...sameMachines(5),
+  deaf: 'nobody',
 });
 
-export const INTACT_MAJORITY_SCENARIOS: readonly Scenario[] = [3, 5].flatMap((nodes): Scenario[] => [
-  { name: `intact majority of ${nodes}`, weight: 20, overrides: withNodes(nodes), run: keepGranting },
-  { name: `allowed stop among ${nodes}`, weight: 10, overrides: withNodes(nodes), run: obeyTools },
-]);
+/** Every ordinary seed ends with one of these two, but few of those seeds have five nodes. */
+export const INTACT_MAJORITY_SCENARIOS: readonly Scenario[] = [
+  { name: 'intact majority of 5', weight: 20, overrides: withFiveNodes, run: keepGranting },
+  { name: 'allowed stop among 5', weight: 10, overrides: withFiveNodes, run: obeyTools },
+];
 
-/** The leader is usually among them, because the faults of a follower are mostly harmless. */
-function drawFaulty(stage: Stage, leader: SimMember): SimMember[] {
-  const first = chance(stage.random, 750) ? leader : stage.other(leader);
-  return stage.world.members.length === 3 ? [first] : [first, stage.other(first)];
+/** Whether a majority is left if another voter fails. */
+export function survivesFault(world: World): boolean {
+  return votersOf(world).spare > 0;
 }
 
-async function keepGranting(stage: Stage, leader: SimMember): Promise<void> {
+/** The last phase of an ordinary seed. The promised times assume the default settings, so the members restart with those. */
+export async function restartAndTestMajority(stage: Stage): Promise<void> {
   const { world, random } = stage;
-  const load = await Load.start(stage, LARGE_EVERY);
+  const parameters = withDefaultTimes(world.parameters);
+  world.restartWith({ ...parameters, ...loadOverrides(parameters) });
+  const change = { leasesPerPrincipal: STATE_LIMITS.leasesPerPrincipal };
+  while ((await stage.call(await stage.leader(), { type: 'changeLimits', change })) === undefined) await stage.settle();
+  world.coverage.count('partial faults in an ordinary seed');
+  await (chance(random, 700) ? keepGranting(stage) : obeyTools(stage));
+}
+
+/** Returns the voters that still have a machine, and how many of those a majority can spare. */
+function votersOf(world: World): { readonly voters: readonly SimMember[]; readonly spare: number } {
+  const raft = world.leader()?.replica?.context.raft;
+  const listed = raft === undefined ? [] : membershipOf(raft).configuration.voters;
+  const voters = world.members.filter(
+    ({ gone, member }) => !gone && member !== undefined && listed.some((voter) => sameMember(voter, member)),
+  );
+  return { voters, spare: voters.length - (Math.floor(listed.length / 2) + 1) };
+}
+
+/** Gives each direction of each link a capacity, and starts the load. */
+function startLoad(stage: Stage): Promise<Load> {
+  const { world, random } = stage;
+  const common = pick(random, [undefined, ...BYTES_PER_SECOND]);
+  for (const from of world.members)
+    for (const to of stage.others(from))
+      world.network.wire.impairments.setCapacity(from.node, to.node, common ?? pick(random, BYTES_PER_SECOND));
+  return Load.start(stage, LARGE_EVERY);
+}
+
+/** Draws the members outside the intact majority. The faults of a follower are mostly harmless, so few draws spare the leader. */
+async function drawMajority(stage: Stage, leaderPerMille: number): Promise<Record<'intact' | 'faulty', SimMember[]>> {
+  const { world, random } = stage;
+  const leader = await stage.leader();
+  const { voters, spare } = votersOf(world);
+  const outside = chance(random, leaderPerMille) ? [leader] : [];
+  while (outside.length < spare) outside.push(pick(random, voters.filter((voter) => !outside.includes(voter))));
+  const intact = voters.filter((voter) => !outside.includes(voter));
+  return { intact, faulty: stage.others(...intact).filter((member) => !member.gone && isListed(leader, member)) };
+}
+
+async function keepGranting(stage: Stage): Promise<void> {
+  const { world, random } = stage;
+  const load = await startLoad(stage);
   const variant = pick(random, ['under load', 'under load', 'after renewals only', 'from a cold start'] as const);
   world.coverage.count(`partial faults ${variant}`);
   if (variant === 'after renewals only') {
     load.pause();
     await stage.wait(between(random, 1_000, 3_000));
   }
+  const { faulty } = await drawMajority(stage, 700);
   if (variant === 'from a cold start') {
     for (const member of world.members) member.kill(KILLED);
-    for (const member of world.members) member.start();
+    for (const member of world.members.filter(({ gone }) => !gone)) member.start();
   }
-  const faults = startPartialFaults(world, random, drawFaulty(stage, leader), true);
+  const faults = startPartialFaults(stage, faulty, true);
   const fail = (code: string, text: string): void => {
     world.report({ code, text: `${text}, ${variant}: ${faults.description}` });
   };
@@ -65,15 +116,15 @@ async function keepGranting(stage: Stage, leader: SimMember): Promise<void> {
 }
 
 /** Asks the tools right after the faults began, or later. Whatever they allow must leave a cluster that grants. */
-async function obeyTools(stage: Stage, leader: SimMember): Promise<void> {
+async function obeyTools(stage: Stage): Promise<void> {
   const { world, random } = stage;
-  const load = await Load.start(stage, LARGE_EVERY);
+  const load = await startLoad(stage);
   if (chance(random, 500)) load.pause();
   await stage.wait(between(random, 1_000, 3_000));
-  const faulty = drawFaulty(stage, stage.other(leader));
-  const faults = startPartialFaults(world, random, faulty, false);
+  const { intact, faulty } = await drawMajority(stage, 0);
+  const faults = startPartialFaults(stage, faulty, false);
   await stage.wait(pick(random, [0, between(random, 0, 2_000), 10_000]));
-  const target = stage.other(...faulty);
+  const target = pick(random, intact);
   const tool = pick(random, ['can-stop', 'can-stop', 'member remove', 'health'] as const);
   const isAllowed = await { 'can-stop': allowsStop, 'member remove': allowsRemoval, health: isHealthy }[tool](
     stage,
@@ -117,7 +168,11 @@ async function expectRecovery(stage: Stage, load: Load, faults: PartialFaults): 
   const problems = (): string[] => {
     const context = world.leader()?.replica?.context;
     if (context === undefined) return ['there is no leader'];
-    return leaderVerdicts(context).flatMap(({ condition, reason }) => (condition === 'working' ? [] : [reason]));
+    // An earlier phase may have left the leader with members whose machine or directory is lost.
+    const present = world.members.filter((each) => !each.gone && isListed(world.leader(), each)).map(({ node }) => node);
+    return leaderVerdicts(context)
+      .filter(({ node, condition }) => present.includes(node) && condition !== 'working')
+      .map(({ reason }) => reason);
   };
   // A verdict from before the end of the faults may still stand.
   do await stage.wait(5_000);

@@ -49,6 +49,6 @@ export function startScenario(world: World, random: Random, faults: StageFaults)
   const scenario = SCENARIOS.find(({ name }) => name === world.parameters.scenario);
   if (scenario === undefined)
     throw new Error(`the parameters of seed ${world.parameters.seed} name no scripted scenario`);
-  const stage = new Stage(world, random, faults);
+  const stage = new Stage(world, random, faults, () => world.healed);
   stage.begin(stage.run(scenario));
 }

@@ -55,8 +55,11 @@ export class Stage {
   readonly holder: Actor;
   /** The client that makes individual calls. */
   readonly #caller: Actor;
+  /** Whether the phase of the run to which this stage belongs has ended. */
+  readonly isOver: () => boolean;
 
-  constructor(world: World, random: Random, { inject, copies, lostDisks }: StageFaults) {
+  constructor(world: World, random: Random, { inject, copies, lostDisks }: StageFaults, isOver: () => boolean) {
+    this.isOver = isOver;
     this.copies = copies;
     this.lostDisks = lostDisks;
     this.inject = inject;
@@ -82,10 +85,10 @@ export class Stage {
     });
   }
 
-  /** Resolves to the given value. Never settles if the value is undefined or arrives after healing. */
+  /** Resolves to the given value. Never settles if the value is undefined or arrives after the end of the phase. */
   async orWaitForever<T>(pending: Promise<T | undefined> | T | undefined): Promise<T> {
     const value = await pending;
-    return value === undefined || this.world.healed ? new Promise(() => undefined) : value;
+    return value === undefined || this.isOver() ? new Promise(() => undefined) : value;
   }
 
   /** Waits for `ms` of true time. */
