@@ -74,7 +74,8 @@ fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace,
   --in-flight N,…        the same as --loads 1xN,…
   --faults NAME,…        in halfway, some of these (default: all): ${HALFWAY_FAULTS.slice(0, 5).join(', ')},
                          ${HALFWAY_FAULTS.slice(5, 9).join(', ')},
-                         ${HALFWAY_FAULTS.slice(9).join(', ')}
+                         ${HALFWAY_FAULTS.slice(9, 16).join(', ')},
+                         ${HALFWAY_FAULTS.slice(16).join(', ')}
   --size NAME            full (default); short, for a quick comparison; smoke, which only shows that it works
   --chart FILE           draw cycles and contended into an SVG file
 

@@ -12,6 +12,7 @@ import { Fencepost } from '../systems/fencepost.js';
 import { zookeeper } from '../systems/zookeeper.js';
 import { FAULTS } from './faults.js';
 import { groupOf, prepareLinks, repairLinks } from './links.js';
+import { moveToVolume } from './volumes.js';
 
 /**
  * @typedef {object} Cell
@@ -42,6 +43,7 @@ const setting = cell.tls ? await openTls() : LOCAL;
 const fencepost = cell.build === undefined ? undefined : new Fencepost(cell.name, cell.build);
 const cluster = await (fencepost?.start({ setting, api: true }) ??
   (cell.name === 'etcd' ? etcd : zookeeper).start({ setting }));
+if (cell.fault === 'disk-nearly-full') await Promise.all(cluster.servers.map(moveToVolume));
 // A restart of one server at a time would leave the others waiting in their backoff.
 await Promise.all(cluster.servers.map((server, at) => server.restartInGroup(groupOf(at))));
 await Promise.all(cluster.servers.map((server) => server.untilListening()));

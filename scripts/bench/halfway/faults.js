@@ -3,7 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startProcess, stopProcess } from '../processes.js';
-import { cut, drop, dropNothing, groupOf, refuseSilently, throttle } from './links.js';
+import { cut, drop, dropNothing, forgetConnections, groupOf, refuseSilently, throttle } from './links.js';
+import { fillVolume } from './volumes.js';
 
 /** @typedef {{ at: number, server: import('../systems/cluster.js').Server }} Host */
 /** @typedef {(victim: Host, others: readonly [Host, Host], end: AbortSignal) => unknown} Fault */
@@ -31,6 +32,7 @@ export const FAULTS = {
     await Promise.all(others.map(({ server }) => stopProcess(server.child)));
     await Promise.all(others.map(({ server }) => server.restart()));
   },
+  'all-connections-forgotten': forgetConnections,
   'no-clients': ({ at }) => drop(at, 'clients'),
   'no-peers': ({ at }) => drop(at, 'peers'),
   'flap-1-1': flapping(1_000, 1_000),
@@ -47,6 +49,7 @@ export const FAULTS = {
   'hung-fsync': (victim, _, end) => delayFsyncs(victim, end, HUNG_MS),
   'all-slow-fsync': (victim, others, end) =>
     Promise.all([victim, ...others].map((host) => delayFsyncs(host, end, 1_300))),
+  'disk-nearly-full': ({ server }) => fillVolume(server, 100 * 2 ** 20),
   'no-descriptors': exhaustDescriptors,
   'one-slow-follower'(victim, [unreached, slow], end) {
     cut(victim.at, unreached.at);

@@ -5,6 +5,8 @@
 import { execFileSync } from 'node:child_process';
 
 const FIRST_GROUP = 61_000;
+/** The mark of a connection that a forgetful firewall knows. The lower bits name the servers. */
+const KNOWN = 8;
 const CLASSES = { from: '1:1', to: '1:2' };
 
 /** @typedef {'all' | 'peers' | 'clients'} Traffic */
@@ -69,6 +71,12 @@ export function refuseSilently(pid) {
   const sockets = run('ss -Hltnp').split('\n');
   const ports = sockets.filter((line) => line.includes(`pid=${pid},`)).map((line) => /:(\d+) /.exec(line)?.[1]);
   nft(`add rule inet halfway faults tcp dport { ${ports.join()} } tcp flags & (syn | ack) == syn drop`);
+}
+
+/** Drops the packets of all open connections, as a firewall does that has lost its state. New connections work. */
+export function forgetConnections() {
+  nft(`add rule inet halfway faults tcp flags & (syn | ack) == syn ct mark set ct mark or ${KNOWN}`);
+  nft(`add rule inet halfway faults ct mark and ${KNOWN} == 0 drop`);
 }
 
 export function dropNothing() {

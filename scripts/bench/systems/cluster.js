@@ -24,7 +24,7 @@ export class Server {
   peerAddress;
   /** @type {string | undefined} where a Fencepost node serves its metrics and probes, if it does */
   httpAddress;
-  /** @type {string | undefined} the data directory of a Fencepost node */
+  /** @type {string | undefined} the data directory */
   dataDir;
   /** @type {Setting['tls']} the credentials of its clients */
   tls;

@@ -65,10 +65,11 @@ async function start(ports, setting) {
   const servers = [];
   for (const [at, securePort] of (await freePorts(3)).entries()) {
     const [address, secureAddress] = [`127.0.0.1:${ports[at]}`, `127.0.0.1:${securePort}`];
+    const dataDir = join(home, `e${at}`);
     const command = onCore(setting.serverCore, [
       PROGRAM,
       `--name=e${at}`,
-      `--data-dir=${join(home, `e${at}`)}`,
+      `--data-dir=${dataDir}`,
       ...(tls ? tlsFlags(tls, address, secureAddress) : [`--listen-client-urls=http://${address}`]),
       `--advertise-client-urls=http://${address}`,
       `--listen-peer-urls=${peerUrl(3 + at)}`,
@@ -76,6 +77,7 @@ async function start(ports, setting) {
       `--initial-cluster=${[0, 1, 2].map((other) => `e${other}=${peerUrl(6 + other)}`).join()}`,
     ]);
     const server = new Server(address, command);
+    server.dataDir = dataDir;
     servers.push(await server.expose(setting, secureAddress));
   }
   const cluster = new Cluster(home, servers, roleOf);

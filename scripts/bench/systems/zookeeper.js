@@ -48,6 +48,7 @@ export const zookeeper = {
       await writeFile(join(dataDir, 'myid'), String(id));
       await writeFile(file, settings.join('\n'));
       const server = new Server(`127.0.0.1:${ports[4 * at]}`, onCore(setting.serverCore, [...JAVA, SERVER, file]));
+      server.dataDir = dataDir;
       servers.push(await server.expose(setting, `127.0.0.1:${ports[4 * at + 3]}`));
     }
     const cluster = new Cluster(home, servers, roleOf);

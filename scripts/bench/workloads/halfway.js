@@ -64,7 +64,7 @@ function cellsOf({ options, systems: { builds, clients, peers, settings }, size 
       const common = { fault, tls: setting === 'network', size: size.halfway };
       return [
         ...systems.map((system) => /** @type {const} */ ({ ...common, ...system, role: 'leader' })),
-        ...(fault === 'one-slow-follower' ? [] : ours).map(
+        ...(fault === 'one-slow-follower' || fault.startsWith('all-') ? [] : ours).map(
           (system) => /** @type {const} */ ({ ...common, ...system, role: 'follower' }),
         ),
       ];

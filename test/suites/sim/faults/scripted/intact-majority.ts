@@ -69,7 +69,7 @@ function votersOf(world: World): { readonly voters: readonly SimMember[]; readon
 /** Gives each direction of each link a capacity, and starts the load. */
 function startLoad(stage: Stage): Promise<Load> {
   const { world, random } = stage;
-  const common = pick(random, [undefined, ...BYTES_PER_SECOND]);
+  const common = chance(random, 700) ? pick(random, BYTES_PER_SECOND) : undefined;
   for (const from of world.members)
     for (const to of stage.others(from))
       world.network.wire.impairments.setCapacity(from.node, to.node, common ?? pick(random, BYTES_PER_SECOND));
