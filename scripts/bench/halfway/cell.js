@@ -65,7 +65,9 @@ const others = /** @type {[Host, Host]} */ (hosts);
 
 const repair = new AbortController();
 // A fault that fails ends this process, as an unhandled rejection.
-void FAULTS[cell.fault]?.(victim, others, repair.signal);
+const fault = FAULTS[cell.fault]?.(victim, others, repair.signal);
+// No system can grant while a majority of its processes is starting.
+if (cell.fault === 'no-new-connections-cold') await fault;
 const [, intact] = others;
 const [gapMs, allowsStop] = await Promise.all([longestGapMs(cell.size.faultMs), mayStop(intact)]);
 const [afterStopMs] = allowsStop

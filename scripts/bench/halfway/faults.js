@@ -31,6 +31,7 @@ export const FAULTS = {
     refuseSilently(pidOf(victim));
     await Promise.all(others.map(({ server }) => stopProcess(server.child)));
     await Promise.all(others.map(({ server }) => server.restart()));
+    await Promise.all(others.map(({ server }) => server.untilListening()));
   },
   'all-connections-forgotten': forgetConnections,
   'no-clients': ({ at }) => drop(at, 'clients'),

@@ -13,6 +13,8 @@ export async function moveToVolume({ child, dataDir = '' }) {
   await killProcess(child);
   renameSync(dataDir, `${dataDir}.moved`);
   execFileSync('mount', ['--mkdir', '-t', 'tmpfs', '-o', 'size=16g,mode=0700', 'tmpfs', dataDir]);
+  // The benchmark's own handler then deletes the mount point.
+  process.prependListener('exit', () => execFileSync('umount', ['--lazy', dataDir]));
   cpSync(`${dataDir}.moved`, dataDir, { recursive: true });
 }
 

@@ -247,14 +247,18 @@ function startAcquire(context: Context, leadership: Leadership, request: LeaderR
         return;
       }
       const over = overMemoryQuota(context, leadership.proposedFootprint, command);
-      if (over === undefined) break;
-      reject(context, request, 'QUOTA_EXCEEDED', over);
-      return;
+      if (over !== undefined) {
+        reject(context, request, 'QUOTA_EXCEEDED', over);
+        return;
+      }
+      leadership.retries.get(call.requestId)?.push(request);
+      break;
     }
     case 'live':
       // A repeated Acquire is a renewal and follows the same rules, because the client counts its deadline from this
-      // call. It waits for an Expire in flight. Its own entry then confirms the leadership in place of a round.
+      // call. It waits for an Expire in flight.
       if (afterExpire(leadership, known.lease, restartOf(context, leadership, request))) return;
+      if (repeatGrant(context, leadership, request)) return;
       break;
     case 'waiting': {
       // A `queued` response promises nothing, so no entry is needed. If the domain is free, `offer` proposes the call.
@@ -269,6 +273,24 @@ function startAcquire(context: Context, leadership: Leadership, request: LeaderR
   // An entry right behind the EndFreeze would take a free domain before the leader can offer it to its queue.
   if (isFreezeEnding(context, leadership)) leadership.waiting.push(request);
   else propose(context, leadership, command, request);
+}
+
+/**
+ * Responds to the retry of a granted acquire after a ReadIndex round, which needs no disk. If the retry waited for an entry
+ * of its own, each attempt would time out on slow disks. Returns false if only an entry can decide the response.
+ */
+function repeatGrant(context: Context, leadership: Leadership, request: LeaderRequest): boolean {
+  const { call } = request;
+  if (call.type !== 'acquire') throw violation`expected an acquire, got ${call.type}`;
+  const known = findRequest(context.lease, call.requestId);
+  // The call must not overtake a release or a withdrawal in flight.
+  if (known?.type !== 'live' || leadership.waiters.freeing.has(nameOf(call.domain))) return false;
+  if (conflictingField(context.lease, acquireCommand(context, request, call), known) !== undefined) return false;
+  afterRound(context, leadership, () => {
+    if (!request.done && !deferForEndWait(context, leadership, request))
+      respondGranted(context, leadership, request, known.lease);
+  });
+  return true;
 }
 
 /**
@@ -333,7 +355,12 @@ function propose(context: Context, leadership: Leadership, command: Command, req
 
 /** Responds to the request of an applied entry. A grant or a queued request may have to wait longer. */
 export function respondToEntry(context: Context, leadership: Leadership, entry: PendingEntry, applied: Applied): void {
-  const { request } = entry;
+  const { request, command } = entry;
+  if (request?.done === true && command.type === 'acquire') {
+    const retries = leadership.retries.get(command.requestId) ?? [];
+    leadership.retries.delete(command.requestId);
+    for (const retry of retries) if (!retry.done) repeatGrant(context, leadership, retry);
+  }
   if (request === undefined || request.done) return;
   const { result } = applied;
   // Another Acquire of this id may have been in flight when its EndWait was proposed. The EndWait revokes that grant.

@@ -43,7 +43,7 @@ export function tryPropose(
   const [effect] = effects;
   assert(effects.length === 1 && effect !== undefined, 'a proposal has one immediate effect');
   if (effect.type === 'proposed') {
-    request.proposed = true;
+    request.proposed = request.awaitsEntry = true;
     const footprint = command.type === 'acquire' ? requestFootprint(command) : 0;
     const frees = freedBy(command);
     const at = context.time.nowMs;
@@ -134,6 +134,7 @@ export function takePending(leadership: Leadership | undefined, entry: Entry): P
     throw violation`entry ${entry.index} of term ${entry.term} was proposed in term ${pending.term}`;
   leadership.pending.delete(entry.index);
   leadership.proposedFootprint -= pending.footprint;
+  if (pending.request !== undefined) pending.request.awaitsEntry = false;
   return pending;
 }
 

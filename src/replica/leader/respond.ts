@@ -32,6 +32,9 @@ export function abandon(context: Context, request: LeaderRequest): void {
   const { leadership } = context;
   if (leadership === undefined) return;
   leadership.requests.delete(request.origin);
+  const { call } = request;
+  if (request.awaitsEntry && call.type === 'acquire' && !leadership.retries.has(call.requestId))
+    leadership.retries.set(call.requestId, []);
   removeLongPoll(context, leadership, request);
   removeWitness(leadership.lifelines, request);
 }

@@ -1,7 +1,7 @@
 /** The requests that this node serves as leader, and the entries and ReadIndex rounds that they wait for. */
 import type { ForwardableCall } from '../../base/api.js';
 import { IntegerMap } from '../../base/collections/integer-map.js';
-import type { Domain, NodeId } from '../../base/ids.js';
+import type { Domain, NodeId, RequestId } from '../../base/ids.js';
 import type { Command } from '../../lease/commands.js';
 import { createBudgetQueue, type BudgetQueue, waitingSince } from '../step-budget.js';
 import type { CallId, Principal } from '../types.js';
@@ -24,6 +24,8 @@ export interface LeaderRequest {
   readonly longPollUntil: number;
   /** True once an entry was appended for it. */
   proposed: boolean;
+  /** True from the proposal of its command until that entry is applied. */
+  awaitsEntry: boolean;
   /** True once it is completed, cancelled or returned for rerouting. It then gets no further result. */
   done: boolean;
 }
@@ -104,6 +106,8 @@ export interface LeaderState {
   readonly requests: OpenRequests;
   /** The proposed entries that are not applied yet, by log index. */
   readonly pending: IntegerMap<PendingEntry>;
+  /** The ids of the acquires that timed out while their entry was in flight, each with the retries that have arrived since. */
+  readonly retries: Map<RequestId, LeaderRequest[]>;
   /** The callbacks that wait for a ReadIndex round, in round order. */
   readonly rounds: RoundWaiter[];
   /** The requests that arrived before `ready`, or that wait for the first Advance, an EndFreeze or a transfer. */
@@ -120,6 +124,7 @@ export function createLeaderState(stepBudget: number): LeaderState {
   return {
     requests: new OpenRequests(),
     pending: new IntegerMap(),
+    retries: new Map(),
     rounds: [],
     waiting: [],
     holderCalls: createBudgetQueue(stepBudget),

@@ -149,6 +149,7 @@ function leaderRequest(
     lastIndexAtArrival,
     longPollUntil,
     proposed: false,
+    awaitsEntry: false,
     done: false,
   };
 }

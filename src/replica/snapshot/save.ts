@@ -10,11 +10,22 @@ import { entryAt } from '../../raft/log.js';
 import { step } from '../../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../../raft/types.js';
 import { configurationAt, submittedIndex } from '../../raft/view.js';
+import { pendingWriteMs } from '../health/watchdog.js';
 import { type Context, log } from '../state.js';
 import { createState, keptBytesOf } from './state.js';
 
 /** The heap that an entry takes beyond its kept bytes: its object and the view of its payload. */
 const ENTRY_HEAP_BYTES = 170;
+
+/** A slow disk saves this many times less often. Otherwise every write of the log would wait for a snapshot's sync. */
+const SLOW_DISK_FACTOR = 30;
+
+/** Returns for how long a change may stay in the log alone. */
+export function maxUnsavedMs(context: Context): number {
+  const { options, health } = context;
+  const isSlow = health.watchdog.slow !== undefined || 2 * pendingWriteMs(context) > options.heartbeatMs;
+  return options.snapshotAfterMs * (isSlow ? SLOW_DISK_FACTOR : 1);
+}
 
 /** Accounts for an applied entry. */
 export function entryApplied(context: Context, entry: Entry): void {
@@ -27,7 +38,7 @@ export function entryApplied(context: Context, entry: Entry): void {
 export function saveSnapshotIfDue(context: Context): void {
   const { snapshot, options } = context;
   if (snapshot.dirtySince === undefined || !canSave(context)) return;
-  const aged = context.time.nowMs - snapshot.dirtySince >= options.snapshotAfterMs;
+  const aged = context.time.nowMs - snapshot.dirtySince >= maxUnsavedMs(context);
   if (aged || changedBytes(context.lease) >= options.snapshotAfterBytes) save(context);
 }
 

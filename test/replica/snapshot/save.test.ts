@@ -34,7 +34,7 @@ describe('a snapshot', () => {
     const commit = last.index + 2;
     step({ type: 'message', message: { ...append, from, term: term + 1, prev: last, entries: next, commit } });
     expect(replica.context.applied).toBe(commit);
-    nowMs += 10_000;
+    nowMs += 60_000;
     // A snapshot that is durable before the log would not match it, and the member would reject its own directory.
     expect(step({ type: 'tick' }).map(({ type }) => type)).not.toContain('saveSnapshot');
     const written = step({ type: 'written', seq: raft.persistence.seq }).map(({ type }) => type);
