@@ -25,5 +25,7 @@ export const BASELINE_CLUSTER_VERSION = 8;
 export const ACCESS_RULES_VERSION = 9;
 /** A node that allows this version takes the leader's tests of its disk. */
 export const DISK_TEST_VERSION = 9;
+/** A node that allows this version acknowledges forwarded calls. */
+export const FORWARD_ACK_VERSION = 9;
 /** The highest version that this build supports. */
 export const LATEST_CLUSTER_VERSION = 9;

@@ -102,10 +102,13 @@ export const TIMERS_PER_TICK = 5_000;
 export const STEP_BUDGET = 15_000;
 /** A leader rejects client commands above this many committed but unapplied entries. */
 export const MAX_UNAPPLIED_ENTRIES = 50_000;
-/** The maximum payload of one append message. A single larger entry is still sent. */
-export const MAX_APPEND_BYTES = 256 * 1024;
+/**
+ * The maximum payload of one append message. A single larger entry is still sent. A link of 1 Mbit/s carries one well within
+ * an election timeout, so a burst does not make its leader look stuck.
+ */
+export const MAX_APPEND_BYTES = 24 * 1024;
 /** The maximum number of append messages in flight to one follower. */
-export const MAX_INFLIGHT_APPENDS = 64;
+export const MAX_INFLIGHT_APPENDS = 192;
 /** The maximum payload in flight to one follower. */
 export const MAX_INFLIGHT_BYTES = 4 * 1024 * 1024;
 /** An internal command (Expire, Checkpoint, ClearCheckpoint) is split at this size. */

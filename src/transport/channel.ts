@@ -36,6 +36,9 @@ export const PATHS = {
 /** The methods with one request and one response. */
 export type UnaryMethod = Exclude<keyof typeof PATHS, IncomingKind>;
 
+/** A sign of life from the accepting end, which the dialling end returns. It has no other meaning. */
+export const EMPTY_FRAME = Buffer.alloc(0);
+
 const KEEPALIVE_MS = 5_000;
 
 /** The options of every connection to a peer. A test checks that grpc-js recognises each key. */

@@ -5,8 +5,10 @@ import { MAX_PAGE_BYTES } from '../base/limits.js';
 import type { CallId, CallResult, Event, Hello } from '../replica/types.js';
 import { decodeForwardedCall, encodeForwardedResult } from '../wire/peer/forward.js';
 import { decodeFrame, partFrame } from '../wire/peer/frames.js';
-import { MAX_FRAME_BYTES } from './channel.js';
+import { EMPTY_FRAME, MAX_FRAME_BYTES } from './channel.js';
+import { Debt, FORWARD_ACK_MS } from './forward-watch.js';
 import type { Incoming, StreamHandler } from './incoming.js';
+import type { Platform } from './platform.js';
 import { SendQueue } from './send-queue.js';
 
 const MIB = 1024 * 1024;
@@ -30,9 +32,11 @@ export class ForwardedStream implements StreamHandler {
   readonly #results = new SendQueue({ count: Infinity, bytes: BACKLOG_BYTES.error });
   /** The calls of this stream that have no result yet. Results for an older stream's calls must not be sent here. */
   readonly #open = new Set<CallId>();
+  readonly #acknowledgement: Debt;
 
   /** `onEnd` is called once, when the stream has ended. */
   constructor(
+    platform: Platform,
     incoming: Incoming,
     hello: Hello,
     emit: (event: Event) => void,
@@ -42,13 +46,19 @@ export class ForwardedStream implements StreamHandler {
     this.#incoming = incoming;
     this.#emit = emit;
     this.#onEnd = onEnd;
+    this.#acknowledgement = new Debt(platform, FORWARD_ACK_MS, () => {
+      this.#acknowledgement.settle();
+      incoming.write(EMPTY_FRAME, () => undefined);
+    });
     this.#results.attach((frame, flushed) => {
+      this.#acknowledgement.settle();
       incoming.write(frame, flushed);
     });
   }
 
   frame(bytes: Buffer): void {
     const { parts, numbers } = decodeFrame(bytes, 'forward frame');
+    if (parts.length > 0) this.#acknowledgement.incur();
     for (const part of parts) {
       const call = decodeForwardedCall(part);
       this.#open.add(call.id);
@@ -58,6 +68,7 @@ export class ForwardedStream implements StreamHandler {
   }
 
   ended(): void {
+    this.#acknowledgement.close();
     this.#results.detach();
     this.#onEnd(this);
     this.#emit({ type: 'forwarderLost', node: this.node });

@@ -24,6 +24,7 @@ export class MessageStream implements StreamHandler {
   readonly #emit: (event: Event) => void;
   readonly #onEnd: (stream: MessageStream) => void;
   readonly #replies = new SendQueue(REPLY_LIMITS);
+  #frames = 0;
 
   /** `onEnd` is called once, when the stream has ended. */
   constructor(
@@ -44,6 +45,7 @@ export class MessageStream implements StreamHandler {
   }
 
   frame(bytes: Buffer): void {
+    this.#frames++;
     receiveMessages(bytes, this.#self, this.#hello, this.#emit);
   }
 
@@ -51,6 +53,11 @@ export class MessageStream implements StreamHandler {
     this.#replies.detach();
     this.#onEnd(this);
     if (!replaced) this.#emit({ type: 'streamEnded', node: this.node });
+  }
+
+  /** The number of frames with messages so far. */
+  get frames(): number {
+    return this.#frames;
   }
 
   /** Sends a reply back on this stream. The reply is dropped if the queue is full. */

@@ -10,6 +10,7 @@ import { partFrame } from '../wire/peer/frames.js';
 import type { Incoming, StreamHandler } from './incoming.js';
 import type { Platform } from './platform.js';
 import { SendQueue } from './send-queue.js';
+import type { SilenceCheck } from './silence.js';
 
 /** It fills a packet of Ethernet's 1 500 bytes. */
 const LARGE = partFrame(new Uint8Array(2_000));
@@ -28,6 +29,7 @@ export interface PathPorts {
   readonly timeoutMs: number;
   /** Writes a frame to the stream, if that is open. */
   readonly send: (frame: Uint8Array) => void;
+  readonly silence: Pick<SilenceCheck, 'sent' | 'echoed' | 'opened' | 'stop'>;
   /** Called with each new state. */
   readonly report: (state: PathState) => void;
 }
@@ -35,7 +37,10 @@ export interface PathPorts {
 /** The dialling end of the test. One frame is in flight at a time. */
 export class PathTest {
   readonly #ports: PathPorts;
+  /** What the echoes show. */
   #state: PathState = 'unknown';
+  #reported: PathState = 'unknown';
+  #blocksCalls = false;
   /** The peer's process, or undefined while the test is stopped. */
   #boot: BootId | undefined;
   #cancelTimer: (() => void) | undefined;
@@ -62,6 +67,7 @@ export class PathTest {
   /** Ends the test, and forgets its results. */
   stop(): void {
     this.#cancelTimer?.();
+    this.#ports.silence.stop();
     this.#boot = undefined;
     this.#isWaiting = false;
     this.#owed = 0;
@@ -70,6 +76,7 @@ export class PathTest {
 
   /** Repeats the frame that the last stream has lost. A path that loses only jumbo frames must not seem to recover. */
   opened(): void {
+    this.#ports.silence.opened();
     this.#sent = 0;
     if (this.#isWaiting) this.#send();
   }
@@ -79,6 +86,7 @@ export class PathTest {
     if (!this.#isWaiting) return;
     this.#isWaiting = false;
     this.#cancelTimer?.();
+    this.#ports.silence.echoed();
     if (!this.#isOverdue) {
       this.#owed = Math.max(0, this.#owed - 1);
       this.#enter(this.#owed === 0 ? 'steady' : 'recovering');
@@ -93,7 +101,14 @@ export class PathTest {
     this.#chunkAtMs = this.#ports.platform.nowMs();
   }
 
+  /** While forwarded calls get no response, the path is late whatever the echoes show. */
+  noteForwarding(isBlocked: boolean): void {
+    this.#blocksCalls = isBlocked;
+    this.#enter(this.#state);
+  }
+
   #begin(): void {
+    if (this.#state === 'steady') this.#ports.silence.sent();
     this.#isWaiting = true;
     this.#isOverdue = false;
     this.#send();
@@ -118,9 +133,11 @@ export class PathTest {
   }
 
   #enter(state: PathState): void {
-    if (state === this.#state) return;
     this.#state = state;
-    this.#ports.report(state);
+    const reported = this.#blocksCalls ? 'late' : state;
+    if (reported === this.#reported) return;
+    this.#reported = reported;
+    this.#ports.report(reported);
   }
 }
 

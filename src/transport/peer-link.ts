@@ -1,6 +1,6 @@
 import * as grpc from '@grpc/grpc-js';
 import { handshakeProblemIn } from '../grpc-internals/status-text.js';
-import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, peerErrorMessage } from './channel.js';
+import { asBuffer, CLOSE_GRACE_MS, CONNECT_TIMEOUT_MS, EMPTY_FRAME, peerErrorMessage } from './channel.js';
 import type { LinkFailure } from './outage-log.js';
 import type { Dial, Platform, Status } from './platform.js';
 import { SendQueue, type SendQueueLimits } from './send-queue.js';
@@ -9,8 +9,6 @@ import { SendQueue, type SendQueueLimits } from './send-queue.js';
 const BACKOFF_MIN_MS = 50;
 /** The maximum delay between two dials. */
 const BACKOFF_MAX_MS = 1_000;
-/** The reply to a server's liveness check. An empty frame has no other meaning. */
-const EMPTY_FRAME = Buffer.alloc(0);
 /** The statuses of a stream to a peer that is absent, starting or stopping. */
 const TRANSIENT = new Set([grpc.status.OK, grpc.status.CANCELLED, grpc.status.UNAVAILABLE]);
 
@@ -61,6 +59,8 @@ export interface LinkOwner {
   hello(): Uint8Array;
   /** Checks the peer's identity in its first frame. */
   accepted(frame: Buffer): void;
+  /** Reports a frame of any kind, before it is handled. */
+  heard(): void;
   /** Handles each later frame that is not empty. */
   frame(frame: Buffer): void;
   /** Reports that messages may be lost: an open stream ended, or a dial failed while parts were queued. */
@@ -107,6 +107,13 @@ export class PeerLink {
   /** Closes the stream, drops its queued parts, and stops dialling until the next `start`. */
   suspend(): void {
     this.#signal('suspend');
+  }
+
+  /** Replaces the connection of an open stream, and returns whether there was one. */
+  redial(reason: string): boolean {
+    const dial = this.#phase.type === 'open' ? this.#dial : undefined;
+    if (dial !== undefined) this.#ended(dial, { reason, transient: true });
+    return dial !== undefined;
   }
 
   /** Ends the backoff early, because the peer has just connected to this node. */
@@ -220,6 +227,7 @@ export class PeerLink {
 
   #received(dial: Dial, frame: Buffer): void {
     if (this.#dial !== dial) return;
+    this.#owner.heard();
     try {
       if (this.#phase.type === 'connecting') {
         this.#owner.accepted(frame);

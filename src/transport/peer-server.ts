@@ -5,7 +5,7 @@ import type { BootId, NodeId } from '../base/ids.js';
 import type { FormRequest, FormResponse, Hello } from '../replica/types.js';
 import { helloFrame } from '../wire/peer/frames.js';
 import { decodeFormRequest, encodeFormResponse, encodeHello } from '../wire/peer/hello.js';
-import type { IncomingKind, Log, UnaryMethod } from './channel.js';
+import { EMPTY_FRAME, type IncomingKind, type Log, type UnaryMethod } from './channel.js';
 import { helloProblem, secondBootProblem } from './handshake.js';
 import { Incoming, type IncomingOwner, type StreamHandler } from './incoming.js';
 import {
@@ -24,7 +24,6 @@ const CHALLENGE_STEP_MS = 50;
 const CHALLENGE_STEPS = 10;
 /** The number of nodes whose last rejection is remembered, so that it is logged once and not on every retry. */
 const MAX_REPORTED = 64;
-const EMPTY_FRAME = Buffer.alloc(0);
 const MONITOR_METHODS = {
   memberStatus: respondWithStatus,
   hashState: respondWithHash,

@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.js';
+import { FORWARD_ACK_VERSION } from '../base/cluster-version.js';
 import type { BootId, DirectoryId, NodeId } from '../base/ids.js';
-import { MAX_PARKED_CALLS, MAX_INFLIGHT_BYTES } from '../base/limits.js';
+import { MAX_APPEND_BYTES, MAX_INFLIGHT_BYTES, MAX_PARKED_CALLS } from '../base/limits.js';
 import type { Message, Position } from '../raft/types.js';
 import type { CallId, Effect, Event, Hello } from '../replica/types.js';
 import { decodeForwardedResult, encodeForwardedCall } from '../wire/peer/forward.js';
@@ -9,21 +10,26 @@ import { decodeHello, encodeHello } from '../wire/peer/hello.js';
 import { encodeMessage } from '../wire/peer/message.js';
 import { type Log, MAX_FRAME_BYTES, type StreamKind } from './channel.js';
 import { ForwardIds } from './forward-ids.js';
+import { Debt, FORWARD_ACK_MS } from './forward-watch.js';
 import { helloProblem } from './handshake.js';
-import { receiveMessages } from './message-stream.js';
+import { type MessageStream, receiveMessages } from './message-stream.js';
 import { OutageLog } from './outage-log.js';
 import { PathTest } from './path.js';
 import { type LinkOwner, PeerLink } from './peer-link.js';
 import type { Platform } from './platform.js';
 import type { SendQueueLimits } from './send-queue.js';
+import { SilenceCheck } from './silence.js';
 
 /** The queue limits of each stream. Only a control message with access rules is large, and the Raft windows already limit entries. */
 const LIMITS: Readonly<Record<StreamKind, SendQueueLimits>> = {
   control: { count: 1_024, bytes: MAX_FRAME_BYTES },
-  append: { count: 1_024, bytes: 2 * MAX_INFLIGHT_BYTES },
+  // A follower reads a frame only once all of it has arrived.
+  append: { count: 1_024, bytes: 2 * MAX_INFLIGHT_BYTES, frameBytes: MAX_APPEND_BYTES },
   forward: { count: MAX_PARKED_CALLS, bytes: 16 * 1024 * 1024 },
   echo: { count: 1, bytes: 1024 * 1024 },
 };
+
+const SILENT = 'the connection has fallen silent';
 
 type Forward = Extract<Effect, { readonly type: 'forward' }>;
 
@@ -33,6 +39,8 @@ interface PeerOptions {
   readonly echoTimeoutMs: number;
   readonly lastPosition: () => Position | undefined;
   readonly onRejected?: ((node: NodeId) => void) | undefined;
+  /** Returns the control stream that `node` has opened to this node, if any. */
+  readonly callerOf: (node: NodeId) => MessageStream | undefined;
 }
 
 /**
@@ -48,9 +56,12 @@ export class Peer {
   readonly #options: PeerOptions;
   readonly #links: Readonly<Record<StreamKind, PeerLink>>;
   readonly #forwarded: ForwardIds;
+  /** The peer's response to the calls that were forwarded to it. */
+  readonly #acknowledgement: Debt;
   #address: string | undefined;
   /** The hello that the peer sent on the control stream. */
   #other: Hello | undefined;
+  #acknowledgesCalls = false;
   /** Replaced when the address changes, because failures at the old address say nothing about the new one. */
   #outages: OutageLog | undefined;
 
@@ -67,8 +78,25 @@ export class Peer {
       forward: this.#link('forward'),
       echo: this.#link('echo'),
     };
+    const { control, append, forward, echo } = this.#links;
+    this.#acknowledgement = new Debt(platform, FORWARD_ACK_MS + options.echoTimeoutMs, () => {
+      this.path.noteForwarding(true);
+    });
+    const silence = new SilenceCheck({
+      platform,
+      timeoutMs: options.echoTimeoutMs,
+      frameCounter() {
+        const caller = options.callerOf(node);
+        return () => caller?.frames ?? 0;
+      },
+      redialEcho: () => echo.redial(SILENT),
+      redialOthers: () => {
+        for (const link of [control, append, forward]) link.redial(SILENT);
+      },
+    });
     this.path = new PathTest({
       platform,
+      silence,
       timeoutMs: options.echoTimeoutMs,
       send: (frame) => {
         if (this.#links.echo.phase === 'open') this.#links.echo.send(frame);
@@ -95,7 +123,9 @@ export class Peer {
     this.#address = address;
     this.#outages = address === undefined ? undefined : new OutageLog(this.#options.log, this.#node, address);
     for (const link of Object.values(this.#links)) link.suspend();
+    this.#acknowledgement.close();
     this.path.stop();
+    this.path.noteForwarding(false);
     const { control, append, forward } = this.#links;
     if (address !== undefined) for (const link of [control, append, forward]) link.start();
   }
@@ -118,6 +148,7 @@ export class Peer {
       partFrame(encodeForwardedCall({ id, term, principal, timeoutMs, longPollMs, call })),
     );
     if (!sent) this.#forwarded.take(of);
+    else if (this.#acknowledgesCalls) this.#acknowledgement.incur();
     return sent;
   }
 
@@ -129,6 +160,7 @@ export class Peer {
 
   /** Closes the streams. */
   async close(): Promise<void> {
+    this.#acknowledgement.close();
     this.path.stop();
     await Promise.all(Object.values(this.#links).map((link) => link.close()));
   }
@@ -142,6 +174,7 @@ export class Peer {
 
   #greeted(other: Hello): void {
     this.#other = other;
+    this.#acknowledgesCalls = other.format >= FORWARD_ACK_VERSION;
     this.#links.echo.start();
     this.path.start(other.boot);
   }
@@ -162,6 +195,11 @@ export class Peer {
         const problem = helloProblem(this.#self, other, node);
         if (problem !== undefined) throw new Error(problem);
         if (kind === 'control') this.#greeted(other);
+      },
+      heard: () => {
+        if (kind !== 'forward') return;
+        this.#acknowledgement.settle();
+        this.path.noteForwarding(false);
       },
       frame: (frame) => {
         // An append stream carries only empty liveness frames back.

@@ -14,6 +14,8 @@ export interface SendQueueLimits {
   readonly bytes: number;
   /** Replaces {@link WINDOW_BYTES}. */
   readonly windowBytes?: number;
+  /** Replaces {@link FRAME_BYTES}. */
+  readonly frameBytes?: number;
 }
 
 /**
@@ -109,7 +111,7 @@ export class SendQueue {
     let count = 0;
     let bytes = 0;
     for (const part of this.#parts) {
-      if (count > 0 && bytes + part.byteLength > FRAME_BYTES) break;
+      if (count > 0 && bytes + part.byteLength > (this.#limits.frameBytes ?? FRAME_BYTES)) break;
       count += 1;
       bytes += part.byteLength;
     }

@@ -247,7 +247,7 @@ export class PeerTransport implements Transport {
         return stream;
       }
       case 'forward': {
-        const stream = new ForwardedStream(incoming, hello, this.#emit, (ended) => {
+        const stream = new ForwardedStream(this.#platform, incoming, hello, this.#emit, (ended) => {
           if (this.#forwarded.get(ended.node) === ended) this.#forwarded.delete(ended.node);
         });
         this.#forwarded.set(hello.node, stream);
@@ -274,9 +274,10 @@ export class PeerTransport implements Transport {
     const self = this.#self;
     assert(self !== undefined, 'the transport dialled peers before it was activated');
     const addresses = new Map(peers.map(({ node, peerAddress }) => [node, peerAddress]));
+    const callerOf = (node: NodeId): MessageStream | undefined => this.#callers.get(node);
     for (const node of addresses.keys())
       if (!this.#peers.has(node))
-        this.#peers.set(node, new Peer(this.#platform, self, node, this.#emit, this.#options));
+        this.#peers.set(node, new Peer(this.#platform, self, node, this.#emit, { ...this.#options, callerOf }));
     for (const [node, peer] of this.#peers) {
       const address = addresses.get(node);
       if (address !== peer.address) this.#senders.get(node)?.fail('the node is no longer listed at this address');

@@ -23,6 +23,7 @@ function started(link: { maxBytes: number; delayMs: number }) {
     send: (frame) => {
       if (frame.byteLength <= link.maxBytes) after(link.delayMs, test.echoed.bind(test));
     },
+    silence: { sent: vi.fn(), echoed: vi.fn(), opened: vi.fn(), stop: vi.fn() },
     report: (state) => states.push(state),
   });
   test.start('first' as BootId);

@@ -89,3 +89,11 @@ test('a part that no frame could carry is rejected, and the next is queued', () 
   expect(outbox.empty).toBe(true);
   expect(outbox.push(part(4 * 1024 * 1024))).toBe(true);
 });
+
+test('a queue can have smaller frames', async () => {
+  const outbox = new SendQueue({ count: 10, bytes: 1_000, frameBytes: 50 });
+  const { frames } = collect(outbox);
+  for (const size of [20, 20, 20]) outbox.push(part(size));
+  await turn();
+  expect(frames.map((frame) => frame.byteLength)).toEqual([40, 20]);
+});
