@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Registry } from '@prometheus-io/client';
 import type { GetStatusAnswer } from '../base/api.js';
 import { assert } from '../base/assert.js';
@@ -9,7 +10,7 @@ import { leaderVerdicts } from '../replica/health/verdicts.js';
 import type { Meter } from '../replica/metrics.js';
 import type { ClientPort } from '../replica/ports.js';
 import { statusResponse } from '../replica/reads/responses.js';
-import { type Context, headerOf } from '../replica/state.js';
+import { headerOf } from '../replica/state.js';
 import type { Event } from '../replica/types.js';
 import type { CallMeter } from '../server/admission/meter.js';
 import type { Retirement } from '../storage/retired.js';
@@ -31,7 +32,7 @@ import { scraped } from '../log/scraped.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
 import { MonitoredDomains } from './monitored-domains.js';
 import { PeerStatuses } from './peer-status.js';
-import { notReadyReasons, notVotingReasons } from './readiness.js';
+import { notReadyReasons, notVotingReasons, type VoterProbe } from './readiness.js';
 import { addRepairMetrics, repairWarnings } from './repairs.js';
 import { StateComparison } from './state-comparison.js';
 import { HASH_FORMAT, StateHasher } from './state-hasher.js';
@@ -55,8 +56,7 @@ export interface NodeView {
 }
 
 /** The parts that exist once the replica's state is loaded. */
-interface Attached {
-  readonly context: Readonly<Context>;
+interface Attached extends Omit<VoterProbe, 'sleep'> {
   readonly hasher: StateHasher;
   readonly comparison: StateComparison;
   readonly statuses: PeerStatuses;
@@ -141,8 +141,8 @@ export class Monitor {
     const pages = new Map<string, () => Page | Promise<Page>>([
       // Always 200: a restart restores neither a quorum nor a disk, and a failed node exits by itself.
       ['/livez', () => OK],
-      ['/readyz', () => this.#readyz(false)],
-      ['/readyz/voter', () => this.#readyz(true)],
+      ['/readyz', () => this.#readyz()],
+      ['/readyz/voter', async () => this.#readyz(await this.#notVotingReasons())],
       ['/verdicts', () => this.#verdicts()],
       ['/empty-directory', () => emptyDirectoryPage(view())],
       ['/metrics', () => this.#metrics()],
@@ -173,7 +173,7 @@ export class Monitor {
 
   /** Attaches the replica's state. Called once, when the state has been loaded. `retire` stops a diverged member. */
   attach(
-    context: Readonly<Context>,
+    { context, dispatch }: Omit<VoterProbe, 'sleep'>,
     peers: PeerMonitor,
     retire: (retirement: Retirement) => void,
     settings: HistorySettings & Pick<NodeConfig, 'monitoredDomains'>,
@@ -204,7 +204,7 @@ export class Monitor {
     addDomainGauges(this.registry, domains);
     domains.start();
     const statuses = new PeerStatuses(context, peers);
-    this.#attached = { context, hasher, comparison, history, fetcher, domains, statuses };
+    this.#attached = { context, dispatch, hasher, comparison, history, fetcher, domains, statuses };
     addGauges(
       this.registry,
       context,
@@ -279,13 +279,19 @@ export class Monitor {
     return { status: 200, body: `${JSON.stringify({ verdicts })}\n`, contentType: 'application/json' };
   }
 
-  #readyz(mustVote: boolean): Page {
+  async #notVotingReasons(): Promise<string[]> {
+    if (this.#attached === undefined) return ['voter: this node has not joined yet'];
+    const { context, dispatch } = this.#attached;
+    return await notVotingReasons({ context, dispatch, sleep });
+  }
+
+  #readyz(furtherReasons: readonly string[] = []): Page {
     const { waitingFor, stopping } = this.#view();
     const reasons =
       this.#attached === undefined
         ? [`starting: ${waitingFor[0] ?? 'the data directory is being read'}`]
         : notReadyReasons(this.#attached.context, this.#leaderCommit);
-    if (mustVote && this.#attached !== undefined) reasons.push(...notVotingReasons(this.#attached.context));
+    reasons.push(...furtherReasons);
     if (stopping) reasons.unshift('draining: this node is shutting down');
     return reasons.length === 0 ? OK : { status: 503, body: `${reasons.join('\n')}\n` };
   }

@@ -1,11 +1,16 @@
 /** Decides whether a member should receive calls, and whether a rolling restart may proceed to the next member. */
+import { EVIDENCE_MS } from '../base/verdict.js';
 import { sameMember } from '../raft/member.js';
 import type { Member } from '../raft/types.js';
 import { commitIndex, configurationAt, isMember, leaderOf, membershipOf, roleName } from '../raft/view.js';
+import { missesDiskTests } from '../replica/health/disk-test.js';
+import { peerView } from '../replica/peers/state.js';
 import type { Context } from '../replica/state.js';
+import type { Event } from '../replica/types.js';
 
 /** The apply lag that a ready member may have. Under load, some committed entries are always in flight. */
 const MAX_READY_LAG = 1_000;
+const WRITE_POLL_MS = 5;
 
 /**
  * Returns the number of committed entries that this node has not applied. `leaderCommit` is the highest commit index
@@ -37,8 +42,40 @@ export function notReadyReasons(context: Readonly<Context>, leaderCommit: number
   return reasons;
 }
 
+/** How {@link notVotingReasons} reaches the running node. */
+export interface VoterProbe {
+  readonly context: Readonly<Context>;
+  readonly dispatch: (event: Event) => void;
+  readonly sleep: (ms: number) => Promise<unknown>;
+}
+
+/**
+ * Returns the reasons why the quorum cannot rely on a ready member. A quiet disk may hang unnoticed, so the member first syncs a
+ * write. A slow disk gets as long as a verdict takes, because all disks may be that slow.
+ */
+export async function notVotingReasons(probe: VoterProbe): Promise<string[]> {
+  const { context } = probe;
+  const reasons = (await syncsWrite(probe)) ? [] : [`disk: a test write has taken more than ${EVIDENCE_MS} ms`];
+  const leader = leaderOf(context.raft);
+  if (leader !== undefined && (peerView(context.peers, leader.node)?.path === 'late' || missesDiskTests(context)))
+    reasons.push(`path: entries or large messages from the leader ${leader.node} are late; run fencepost health`);
+  return [...reasons, ...notListedReasons(context)];
+}
+
+async function syncsWrite({ context, dispatch, sleep }: VoterProbe): Promise<boolean> {
+  const { persistence } = context.raft;
+  const nextSeq = persistence.seq + 1;
+  dispatch({ type: 'sync' });
+  for (let waitedMs = 0; waitedMs < EVIDENCE_MS; waitedMs += WRITE_POLL_MS) {
+    await sleep(WRITE_POLL_MS);
+    const durableSeq = persistence.inFlight === undefined ? persistence.seq : persistence.inFlight.seq - 1;
+    if (durableSeq >= nextSeq) return true;
+  }
+  return false;
+}
+
 /** Returns the reason why a member does not count towards the quorum yet. Empty if it is a voter. */
-export function notVotingReasons({ raft, options }: Readonly<Context>): string[] {
+export function notListedReasons({ raft, options }: Readonly<Context>): string[] {
   const includesSelf = (voters: readonly Member[]): boolean => voters.some((voter) => sameMember(voter, options.self));
   if (!includesSelf(membershipOf(raft).configuration.voters))
     return ['voter: this node does not vote; repeat the fencepost member command that added it'];

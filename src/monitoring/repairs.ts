@@ -7,13 +7,13 @@ import { isLeader } from '../raft/view.js';
 import { nodesWithoutRepairs } from '../replica/repair/peers.js';
 import { hasBadDisk, repairView } from '../replica/repair/state.js';
 import type { Context } from '../replica/state.js';
-import { notVotingReasons } from './readiness.js';
+import { notListedReasons } from './readiness.js';
 
 /** Returns one warning for each repair of the last day, and one if only some nodes have the setting. */
 export function repairWarnings(context: Readonly<Context>): NodeWarning[] {
   const repairs = recent(context);
   const unfinished =
-    notVotingReasons(context).length > 0 ? repairs.findLast(({ method }) => method === 'replace') : undefined;
+    notListedReasons(context).length > 0 ? repairs.findLast(({ method }) => method === 'replace') : undefined;
   const warnings = repairs.map((repair) => (repair === unfinished ? progressOf(repair) : warningOf(repair)));
   const unable = context.options.autoRepair === true && isLeader(context.raft) ? nodesWithoutRepairs(context) : [];
   if (unable.length === 0) return warnings;

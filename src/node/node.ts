@@ -388,10 +388,11 @@ export class Node {
       this.#monitor.meter,
     );
     store.releaseLoaded();
-    this.#monitor.attach(replica.context, this.#transport.monitor, this.#retire.bind(this), this.#config);
     const dispatch = (event: Event): void => {
       this.#dispatch(event);
     };
+    const running = { context: replica.context, dispatch };
+    this.#monitor.attach(running, this.#transport.monitor, this.#retire.bind(this), this.#config);
     const now = (): number => this.#ports.time().nowMs;
     const ticker = startTicker(replica, { now, dispatch, fired: this.#monitor.loopDelay });
     const scheduleTurn = yieldingToAccepts(

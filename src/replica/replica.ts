@@ -230,6 +230,9 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
     case 'diskFree':
       recordDiskFree(context, event.bytes);
       return;
+    case 'sync':
+      step(context.raft, event);
+      return;
     case 'draining':
       startDraining(context.health);
       return;

@@ -5,6 +5,7 @@ import type { NodeId } from '../../src/base/ids.js';
 import { EVIDENCE_WAIT_MS } from '../../src/base/verdict.js';
 import { fetchVerdicts } from '../../src/cli/kubernetes/verdicts.js';
 import { createHttpServer } from '../../src/monitoring/http-server.js';
+import type { Event } from '../../src/replica/types.js';
 import { createLog } from '../../src/log/log.js';
 import { Monitor } from '../../src/monitoring/monitor.js';
 import { freePorts } from '../../src/testing/processes/ports.js';
@@ -32,7 +33,11 @@ async function monitored(cluster: MemoryCluster, name: string, address?: string)
     historyBlock: unreachable,
     reportDivergence: unreachable,
   };
-  monitor.attach(cluster.replica(name).context, peers, ({ reason }) => expect.fail(reason), {
+  const dispatch = (event: Event) => {
+    cluster.dispatchTo(cluster.node(name), event);
+    cluster.run(100).catch((error: unknown) => expect.fail(String(error)));
+  };
+  monitor.attach({ context: cluster.replica(name).context, dispatch }, peers, ({ reason }) => expect.fail(reason), {
     dataDir: '',
     historyBytes: 0,
     monitoredDomains: [],

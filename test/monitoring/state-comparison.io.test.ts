@@ -60,11 +60,16 @@ async function monitored(versions: Readonly<Record<string, string>> = {}) {
   /** The nodes that retired. They keep running here. */
   const retired = new Set<string>();
   for (const [name, monitor] of monitors)
-    monitor.attach(cluster.replica(name).context, peers, () => retired.add(name), {
-      dataDir: '',
-      historyBytes: 0,
-      monitoredDomains: [],
-    });
+    monitor.attach(
+      { context: cluster.replica(name).context, dispatch: () => undefined },
+      peers,
+      () => retired.add(name),
+      {
+        dataDir: '',
+        historyBytes: 0,
+        monitoredDomains: [],
+      },
+    );
   await granted(cluster, made.leader, acquireOf('d', LONG));
   await cluster.run(500);
 

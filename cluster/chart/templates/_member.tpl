@@ -77,7 +77,8 @@ spec:
         # The disruption budget counts ready pods, so a member that does not vote must not be ready.
         httpGet: { path: /readyz/voter, port: http }
         periodSeconds: 2
-        timeoutSeconds: 2
+        # The probe syncs a write, which may take 4 s.
+        timeoutSeconds: 5
       # There is no CPU limit, because a throttled leader steps down.
       {{- $memory := printf "%sMi" $memoryMiB }}
       {{- include "fencepost.resources" (dict "given" .Values.resources "cpu" .Values.cpu "memory" $memory "limit" $memory) | nindent 6 }}

@@ -31,7 +31,8 @@ export function testDisks(context: Context): void {
   startOwnWrite(context, context.raft.hard.term, Math.ceil(context.time.nowMs));
 }
 
-function startOwnWrite({ health: { diskTest }, raft }: Context, term: number, number: number): void {
+function startOwnWrite({ health: { diskTest }, raft, time }: Context, term: number, number: number): void {
+  if (diskTest.term !== term || number > diskTest.asked) diskTest.askedAt = time.nowMs;
   if (diskTest.term !== term) {
     diskTest.reports.clear();
     diskTest.pending = diskTest.passed = undefined;
@@ -71,6 +72,12 @@ export function noteDiskTest(context: Context, { term, diskTest: number }: Appen
   const { diskTest } = context.health;
   if (number === undefined || term !== context.raft.hard.term) return;
   if (diskTest.term !== term || number > diskTest.asked) startOwnWrite(context, term, number);
+}
+
+/** Whether this member's leader has begun to test it, but the next test is overdue. It may then get no entries either. */
+export function missesDiskTests({ health: { diskTest }, options, raft, time }: Readonly<Context>): boolean {
+  const limitMs = (options.diskTestMs ?? Infinity) + options.electionMaxMs;
+  return diskTest.term === raft.hard.term && time.nowMs - diskTest.askedAt > limitMs;
 }
 
 /** Records the result in a reply of the current term. */

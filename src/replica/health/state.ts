@@ -26,6 +26,8 @@ interface DiskTestState {
   term: number;
   /** The number of the latest test. */
   asked: number;
+  /** The time at which this member learned of it. */
+  askedAt: number;
   /** The test whose write is in flight. */
   pending: { readonly number: number; readonly seq: number } | undefined;
   passed: number | undefined;
@@ -56,7 +58,7 @@ export interface HealthState {
 export function createState(): HealthState {
   return {
     watchdog: { writes: new Map(), lastWriteMs: 0, lastStepAt: undefined, stalled: false, slow: undefined },
-    diskTest: { term: -1, asked: 0, pending: undefined, passed: undefined, reports: new Map() },
+    diskTest: { term: -1, asked: 0, askedAt: 0, pending: undefined, passed: undefined, reports: new Map() },
     isDraining: false,
     diskFree: undefined,
     alarms: new Map(),

@@ -121,6 +121,7 @@ function eventText(event: Event): string {
     case 'staged':
     case 'snapshotSent':
     case 'diskFree':
+    case 'sync':
     case 'scrubbed':
     case 'damaged':
     case 'rewritten':

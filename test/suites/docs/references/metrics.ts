@@ -52,7 +52,12 @@ async function nodeMonitor(): Promise<Monitor> {
     historyBlock: unreachable,
     reportDivergence: unreachable,
   };
-  monitor.attach(cluster.replica(leader).context, peers, () => undefined, config);
+  monitor.attach(
+    { context: cluster.replica(leader).context, dispatch: () => undefined },
+    peers,
+    () => undefined,
+    config,
+  );
   // These gauges are never collected, so they read no certificate.
   addCertificateGauges(monitor.registry, [{} as PortCertificates]);
   addConnectionMetrics(monitor.registry, connections, { requests: 0, responses: 0 });
