@@ -281,6 +281,12 @@ export const EXPECTED_COVERAGE: readonly string[] = [
   'tenure found',
   ...['unreachable', 'before_bootstrap', 'outage', 'clock_step'].map((reason) => `tenure in a gap: ${reason}`),
   ...Object.keys(EPISODES),
+  'partial faults in an ordinary seed',
+  'can-stop said yes beside partial faults',
+  '/readyz/voter said yes beside partial faults',
+  'member remove said yes beside partial faults',
+  'health said yes beside partial faults',
+  'connections forgotten',
   ...SCENARIOS.map(({ name }) => name),
 ];
 

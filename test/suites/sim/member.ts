@@ -288,6 +288,7 @@ export class SimMember implements Server {
 
   async #open(state: ProcessState): Promise<void> {
     if (this.backup !== undefined) await this.disk.restoreBackup(this.backup);
+    if (this.#state !== state) return;
     const { directory, store, restored, replacement } = await openDataDirectory(this.#steps(), this.autoRepair);
     if (this.#state !== state) return;
     state.store = store;

@@ -1,13 +1,17 @@
-/** Asks the production code of `health` and `member can-stop`. Every running node's status reaches them at once. */
-import type { GetStatusAnswer } from '../../../../src/base/api.js';
+/** Asks the production code of `health`, `member can-stop` and `/readyz/voter`. Every running node's status reaches them at once. */
+import type { Call, GetStatusAnswer } from '../../../../src/base/api.js';
 import { EVIDENCE_WAIT_MS } from '../../../../src/base/verdict.js';
 import { judgeStop } from '../../../../src/cli/cluster/can-stop.js';
 import { pendingVerdicts, problemsOf } from '../../../../src/cli/cluster/problems.js';
+import { notReadyReasons, notVotingReasons } from '../../../../src/monitoring/readiness.js';
+import { membershipOf } from '../../../../src/raft/view.js';
 import { statusResponse } from '../../../../src/replica/reads/responses.js';
 import type { Stage } from '../faults/scripted/stage.js';
 import type { SimMember } from '../member.js';
 
 const POLL_MS = 500;
+/** A probe cannot wait for an echo, so it notices a fault of a link only after this long. */
+export const PROBE_DELAY_MS = 3_200;
 
 function statuses({ world }: Stage): GetStatusAnswer[] {
   return world.members.flatMap(({ replica }) => (replica === undefined ? [] : [statusResponse(replica.context)]));
@@ -27,6 +31,19 @@ export async function healthProblems(stage: Stage): Promise<string[]> {
   }
 }
 
+/** Whether `/readyz/voter` of a member succeeds. */
+export async function isReadyVoter(stage: Stage, member: SimMember): Promise<boolean> {
+  const context = member.replica?.context;
+  if (context === undefined || member.paused) return false;
+  const reasons = await notVotingReasons({
+    context,
+    dispatch: member.dispatch.bind(member),
+    sleep: stage.wait.bind(stage),
+  });
+  const leaderCommit = stage.world.leader()?.replica?.context.applied ?? 0;
+  return member.replica?.context === context && [...reasons, ...notReadyReasons(context, leaderCommit)].length === 0;
+}
+
 /** Whether `can-stop` says yes at any of its polls. */
 export async function allowsStop(stage: Stage, { node }: SimMember): Promise<boolean> {
   for (let waitedMs = 0; waitedMs < EVIDENCE_WAIT_MS; waitedMs += POLL_MS) {
@@ -36,4 +53,20 @@ export async function allowsStop(stage: Stage, { node }: SimMember): Promise<boo
     await stage.wait(POLL_MS);
   }
   return false;
+}
+
+/** Whether the leader begins to remove a member. A change that has only begun needs the new voters as much as a finished one. */
+export async function allowsRemoval(stage: Stage, { node }: SimMember): Promise<boolean> {
+  const { members, scheduler } = stage.world;
+  const call: Call = { type: 'changeMembers', change: { type: 'remove', node }, force: false };
+  const lacksNode = ({ replica }: SimMember): boolean =>
+    replica !== undefined &&
+    !membershipOf(replica.context.raft).configuration.voters.some((voter) => voter.node === node);
+  const hadNode = members.filter((member) => member.replica !== undefined && !lacksNode(member));
+  // As the command does, repeat the call while the leader waits for evidence.
+  for (const endsAt = scheduler.now + EVIDENCE_WAIT_MS; scheduler.now < endsAt;) {
+    const answer = await stage.call(await stage.leader(), call);
+    if (answer === undefined || hadNode.some(lacksNode)) break;
+  }
+  return hadNode.some(lacksNode);
 }

@@ -140,6 +140,7 @@ function drawLinkFault(random: Random, allowsHidden: boolean): LinkFault {
 export interface PartialFaults {
   /** One line for a report. */
   readonly description: string;
+  readonly hasLinkFault: boolean;
   /** Ends the faults, and starts the nodes that are down. */
   end(): void;
 }
@@ -164,6 +165,8 @@ export function startPartialFaults(
     });
   };
   const drawn: string[] = [];
+  let hasLinkFault = false;
+  const throttled = new Set<SimMember>();
   const nodeFaults = NODE_FAULTS.filter(({ isHidden }) => allowsHidden || isHidden !== true);
   for (const member of faulty) {
     for (const fault of nodeFaults.filter(() => chance(random, 100))) {
@@ -180,18 +183,28 @@ export function startPartialFaults(
         const fault = isCommon ? common : drawLinkFault(random, allowsHidden);
         coverage.count(`partial fault: link ${fault.type}`);
         drawn.push(`${from}>${to} ${JSON.stringify(fault)}`);
+        hasLinkFault = true;
+        if (fault.type === 'bandwidth') throttled.add(member);
         if (fault.type === 'cut') network.partition(from, to);
         else network.wire.impairments.setLink(from, to, fault);
       }
     }
     // Open connections hide a fault of dialling.
     if (chance(random, 300)) network.sever(member.node);
+    else if (chance(random, 100)) {
+      drawn.push(`${member.node} connections forgotten`);
+      hasLinkFault = true;
+      network.forgetConnections(member.node);
+    }
   }
   return {
     description: drawn.join('; '),
+    hasLinkFault,
     end() {
       hasEnded = true;
       network.heal();
+      // The queued packets already have their times of arrival, and would keep the link slow for minutes.
+      for (const { node } of throttled) network.sever(node);
       for (const member of faulty) {
         member.freeBytes = Infinity;
         member.disk.delaySyncs(0);

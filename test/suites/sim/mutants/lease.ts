@@ -99,6 +99,15 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     source: 'scenario L6; docs/internals/expiry.md',
   },
   {
+    name: 'repeated-grant-without-round',
+    area: 'lease',
+    file: 'src/replica/leader/dispatch.ts',
+    text: '  afterRound(context, leadership, () => {\n    if (!request.done && !deferForEndWait(context, leadership, request))\n      respondGranted(context, leadership, request, known.lease);\n  });',
+    replacement: '  respondGranted(context, leadership, request, known.lease);',
+    rule: 'The retry of a granted acquire is acknowledged only after a ReadIndex round.',
+    source: 'docs/internals/expiry.md',
+  },
+  {
     name: 'recorded-grant-answered',
     area: 'lease',
     file: 'src/replica/leader/respond.ts',

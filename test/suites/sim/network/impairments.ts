@@ -10,7 +10,7 @@ const RETRANSMIT_MS = 200;
 const OVERHEAD_BYTES = 80;
 const PACKET_BYTES = 1_400;
 /** TCP divides a slow link among its busy connections, of which a node has about this many. */
-const SHARING_CONNECTIONS = 3;
+export const SHARING_CONNECTIONS = 3;
 
 /** What is wrong with one machine's link, or with one direction between two machines. */
 export type Impairment =

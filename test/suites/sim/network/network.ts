@@ -140,6 +140,13 @@ export class SimNetwork {
     for (const stream of [...this.#streams]) if (stream.touches(node)) stream.sever();
   }
 
+  /** Drops the packets of a machine's open connections, as a firewall does that has lost its state. New connections work. */
+  forgetConnections(node: NodeId): void {
+    this.#count('connections forgotten');
+    this.wire.runtime.trace(`forget ${node}`);
+    for (const stream of this.#streams) if (stream.touches(node)) stream.jam();
+  }
+
   /** Delivers an earlier message now, despite any partition, as if its stream had stalled. */
   deliverLate(message: Message): void {
     const { to } = message;

@@ -68,6 +68,12 @@ export class Stream {
     this.#pipes.dialer.jammed = this.#pipes.acceptor.jammed = jammed;
   }
 
+  /** Blocks both directions for good. */
+  jam(): void {
+    this.#pipes.dialer.jam();
+    this.#pipes.acceptor.jam();
+  }
+
   /** Whether the stream connects these two machines, in either direction. */
   joins(left: NodeId, right: NodeId): boolean {
     return this.#pipes.dialer.joins(left, right);

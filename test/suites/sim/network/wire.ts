@@ -141,8 +141,7 @@ export class Pipe {
     const isDropped = packet.connect && impairments.blocksDial(this.#from, this.#to);
     const impairedMs = isDropped ? Infinity : impairments.delayMs(this.#flow, bytes);
     if (impairedMs === Infinity) {
-      this.#isJammed = true;
-      this.jammed?.();
+      this.jam();
       return;
     }
     const at = scheduler.now + this.#wire.delay(this.#from, this.#to, this.#delays) + impairedMs;
@@ -163,6 +162,12 @@ export class Pipe {
       const first = this.#queue.shift();
       if (first !== undefined) this.#arrived(first);
     });
+  }
+
+  /** Drops all later packets, without telling either end. */
+  jam(): void {
+    this.#isJammed = true;
+    this.jammed?.();
   }
 
   /** Whether the pipe connects these two machines, in either direction. */

@@ -1,12 +1,15 @@
 /** Nodes that fail halfway. The cluster must keep granting, and its tools must not misjudge it. */
+import { SNAPSHOT_AFTER_BYTES, SNAPSHOT_AFTER_MS } from '../../../../../src/base/limits.js';
 import { forbidChallenges } from '../../checkers/challenges.js';
 import { checkKept } from '../../checkers/kept.js';
 import { allowsStop, healthProblems } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
-import type { Impairment } from '../../network/impairments.js';
+import { type Impairment, SHARING_CONNECTIONS } from '../../network/impairments.js';
 import type { Step } from '../../observation.js';
+import type { Parameters } from '../../parameters.js';
 import { sameMachines } from '../../profiles/alike.js';
-import { between, pick } from '../../random.js';
+import { between, chance, pick } from '../../random.js';
+import type { World } from '../../world.js';
 import { Load, loadOverrides as overrides } from './load.js';
 import type { Scenario, Stage } from './stage.js';
 
@@ -14,6 +17,8 @@ import type { Scenario, Stage } from './stage.js';
 const MAX_GAP_MS = 5_000;
 /** The tools are asked after this long, and an allowed stop is watched for as long. */
 const FAULT_MS = 15_000;
+/** Two of these end before a slow disk saves its next snapshot. */
+const PERIOD_MS = 10_000;
 /** Longer than the deposed leader's election timeout, and shorter than the time for which it is shunned. */
 const SPLIT_MS = 1_200;
 /** A blocked connection outlasts its fault by at most the keepalive's timeout. */
@@ -21,6 +26,9 @@ const RECOVERY_MS = 26_000;
 
 /** Every seventh acquire needs a full packet. */
 const LARGE_EVERY = 7;
+
+/** 1 Mbit/s. */
+const NARROW_BYTES_PER_SECOND = 125_000;
 
 const WRONG_MTU: Impairment = { type: 'size', maxBytes: 1_400, sparesClients: false };
 
@@ -84,12 +92,12 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
     name: 'all nodes: wrong MTU',
     weight: 4,
     overrides,
-    run: (stage) => keepLeader(stage, impairing(WRONG_MTU), MAX_GAP_MS),
+    run: (stage) => keepLeader(stage, impairing(WRONG_MTU), [MAX_GAP_MS, MAX_GAP_MS]),
   },
   {
     name: 'all nodes: slow disk',
     weight: 4,
-    overrides,
+    overrides: withDefaultSnapshots,
     run(stage) {
       const syncMs = between(stage.random, 300, 2_000);
       return keepLeader(
@@ -97,13 +105,41 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
         (_, { disk }) => {
           disk.delaySyncs(syncMs);
         },
-        // A grant may wait for a write of the log and one of a snapshot, each with several syncs.
-        1_000 + 6 * syncMs,
+        // A grant may wait for a snapshot that began before the disk was known to be slow.
+        [500 + 3 * syncMs, 500 + syncMs],
       );
     },
   },
   { name: 'all nodes: slow links', weight: 4, overrides, run: electOverSlowLinks },
+  { name: 'all nodes: narrow links', weight: 4, overrides, run: burstOverNarrowLinks },
+  {
+    name: 'all nodes: connections forgotten',
+    weight: 2,
+    overrides,
+    run: (stage) =>
+      keepGranting(stage, ({ members, network }) => {
+        for (const { node } of members) network.forgetConnections(node);
+      }),
+  },
+  {
+    name: 'no call reaches the leader',
+    weight: 2,
+    overrides,
+    run: (stage, { node: leader }) =>
+      keepGranting(stage, ({ members, network: { wire } }) => {
+        wire.impairments.set(leader, { type: 'stream', kind: 'client' });
+        for (const { node } of members) wire.impairments.setLink(node, leader, { type: 'stream', kind: 'forward' });
+      }),
+  },
 ];
+
+function withDefaultSnapshots(parameters: Parameters): Partial<Parameters> {
+  const loaded = { ...parameters, ...overrides(parameters) };
+  return {
+    ...loaded,
+    replica: { ...loaded.replica, snapshotAfterBytes: SNAPSHOT_AFTER_BYTES, snapshotAfterMs: SNAPSHOT_AFTER_MS },
+  };
+}
 
 async function surviveOneNode(stage: Stage, leader: SimMember, fault: Fault): Promise<void> {
   const { report } = stage.world;
@@ -245,17 +281,61 @@ async function electOverSlowLinks(stage: Stage, leader: SimMember): Promise<void
   await recover(stage, load);
 }
 
-/** No node would do better, so no follower may challenge the leader, and the cluster must say what is wrong. */
-async function keepLeader(stage: Stage, fault: Fault, maxGapMs: number): Promise<void> {
+/** A burst fills the links, and the followers miss it because their connections break. It may take as long as its bytes do. */
+async function burstOverNarrowLinks(stage: Stage, leader: SimMember): Promise<void> {
+  const { members, network, report } = stage.world;
+  const load = await Load.start(stage, Infinity);
+  for (const from of members)
+    for (const to of stage.others(from))
+      network.wire.impairments.setCapacity(from.node, to.node, NARROW_BYTES_PER_SECOND);
+  await stage.wait(3_000);
+  const leadership = leader.replica?.context.leadership;
+  const bytes = Load.burst(stage, leader);
+  if (chance(stage.random, 500)) {
+    await stage.wait(between(stage.random, 20, 300));
+    network.sever(leader.node);
+  }
+  const gapMs = await load.longestGapMs(2 * FAULT_MS);
+  const sendingMs = (1_000 * bytes * SHARING_CONNECTIONS) / NARROW_BYTES_PER_SECOND;
+  if (gapMs > sendingMs + MAX_GAP_MS)
+    report({
+      code: 'GAP',
+      text: `nothing was granted for ${gapMs.toFixed(0)} ms, after a burst of ${sendingMs.toFixed(0)} ms`,
+    });
+  checkKept([load.held], report);
+  if (leader.replica?.context.leadership !== leadership)
+    report({ code: 'CHALLENGE', text: 'the leader changed, although all links are equally narrow' });
+  await recover(stage, load);
+}
+
+async function keepGranting(stage: Stage, fault: (world: World) => void): Promise<void> {
+  const { report } = stage.world;
+  const load = await Load.start(stage, LARGE_EVERY);
+  fault(stage.world);
+  const gapMs = await load.longestGapMs(FAULT_MS);
+  if (gapMs > MAX_GAP_MS) report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
+  checkKept([load.held], report);
+  await recover(stage, load);
+}
+
+/**
+ * No node would do better, so no follower may challenge the leader, and the cluster must say what is wrong. `maxGapsMs` has one
+ * limit for each period of the fault.
+ */
+async function keepLeader(stage: Stage, fault: Fault, maxGapsMs: readonly number[]): Promise<void> {
   const { members, report } = stage.world;
   const load = await Load.start(stage, Infinity);
-  forbidChallenges(stage.world, FAULT_MS, 'all have the same fault');
+  forbidChallenges(stage.world, maxGapsMs.length * PERIOD_MS, 'all have the same fault');
   const leadership = stage.world.leader()?.replica?.context.leadership;
   for (const member of members) fault(stage, member);
-  const gapMs = await load.longestGapMs(FAULT_MS);
+  const gapsMs = [];
+  for (const maxMs of maxGapsMs) {
+    const gapMs = await load.longestGapMs(PERIOD_MS);
+    if (gapMs > maxMs) gapsMs.push(gapMs);
+  }
   if (stage.world.leader()?.replica?.context.leadership !== leadership)
     report({ code: 'CHALLENGE', text: 'the leader stepped down, although all nodes have the same fault' });
-  if (gapMs > maxGapMs) report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
+  for (const gapMs of gapsMs) report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
   if ((await healthProblems(stage)).length === 0)
     report({ code: 'VERDICT', text: 'health finds no problem, although all nodes have one' });
   for (const { disk } of members) disk.delaySyncs(0);

@@ -1,11 +1,10 @@
 /** A majority and the links among it stay intact, and anything may happen to the rest. */
-import type { Call } from '../../../../../src/base/api.js';
 import { STATE_LIMITS } from '../../../../../src/base/limits.js';
 import { sameMember } from '../../../../../src/raft/member.js';
 import { membershipOf } from '../../../../../src/raft/view.js';
 import { leaderVerdicts } from '../../../../../src/replica/health/verdicts.js';
 import { checkKept } from '../../checkers/kept.js';
-import { allowsStop, healthProblems } from '../../checkers/verdicts.js';
+import { allowsRemoval, allowsStop, healthProblems, isReadyVoter, PROBE_DELAY_MS } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
 import { isListed } from '../../membership.js';
 import type { Parameters } from '../../parameters.js';
@@ -82,7 +81,13 @@ async function drawMajority(stage: Stage, leaderPerMille: number): Promise<Recor
   const leader = await stage.leader();
   const { voters, spare } = votersOf(world);
   const outside = chance(random, leaderPerMille) ? [leader] : [];
-  while (outside.length < spare) outside.push(pick(random, voters.filter((voter) => !outside.includes(voter))));
+  while (outside.length < spare)
+    outside.push(
+      pick(
+        random,
+        voters.filter((voter) => !outside.includes(voter)),
+      ),
+    );
   const intact = voters.filter((voter) => !outside.includes(voter));
   return { intact, faulty: stage.others(...intact).filter((member) => !member.gone && isListed(leader, member)) };
 }
@@ -115,6 +120,13 @@ async function keepGranting(stage: Stage): Promise<void> {
   await expectRecovery(stage, load, faults);
 }
 
+const TOOLS = {
+  'can-stop': allowsStop,
+  'member remove': allowsRemoval,
+  health: isHealthy,
+  '/readyz/voter': areOthersReady,
+};
+
 /** Asks the tools right after the faults began, or later. Whatever they allow must leave a cluster that grants. */
 async function obeyTools(stage: Stage): Promise<void> {
   const { world, random } = stage;
@@ -124,15 +136,15 @@ async function obeyTools(stage: Stage): Promise<void> {
   const { intact, faulty } = await drawMajority(stage, 0);
   const faults = startPartialFaults(stage, faulty, false);
   await stage.wait(pick(random, [0, between(random, 0, 2_000), 10_000]));
-  const target = pick(random, intact);
-  const tool = pick(random, ['can-stop', 'can-stop', 'member remove', 'health'] as const);
-  const isAllowed = await { 'can-stop': allowsStop, 'member remove': allowsRemoval, health: isHealthy }[tool](
-    stage,
-    target,
-  );
+  const tool = pick(random, ['can-stop', 'can-stop', 'member remove', 'health', '/readyz/voter'] as const);
+  // A probe sees only the node's own link to the leader, so it says nothing about the stop of that leader.
+  const targets = tool === '/readyz/voter' ? intact.filter((member) => member !== world.leader()) : intact;
+  const target = pick(random, targets);
+  if (tool === '/readyz/voter' && faults.hasLinkFault) await stage.wait(PROBE_DELAY_MS);
+  const isAllowed = await TOOLS[tool](stage, target);
   if (isAllowed) {
     world.coverage.count(`${tool} said yes beside partial faults`);
-    if (tool === 'can-stop') target.kill(KILLED);
+    if (tool === 'can-stop' || tool === '/readyz/voter') await stopForNow(stage, target);
     load.resume();
     // A member that stands in may be slow, so no bound but progress holds.
     if ((await load.longestGapMs(FAULT_MS)) >= FAULT_MS - MAX_GAP_MS)
@@ -140,23 +152,29 @@ async function obeyTools(stage: Stage): Promise<void> {
         code: 'VERDICT',
         text: `${tool} said yes for ${target.node}, and grants stopped: ${faults.description}`,
       });
-    if (!target.up) target.start();
+    target.gone = false;
+    target.start();
   }
   await expectRecovery(stage, load, faults);
 }
 
-async function isHealthy(stage: Stage): Promise<boolean> {
-  return (await healthProblems(stage)).length === 0;
+/** A leader that stops in order still votes for its successor. A member that is gone is not restarted. */
+async function stopForNow(stage: Stage, member: SimMember): Promise<void> {
+  member.gone = true;
+  member.stop();
+  await Promise.race([stage.until(() => !member.up), stage.wait(MAX_GAP_MS)]);
+  member.kill(KILLED);
 }
 
-/** A change that has only begun needs the new voters as much as a finished one. */
-async function allowsRemoval(stage: Stage, { node }: SimMember): Promise<boolean> {
-  const call: Call = { type: 'changeMembers', change: { type: 'remove', node }, force: false };
-  await stage.call(await stage.leader(), call);
-  const lacksNode = ({ replica }: SimMember): boolean =>
-    replica !== undefined &&
-    !membershipOf(replica.context.raft).configuration.voters.some((voter) => voter.node === node);
-  return stage.world.members.some(lacksNode);
+/** A disruption budget allows a stop if all other voters pass their probes. */
+async function areOthersReady(stage: Stage, target: SimMember): Promise<boolean> {
+  const others = votersOf(stage.world).voters.filter((voter) => voter !== target);
+  const answers = await Promise.all(others.map((voter) => isReadyVoter(stage, voter)));
+  return others.length > 0 && !answers.includes(false) && stage.world.leader() !== target;
+}
+
+async function isHealthy(stage: Stage): Promise<boolean> {
+  return (await healthProblems(stage)).length === 0;
 }
 
 /** When the faults end, every voter must work again without an operator. */
@@ -169,7 +187,9 @@ async function expectRecovery(stage: Stage, load: Load, faults: PartialFaults): 
     const context = world.leader()?.replica?.context;
     if (context === undefined) return ['there is no leader'];
     // An earlier phase may have left the leader with members whose machine or directory is lost.
-    const present = world.members.filter((each) => !each.gone && isListed(world.leader(), each)).map(({ node }) => node);
+    const present = world.members
+      .filter((each) => !each.gone && isListed(world.leader(), each))
+      .map(({ node }) => node);
     return leaderVerdicts(context)
       .filter(({ node, condition }) => present.includes(node) && condition !== 'working')
       .map(({ reason }) => reason);

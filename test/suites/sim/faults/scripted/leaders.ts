@@ -11,7 +11,8 @@ export const LEADER_SCENARIOS: readonly Scenario[] = [
     // still in flight to it. They must not confirm the calls that it receives after it resumes.
     name: 'deposed leader woken and asked',
     async run(stage, old) {
-      const lease = await stage.acquire(old);
+      const request = stage.request({ waitMs: 2 * TTL_MS });
+      const lease = await stage.acquire(old, request);
       const blocker = await stage.acquire(old, stage.request({ domain: QUEUE }));
       const waiter = stage.request({ domain: QUEUE, waitMs: TTL_MS });
       const read = { type: 'get', domain: DOMAIN, freshness: 'linearizable' } as const;
@@ -26,7 +27,7 @@ export const LEADER_SCENARIOS: readonly Scenario[] = [
       await stage.acquire(next);
       old.machine.wake();
       old.resume();
-      await stage.send(old, { type: 'renew', leases: [lease] }, read, waiter);
+      await stage.send(old, { type: 'renew', leases: [lease] }, read, waiter, request);
       // Restore only a follower's link. The new leader's messages would depose the old leader at once.
       stage.world.network.healLink(stage.other(old, next).node, old.node);
       await stage.settle();

@@ -2,6 +2,7 @@
 import type { Domain } from '../../../../../src/base/ids.js';
 import { DISK_TEST_MS } from '../../../../../src/base/verdict.js';
 import { Actor } from '../../clients/actor.js';
+import type { SimMember } from '../../member.js';
 import type { Parameters } from '../../parameters.js';
 import { between } from '../../random.js';
 import { fleetOverrides } from './fleet.js';
@@ -9,6 +10,7 @@ import { DOMAIN, type Stage } from './stage.js';
 
 const DEFAULT_TTL_MS = 15_000;
 const CYCLE_MS = 250;
+const BURST_CALLS = 100;
 const DOMAINS = Array.from({ length: 64 }, (_, at) => `cycle${at + 1}` as Domain);
 /** This metadata needs a full packet. */
 const LARGE = { filler: 'x'.repeat(2_000) };
@@ -47,6 +49,16 @@ export class Load {
   static async holdLarge(stage: Stage, count: number): Promise<void> {
     const client = stage.world.clients.join('large', (ports) => new Actor(ports));
     for (const domain of DOMAINS.slice(0, count)) await client.hold(domain, DEFAULT_TTL_MS, 0, LARGE);
+  }
+
+  /** Sends `leader` many acquires with large metadata at once, and returns about how many bytes their entries have. */
+  static burst(stage: Stage, leader: SimMember): number {
+    const metadata = Object.entries(LARGE);
+    const calls = Array.from({ length: BURST_CALLS }, (_, at) =>
+      stage.request({ domain: `burst${at}` as Domain, metadata }),
+    );
+    stage.begin(stage.holder.burst(leader.node, calls));
+    return BURST_CALLS * LARGE.filler.length;
   }
 
   /** Leaves only the renewals, until {@link resume}. */

@@ -14,6 +14,7 @@ import { LEADER_SCENARIOS } from './leaders.js';
 import { LIFELINE_SCENARIO } from './lifelines/scenario.js';
 import { MEMBER_SCENARIOS } from './members.js';
 import { MOVE_SCENARIO } from './move.js';
+import { NARROW_STOP_SCENARIOS } from './narrow-stops.js';
 import { NEEDLESS_ELECTION_SCENARIOS } from './needless-elections.js';
 import { OPERATOR_SCENARIOS } from './operator.js';
 import { OVERLOAD_SCENARIO } from './overload.js';
@@ -29,6 +30,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...BALANCER_SCENARIOS,
   ...HALF_BROKEN_SCENARIOS,
   ...INTACT_MAJORITY_SCENARIOS,
+  ...NARROW_STOP_SCENARIOS,
   ...NEEDLESS_ELECTION_SCENARIOS,
   ...BOOTSTRAP_SCENARIOS,
   ...MEMBER_SCENARIOS,

@@ -1,0 +1,72 @@
+/** Stops that are safe a moment earlier or later. Random faults rarely fall into these moments. */
+import { allowsRemoval, isReadyVoter, PROBE_DELAY_MS } from '../../checkers/verdicts.js';
+import type { SimMember } from '../../member.js';
+import type { Impairment } from '../../network/impairments.js';
+import { chance, pick } from '../../random.js';
+import { Load, loadOverrides } from './load.js';
+import { KILLED, scenario, wipe } from './repair-kit.js';
+import type { Scenario, Stage } from './stage.js';
+
+const WATCHED_MS = 8_000;
+const LINK_FAULTS: readonly Impairment[] = [
+  { type: 'size', maxBytes: 1_400, sparesClients: true },
+  { type: 'stream', kind: 'append' },
+];
+
+export const NARROW_STOP_SCENARIOS: readonly Scenario[] = [
+  { name: 'a removal beside a draining voter', weight: 2, overrides: loadOverrides, run: removeBesideDrain },
+  { name: 'a probe in a quiet cluster', weight: 3, overrides: loadOverrides, run: probeQuietVoter },
+  scenario('a stop right after a repair', stopAfterRepair, { weight: 2 }),
+];
+
+/** The draining voter still passes every test, but exits right after the change. */
+async function removeBesideDrain(stage: Stage, leader: SimMember): Promise<void> {
+  const load = await Load.start(stage, Infinity);
+  const draining = stage.other(leader);
+  const removed = stage.other(leader, draining);
+  draining.dispatch({ type: 'draining' });
+  const isRemoved = await allowsRemoval(stage, removed);
+  draining.kill(KILLED);
+  const gapMs = await load.longestGapMs(WATCHED_MS);
+  if (gapMs > WATCHED_MS / 2 && isRemoved)
+    stage.world.report({ code: 'VERDICT', text: 'the leader removed a voter while another was shutting down' });
+  load.stop();
+  draining.start();
+}
+
+/** Clients only renew, so nothing but the probe can show the follower's fault before the cluster needs that follower. */
+async function probeQuietVoter(stage: Stage, leader: SimMember): Promise<void> {
+  const { network, report } = stage.world;
+  const load = await Load.start(stage, 1);
+  load.pause();
+  await stage.wait(2_000);
+  const faulty = stage.other(leader);
+  const impairment = pick(stage.random, LINK_FAULTS);
+  if (chance(stage.random, 330)) faulty.disk.stall();
+  else {
+    network.wire.impairments.setLink(leader.node, faulty.node, impairment);
+    await stage.wait(PROBE_DELAY_MS);
+  }
+  if (await isReadyVoter(stage, faulty)) {
+    stage.other(leader, faulty).kill(KILLED);
+    load.resume();
+    if ((await load.longestGapMs(WATCHED_MS)) > WATCHED_MS / 2)
+      report({ code: 'VERDICT', text: `/readyz/voter passed on ${faulty.node}, and the next stop ended all grants` });
+  }
+  load.stop();
+}
+
+/** The distant node stores each step of the repair late, and is stopped as soon as the probe allows it. */
+async function stopAfterRepair(stage: Stage, leader: SimMember): Promise<void> {
+  const { network, report } = stage.world;
+  const wiped = stage.other(leader);
+  const distant = stage.other(leader, wiped);
+  network.wire.impairments.setLink(leader.node, distant.node, { type: 'delay', ms: 150 });
+  wipe(wiped);
+  while (!(await isReadyVoter(stage, wiped))) await stage.settle();
+  distant.kill(KILLED);
+  const granted = stage.acquire(leader).then(() => true);
+  if ((await Promise.race([granted, stage.wait(WATCHED_MS)])) !== true)
+    report({ code: 'VERDICT', text: `/readyz/voter passed on ${wiped.node}, and the next stop ended all grants` });
+  distant.start();
+}
