@@ -5,7 +5,6 @@ import type { ConnectionPool } from '../base/connection-pool.js';
 import { committedMembers } from '../raft/replacement.js';
 import { otherNodes } from '../replica/membership/current.js';
 import { freezeLeftMs } from '../replica/expiry/tracking.js';
-import { leaderVerdicts } from '../replica/health/verdicts.js';
 import type { Meter } from '../replica/metrics.js';
 import type { ClientPort } from '../replica/ports.js';
 import { statusResponse } from '../replica/reads/responses.js';
@@ -275,8 +274,12 @@ export class Monitor {
   }
 
   #verdicts(): Page {
-    const verdicts = this.#attached === undefined ? [] : leaderVerdicts(this.#attached.context);
-    return { status: 200, body: `${JSON.stringify({ verdicts })}\n`, contentType: 'application/json' };
+    const status = this.#attached && statusResponse(this.#attached.context);
+    const verdicts = (status?.role === 'leader' ? status.members : []).flatMap(({ node, verdict, evidenceAgeMs }) =>
+      verdict === undefined ? [] : [{ node, ...verdict, evidenceAgeMs }],
+    );
+    const { stopping } = this.#view();
+    return { status: 200, body: `${JSON.stringify({ verdicts, stopping })}\n`, contentType: 'application/json' };
   }
 
   #readyz(mustVote: boolean): Page {

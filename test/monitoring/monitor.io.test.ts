@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { MemberChange } from '../../src/base/api.js';
 import type { NodeId } from '../../src/base/ids.js';
-import { EVIDENCE_WAIT_MS } from '../../src/base/verdict.js';
+import { DISK_TEST_MS, EVIDENCE_WAIT_MS } from '../../src/base/verdict.js';
 import { fetchVerdicts } from '../../src/cli/kubernetes/verdicts.js';
 import { createHttpServer } from '../../src/monitoring/http-server.js';
 import { createLog } from '../../src/log/log.js';
@@ -18,11 +18,11 @@ import { samplesOf } from '../support/samples.js';
 const freeAddress = async () => `127.0.0.1:${(await freePorts(1)).join()}`;
 
 /** Gives a node of `cluster` an HTTP port. Returns a function that fetches a page from it. */
-async function monitored(cluster: MemoryCluster, name: string, address?: string) {
+async function monitored(cluster: MemoryCluster, name: string, address?: string, stopping = false) {
   const httpAddress = address ?? (await freeAddress());
   const monitor = new Monitor(httpAddress, poolOf('http'), 'test', createLog('error', {}), () => ({
     waitingFor: [],
-    stopping: false,
+    stopping,
   }));
   const unreachable = () => Promise.reject(new Error('unreachable'));
   const peers = {
@@ -70,6 +70,26 @@ describe('/verdicts', () => {
     expect(await page('/metrics')).toContain(`fencepost_member_working{member="${followers[0]}"} 1`);
     expect(await page('/metrics')).toContain(`fencepost_member_working{member="${followers[1]}"} 0`);
     await expect(fetchVerdicts(pods.slice(0, 1), (warning) => expect.fail(warning))).rejects.toThrow('no member leads');
+  });
+
+  it("gives the updater the age of the leader's evidence", async () => {
+    const { cluster, leader, followers } = await scene({ options: { diskTestMs: DISK_TEST_MS } });
+    const [port] = await freePorts(1);
+    await monitored(cluster, leader, `127.0.0.1:${String(port)}`);
+    await cluster.run(EVIDENCE_WAIT_MS);
+    const verdicts = await fetchVerdicts([podAt(leader, port)], (warning) => expect.fail(warning));
+    expect(verdicts.get(leader)?.evidenceAgeMs).toBeLessThan(2 * DISK_TEST_MS);
+    // This cluster has no echoes, so the leader never has evidence about a link.
+    expect(verdicts.get(followers[0])?.condition).toBe('working');
+    expect(verdicts.get(followers[0])?.evidenceAgeMs).toBeGreaterThan(EVIDENCE_WAIT_MS);
+  });
+
+  it('tells the updater that the node is shutting down', async () => {
+    const { cluster, leader } = await scene();
+    const [port] = await freePorts(1);
+    await monitored(cluster, leader, `127.0.0.1:${String(port)}`, true);
+    const verdicts = fetchVerdicts([podAt(leader, port)], (warning) => expect.fail(warning));
+    await expect(verdicts).rejects.toThrow(`${leader} is shutting down`);
   });
 
   it('makes the updater wait if it cannot reach the port', async () => {

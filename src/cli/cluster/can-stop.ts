@@ -74,8 +74,7 @@ export function judgeStop(own: GetStatusAnswer, node: NodeId, waitedMs: number):
   const down = staying.filter((voter) => !voter.reachable || !following.includes(voter.node));
   const impaired = staying.filter((voter) => !down.includes(voter) && !canStandIn(voter.verdict, target.verdict));
   const able = staying.filter((voter) => !down.includes(voter) && !impaired.includes(voter));
-  // A verdict takes seconds to change, so each one must also have synced a write since the question.
-  const untested = able.filter(({ evidenceAgeMs = 0 }) => evidenceAgeMs > waitedMs);
+  const untested = able.filter((voter) => lacksNewEvidence(voter, waitedMs));
   const working = able.filter((voter) => !untested.includes(voter));
   const up = node === leader.node ? largestGroup(working, answers) : working.length;
   const needed = Math.floor(voters.length / 2) + 1;
@@ -99,6 +98,14 @@ export function judgeStop(own: GetStatusAnswer, node: NodeId, waitedMs: number):
   const pending = [...untested, ...impaired.filter(({ verdict }) => verdict !== undefined && isPending(verdict))];
   const awaitsEvidence = pending.length > 0 && up + pending.length >= needed;
   return { canStop: false, reason: `do not stop ${node}: ${count}; ${next}`, awaitsEvidence };
+}
+
+/**
+ * Whether the leader lacks evidence about a voter from the `waitedMs` since the question. A verdict takes seconds to change,
+ * so it cannot allow a stop by itself. If the leader or the voter runs 0.8.0, there is no age, and the verdict must do.
+ */
+export function lacksNewEvidence({ evidenceAgeMs = 0 }: Pick<MemberView, 'evidenceAgeMs'>, waitedMs: number): boolean {
+  return evidenceAgeMs > waitedMs;
 }
 
 /** Returns how many of `voters` the best next leader reaches, including itself. */

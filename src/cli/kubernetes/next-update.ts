@@ -1,21 +1,25 @@
 /** Chooses the next pod of a StatefulSet to replace, so that an update never takes a second member down. */
-import { canStandIn, type Verdict } from '../../base/verdict.js';
+import { canStandIn } from '../../base/verdict.js';
+import { lacksNewEvidence } from '../cluster/can-stop.js';
 import type { Pod, StatefulSet } from './api.js';
+import type { DatedVerdict } from './verdicts.js';
 
-/** The pod to evict, or the reason to evict none. */
-export type NextUpdate = { readonly evict: Pod } | { readonly wait: string };
+/** The pod to evict, or the reason to evict none. With `awaitsEvidence`, all else already allows an eviction. */
+export type NextUpdate = { readonly evict: Pod } | { readonly wait: string; readonly awaitsEvidence?: true };
 
 /** The reason to evict no pod once an update is complete. */
 export const UP_TO_DATE = 'all pods are up to date';
 
 /**
  * Returns the next step. `pods` are in ordinal order, with undefined for one that does not exist. `askLeader` returns the
- * leader's verdicts by node id, and is called only if a ready pod is to be evicted.
+ * leader's verdicts by node id, and is called only if a ready pod is to be evicted. `waitedMs` is the time for which the
+ * steps before this one have awaited evidence without a break.
  */
 export async function nextUpdate(
   { metadata, spec, status }: StatefulSet,
   pods: readonly (Pod | undefined)[],
-  askLeader: (pods: readonly Pod[]) => Promise<ReadonlyMap<string, Verdict>>,
+  askLeader: (pods: readonly Pod[]) => Promise<ReadonlyMap<string, DatedVerdict>>,
+  waitedMs: number,
 ): Promise<NextUpdate> {
   if (spec.updateStrategy.type !== 'OnDelete') return { wait: 'nothing to do: the update strategy is not OnDelete' };
   if (status.observedGeneration < metadata.generation) return { wait: 'waiting for the StatefulSet controller' };
@@ -30,19 +34,25 @@ export async function nextUpdate(
   if (outdated.length === 0) return { wait: UP_TO_DATE };
   // A member that fails halfway is ready, but may be unable to replace another.
   const verdicts = await askLeader(present);
-  const last = outdated.findLast((pod) => canSpare(pod, present, verdicts));
-  if (last !== undefined) return { evict: last };
-  const reasons = [...verdicts.values()].map(({ reason }) => reason).filter((reason) => reason !== '');
-  return { wait: `waiting until enough members work: ${reasons.join('; ')}` };
+  // A pod's name is its node id.
+  const verdictOn = ({ metadata }: Pod): DatedVerdict | undefined => verdicts.get(metadata.name);
+  const standInsFor = (target: Pod): Pod[] =>
+    present.filter((pod) => pod !== target && canStandIn(verdictOn(pod), verdictOn(target)));
+  const last = outdated.findLast((pod) => isEnough(standInsFor(pod).length, present.length));
+  if (last === undefined) {
+    const reasons = [...verdicts.values()].map(({ reason }) => reason).filter((reason) => reason !== '');
+    return { wait: `waiting until enough members work: ${reasons.join('; ')}` };
+  }
+  const standIns = standInsFor(last);
+  const untested = standIns.filter((pod) => lacksNewEvidence(verdictOn(pod) ?? {}, waitedMs));
+  if (isEnough(standIns.length - untested.length, present.length)) return { evict: last };
+  const names = untested.map((pod) => pod.metadata.name).join(', ');
+  return { wait: `waiting for a new test of the disks and links of ${names}`, awaitsEvidence: true };
 }
 
-/** A pod's name is its node id. */
-function canSpare(target: Pod, pods: readonly Pod[], verdicts: ReadonlyMap<string, Verdict>): boolean {
-  const verdictOn = ({ metadata }: Pod): Verdict | undefined => verdicts.get(metadata.name);
-  const others = pods.filter((pod) => pod !== target);
-  const working = others.filter((pod) => canStandIn(verdictOn(pod), verdictOn(target)));
-  // A cluster of one or two never has a majority without one member, and must still be updated.
-  return working.length === others.length || 2 * working.length > pods.length;
+/** A cluster of one or two never has a majority without one member, and must still be updated. */
+function isEnough(standIns: number, members: number): boolean {
+  return standIns === members - 1 || 2 * standIns > members;
 }
 
 /** Whether the pod passes its readiness probe, which only a voting member of a cluster does. */

@@ -47,10 +47,15 @@ permit.`,
       if (warning !== lastWarning) io.err(printable(warning));
       lastWarning = warning;
     };
+    // The question whether a pod may stop spans several rounds, so that the last one also sees the pods' current state. Any
+    // other outcome ends it, or evidence from before a long wait would allow a later eviction.
+    let askedAt: number | undefined;
     for (let last = ''; !stop.signal.aborted;) {
-      const line = await updateOnce(access, name, warn).catch(
-        (error: unknown) => `trying again: ${errorMessage(error)}`,
+      const waitedMs = askedAt === undefined ? 0 : performance.now() - askedAt;
+      const { line, awaitsEvidence } = await updateOnce(access, name, waitedMs, warn).catch(
+        (error: unknown): Round => ({ line: `trying again: ${errorMessage(error)}` }),
       );
+      askedAt = awaitsEvidence === true ? (askedAt ?? performance.now()) : undefined;
       if (line !== last) io.out(printable(line));
       last = line;
       await sleep(POLL_MS, undefined, stop).catch(() => undefined);
@@ -59,8 +64,20 @@ permit.`,
   },
 };
 
-/** Evicts at most one pod, and returns a line for the log. */
-async function updateOnce(access: ApiAccess, name: string, warn: (warning: string) => void): Promise<string> {
+/** The outcome of one look at the pods. */
+interface Round {
+  /** A line for the log. */
+  readonly line: string;
+  readonly awaitsEvidence?: true | undefined;
+}
+
+/** Evicts at most one pod. */
+async function updateOnce(
+  access: ApiAccess,
+  name: string,
+  waitedMs: number,
+  warn: (warning: string) => void,
+): Promise<Round> {
   const set = await getStatefulSet(access, name);
   const pods = await Promise.all(Array.from({ length: set.spec.replicas }, (_, at) => getPod(access, `${name}-${at}`)));
   // Older manifests lack the ConfigMap and the permission. Their updates must still go on.
@@ -69,13 +86,12 @@ async function updateOnce(access: ApiAccess, name: string, warn: (warning: strin
       `cannot permit or record the bootstrap; check that this release's chart or manifests are applied: ${errorMessage(error)}`,
     );
   });
-  const next = await nextUpdate(set, pods, (present) => fetchVerdicts(present, warn));
+  const next = await nextUpdate(set, pods, (present) => fetchVerdicts(present, warn), waitedMs);
   if ('wait' in next) {
     if (next.wait === UP_TO_DATE) await completeUpdate(access, name, set);
-    return firstStart ?? next.wait;
+    return { line: firstStart ?? next.wait, awaitsEvidence: next.awaitsEvidence };
   }
   const pod = next.evict.metadata.name;
-  return (await evict(access, next.evict))
-    ? `evicted ${pod}`
-    : `waiting until the disruption budget allows evicting ${pod}`;
+  const isEvicted = await evict(access, next.evict);
+  return { line: isEvicted ? `evicted ${pod}` : `waiting until the disruption budget allows evicting ${pod}` };
 }

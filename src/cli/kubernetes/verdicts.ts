@@ -1,26 +1,37 @@
 /** Reads the leader's verdicts from the HTTP ports of the pods. The updater has no credentials for the client port. */
 import { z } from 'zod';
+import type { MemberView } from '../../base/api.js';
 import type { Verdict } from '../../base/verdict.js';
 import type { Pod } from './api.js';
 import { fetchFromPod, httpOriginOf } from './http-port.js';
 
+/** A node of 0.8.0 gives neither `evidenceAgeMs` nor `stopping`. */
 const PAGE = z.object({
-  verdicts: z.array(z.object({ node: z.string(), condition: z.string(), reason: z.string() })),
+  verdicts: z.array(
+    z.object({ node: z.string(), condition: z.string(), reason: z.string(), evidenceAgeMs: z.number().optional() }),
+  ),
+  stopping: z.boolean().default(false),
 });
+
+/** A verdict, with the age of the leader's evidence about the member's disk and link. */
+export type DatedVerdict = Verdict & Pick<MemberView, 'evidenceAgeMs'>;
 
 /**
  * Returns the verdicts by node id. Rejects if no pod gives any, because a ready member may still be unable to stand in for
- * another. Only if no pod has an address to ask does it warn and return none.
+ * another. Also rejects while a member is shutting down, which its readiness shows only later. Only if no pod has an address
+ * to ask does it warn and return none.
  */
 export async function fetchVerdicts(
   pods: readonly Pod[],
   warn: (warning: string) => void,
-): Promise<ReadonlyMap<string, Verdict>> {
+): Promise<ReadonlyMap<string, DatedVerdict>> {
   if (pods.every((pod) => httpOriginOf(pod) === undefined)) {
     warn('judging the members by readiness alone, because no pod has an address with a port named http');
     return new Map();
   }
   const pages = await Promise.all(pods.map((pod) => fetchPage(pod).catch(() => undefined)));
+  const stopping = pods.find((_, at) => pages[at]?.stopping === true);
+  if (stopping !== undefined) throw new Error(`${stopping.metadata.name} is shutting down`);
   const verdicts = pages.find((page) => page !== undefined && page.verdicts.length > 0)?.verdicts;
   if (verdicts !== undefined) return new Map(verdicts.map(({ node, ...verdict }) => [node, verdict]));
   const unknown = pods.filter((_, at) => pages[at] === undefined).map(({ metadata }) => metadata.name);

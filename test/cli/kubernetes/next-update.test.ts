@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Verdict } from '../../../src/base/verdict.js';
 import type { Pod } from '../../../src/cli/kubernetes/api.js';
 import { nextUpdate } from '../../../src/cli/kubernetes/next-update.js';
+import type { DatedVerdict } from '../../../src/cli/kubernetes/verdicts.js';
 
 function pod(revision: string, ready: boolean, deletionTimestamp?: string): Pod {
   return {
@@ -24,27 +24,54 @@ it.each([
   ['is available', pod('new', true), 3, 'all pods are up to date'],
 ])('reports the state of an update whose last pod %s', async (_, last, availableReplicas, wait) => {
   const pods = [last, pod('new', true), pod('new', true)];
-  expect(await nextUpdate(setOf(3, availableReplicas), pods, () => expect.fail('asked'))).toEqual({ wait });
+  expect(await nextUpdate(setOf(3, availableReplicas), pods, () => expect.fail('asked'), 0)).toEqual({ wait });
 });
+
+/** Each pod is given as `revision:condition:evidenceAgeMs`. A leader of 0.8.0 gives no age. */
+function stepWith(given: string, waitedMs: number) {
+  const verdicts = new Map<string, DatedVerdict>();
+  const pods = given.split(' ').map((text, at) => {
+    const [revision = '', condition, age] = text.split(':');
+    const name = `n${at}`;
+    if (condition !== undefined) {
+      const reason = condition === 'working' ? '' : `${name} is ${condition}`;
+      verdicts.set(name, { condition, reason, evidenceAgeMs: age === undefined ? undefined : Number(age) });
+    }
+    const { metadata, ...rest } = pod(revision, true);
+    return { ...rest, metadata: { ...metadata, name } };
+  });
+  return nextUpdate(setOf(pods.length, pods.length), pods, () => Promise.resolve(verdicts), waitedMs);
+}
 
 it.each([
   ['old:working old:working old:working', 'n2'],
   ['old:stuck old:working old:working', 'n0'],
   ['old:working old:working new:unsteady', 'waiting until enough members work: n2 is unsteady'],
   ['old:working old:working old:working new:working new:stuck', 'n2'],
-  ['old:working', 'n0'],
+  ['old:working:500', 'n0'],
   ['old old old', 'n2'],
 ])('with the pods %s, the next step is %s', async (given, step) => {
-  const members = given.split(' ').map((text, at) => {
-    const [revision = '', condition] = text.split(':');
-    const { metadata, ...rest } = pod(revision, true);
-    return { name: `n${at}`, condition, pod: { ...rest, metadata: { ...metadata, name: `n${at}` } } };
-  });
-  const verdicts = new Map<string, Verdict>();
-  for (const { name, condition } of members)
-    if (condition !== undefined)
-      verdicts.set(name, { condition, reason: condition === 'working' ? '' : `${name} is ${condition}` });
-  const pods = members.map((member) => member.pod);
-  const next = await nextUpdate(setOf(pods.length, pods.length), pods, () => Promise.resolve(verdicts));
+  const next = await stepWith(given, 0);
   expect('wait' in next ? next.wait : next.evict.metadata.name).toBe(step);
+  expect(next).not.toHaveProperty('awaitsEvidence');
+});
+
+it.each([
+  ['old:working:500 old:working:2000 old:working:2000', 0, 'n0, n1'],
+  ['old:working:500 old:working:4500 old:working:2000', 4_000, 'n1'],
+  ['old:working:500 new:working:2000', 0, 'n1'],
+  ['old:working:500 new:working:2000 new:working:2000 new:working:4500 new:stuck:9000', 4_000, 'n3'],
+])('with the pods %s, %d ms after the question, an update waits for a test of %s', async (given, waitedMs, names) => {
+  expect(await stepWith(given, waitedMs)).toEqual({
+    wait: `waiting for a new test of the disks and links of ${names}`,
+    awaitsEvidence: true,
+  });
+});
+
+it.each([
+  ['old:working:500 old:working:2000 old:working:9000', 'n2'],
+  ['old:working:500 old:working old:working:2000', 'n2'],
+  ['old:working:500 new:working:2000 new:working:2000 new:working:2000 new:working:9000', 'n0'],
+])('with the pods %s, enough members have passed a test to evict %s', async (given, name) => {
+  expect(await stepWith(given, 4_000)).toMatchObject({ evict: { metadata: { name } } });
 });

@@ -8,10 +8,10 @@ import { fetchVerdicts } from '../../../src/cli/kubernetes/verdicts.js';
 const WORKING = { condition: 'working', reason: '' };
 
 /** A pod without `verdicts` drops every request, as one behind a network policy does. */
-async function pod(name: string, verdicts?: readonly object[]): Promise<Pod> {
+async function pod(name: string, verdicts?: readonly object[], stopping?: true): Promise<Pod> {
   const server = createServer((_, response) => {
     if (verdicts === undefined) response.destroy();
-    else response.end(JSON.stringify({ verdicts }));
+    else response.end(JSON.stringify({ verdicts, stopping }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server[Symbol.asyncDispose]());
@@ -33,4 +33,9 @@ it("the leader's verdicts suffice", async () => {
 it('an update waits while the leader may be a pod that cannot be asked', async () => {
   const pods = [await pod('n0'), await pod('n1', [])];
   await expect(fetchVerdicts(pods, warn)).rejects.toThrow('cannot be read from n0; let the updater reach');
+});
+
+it('an update waits while a member is shutting down, although its pod is still ready', async () => {
+  const pods = [await pod('n0', [], true), await pod('n1', [{ node: 'n0', ...WORKING }])];
+  await expect(fetchVerdicts(pods, warn)).rejects.toThrow('n0 is shutting down');
 });

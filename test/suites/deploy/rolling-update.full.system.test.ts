@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { LAST_RELEASE } from '../compat/releases.js';
 import { commandOf, fencepost } from '../../support/processes/package.js';
@@ -87,17 +88,25 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
   expect(await record()).not.toHaveProperty('data');
   const network = loopbackNetwork();
   const directories = [0, 1, 2].map((at) => String(at).repeat(32));
-  for (const [at, directory] of directories.entries()) {
+  // A leader of 0.8.0 gives no age of its evidence.
+  let testedAt: number | undefined;
+  const verdictsPage = () => {
+    const evidenceAgeMs = testedAt === undefined ? undefined : performance.now() - testedAt;
+    const verdicts = [0, 1, 2].map((at) => ({ node: `locks-${at}`, condition: 'working', reason: '', evidenceAgeMs }));
+    return JSON.stringify({ verdicts });
+  };
+  const giveAddress = (at: number) => {
     const podIP = `${network}${at + 1}`;
-    endWithTest(createServer((_, response) => response.end(directory)).listen(7301, podIP));
-    await plane.call('PATCH', `${PODS}/locks-${at}/status`, { status: { podIP, podIPs: [{ ip: podIP }] } });
+    return plane.call('PATCH', `${PODS}/locks-${at}/status`, { status: { podIP, podIPs: [{ ip: podIP }] } });
+  };
+  for (const [at, directory] of directories.entries()) {
+    const server = createServer(({ url }, response) => response.end(url === '/verdicts' ? verdictsPage() : directory));
+    endWithTest(server.listen(7301, `${network}${at + 1}`));
+    await giveAddress(at);
   }
   await untilSaid('waiting until all pods are available');
   const permit = { bootstrapped: 'true', directories: directories.join('\n') };
   expect(await record()).toHaveProperty('data', permit);
-  // These servers have no verdicts.
-  for (const at of [0, 1, 2])
-    await plane.call('PATCH', `${PODS}/locks-${at}/status`, { status: { podIP: null, podIPs: null } });
   for (const at of [0, 1, 2]) await setReady(at, true);
   await untilSaid('all pods are up to date');
   const firstProbe = await probeOf();
@@ -134,9 +143,17 @@ test('an update never takes a second member down', { timeout: 600_000 }, async (
     const { status } = await plane.call<{ status: Record<string, unknown> }>('GET', SET);
     return status['currentRevision'] === status['updateRevision'] && status['currentReplicas'] === 3;
   };
+  await giveAddress(0);
+  testedAt = performance.now();
   install('three');
   const lastProbe = await probeOf();
   for (const at of [2, 1, 0]) {
+    // The test that has allowed one eviction does not allow the next.
+    const others = [0, 1, 2].filter((other) => other !== at).map((other) => `locks-${other}`);
+    await untilSaid(`waiting for a new test of the disks and links of ${others.join(', ')}`);
+    await sleep(3_000);
+    expect((await images()).filter((image) => image === 'three')).toHaveLength(2 - at);
+    testedAt = performance.now();
     await until(
       `the new locks-${at}`,
       async () => (await images()).filter((image) => image === 'three').length === 3 - at,
