@@ -266,7 +266,7 @@ elif running; then
   case $installed in /opt/*/bin/fencepost)
     grep -qsF "${installed%bin/fencepost}" "/proc/$(systemctl show -p MainPID --value fencepost)/cmdline" || needs_restart=yes ;;
   esac
-  [ -z "$needs_restart" ] || echo 'Its program or settings changed. On one host at a time, run: systemctl restart fencepost'
+  [ -z "$needs_restart" ] || echo 'Its program or settings changed. On one host at a time, ask fencepost member can-stop, and then run: systemctl restart fencepost'
 elif [ $start = no ]; then
   install -d -o fencepost -g fencepost -m 700 $data
   echo 'The node is installed. To start it, run: systemctl enable --now fencepost'
