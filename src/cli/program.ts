@@ -8,7 +8,7 @@ import { ownVersion } from '../node/version.js';
 import { type CommandSpec, type OptionSpec, withDurationFlags } from './arguments/command.js';
 import { type Completable, completionSpec } from './arguments/completion.js';
 import { Input } from './arguments/input.js';
-import { withCommandFirst, withDashes } from './arguments/normalise.js';
+import { withAttachedValues, withCommandFirst, withDashes } from './arguments/normalise.js';
 import { EXIT, type Io } from './io.js';
 import { printFailure } from './output/failure.js';
 import { printableJson } from './output/printable.js';
@@ -237,7 +237,7 @@ async function parse(args: readonly string[], io: Io): Promise<number> {
     describe(command, spec, args);
     const repeated = noteRepeatedFlags(command);
     command.action(() => {
-      run = () => spec.run(inputOf(command, args, [...repeated]), io);
+      run = () => spec.run(inputOf(command, spec, args, [...repeated]), io);
     });
   }
   // Declared here, `help` joins the last group.
@@ -305,7 +305,7 @@ function noteRepeatedFlags(command: Command): ReadonlySet<string> {
   return repeated;
 }
 
-function inputOf(command: Command, args: readonly string[], repeated: readonly string[]): Input {
+function inputOf(command: Command, spec: CommandSpec, args: readonly string[], repeated: readonly string[]): Input {
   const dashes = ownArgs(args).length < args.length;
   const literal = dashes ? args.length - ownArgs(args).length - 1 : 0;
   // Commander keeps the `--` itself in `args` only if an unknown flag precedes it.
@@ -313,5 +313,8 @@ function inputOf(command: Command, args: readonly string[], repeated: readonly s
   const rest = dashes && command.args[at] === '--' ? command.args.toSpliced(at, 1) : command.args;
   const values: Record<string, unknown> = {};
   for (const option of command.options) values[option.name()] = command.getOptionValue(option.attributeName());
-  return new Input(command.name(), { rest, dashes, literal, options: values, repeated });
+  return new Input(
+    command.name(),
+    withAttachedValues({ rest, dashes, literal, options: values, repeated }, spec.options),
+  );
 }

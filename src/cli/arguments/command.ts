@@ -10,6 +10,8 @@ export interface OptionSpec {
   readonly short?: string;
   /** The placeholder for the value in `--help`, such as `MS`. Undefined for a flag without a value. */
   readonly value?: string;
+  /** Whether a flag without `value` may still have one after `=`. It never takes the next word, which may be an operand. */
+  readonly attachedValue?: boolean;
   readonly about: string;
   /** Whether the flag may be repeated. */
   readonly repeatable?: boolean;

@@ -1,5 +1,9 @@
-/** Accepts flags before the command, and `run` or `lock` without `--`, as `flock` and `etcdctl lock` do. */
+/**
+ * Accepts what the argument parser does not: flags before the command, `run` or `lock` without `--`, as `flock` and
+ * `etcdctl lock` do, and `--flag=false`.
+ */
 import type { OptionSpec } from './command.js';
+import type { RawArgs } from './input.js';
 
 /** Returns the flags of the command `name`, or undefined if there is no such command. */
 export type OptionsOf = (name: string) => Promise<readonly OptionSpec[] | undefined>;
@@ -48,4 +52,21 @@ export function withDashes(args: readonly string[], options: readonly OptionSpec
     else if (++operands === 2) return args.toSpliced(at, 0, '--');
   }
   return args;
+}
+
+/** Reads `--flag=value` for the flags with `attachedValue`. The parser takes such a word for an unknown flag. */
+export function withAttachedValues(args: RawArgs, options: readonly OptionSpec[]): RawArgs {
+  const values = { ...args.options };
+  const repeated = new Set(args.repeated);
+  const rest: string[] = [];
+  for (const [at, word] of args.rest.entries()) {
+    const option = options.find(({ flag, attachedValue }) => attachedValue === true && word.startsWith(`--${flag}=`));
+    if (option === undefined || at >= args.rest.length - args.literal) {
+      rest.push(word);
+      continue;
+    }
+    if (values[option.flag] !== undefined) repeated.add(option.flag);
+    values[option.flag] = word.slice(word.indexOf('=') + 1);
+  }
+  return { ...args, rest, options: values, repeated: [...repeated] };
 }

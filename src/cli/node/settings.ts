@@ -39,12 +39,13 @@ export const SETTING_OPTIONS: readonly OptionSpec[] = [
   },
   ...[...SPELLINGS].map(([key, name]): OptionSpec => {
     const flag = flagName(key).slice(2);
-    const { alias, about, kind } = FIELDS[name];
+    const { alias, about, kind, fallback } = FIELDS[name];
     const hidden = key !== unitlessName(alias ?? name);
     const otherName = alias === undefined ? '' : ` (also spelled ${flagName(unitlessName(name))})`;
-    const option = { flag, about: `${about}${otherName}`, hidden };
+    const off = fallback === true ? ` (on by default; to turn it off, give --${flag}=false)` : '';
+    const option = { flag, about: `${about}${otherName}${off}`, hidden };
     const value = VALUES[kind];
-    return value === undefined ? option : { ...option, value };
+    return value === undefined ? { ...option, attachedValue: true } : { ...option, value };
   }),
   ...[...REMOVED_SETTINGS]
     .filter(([key]) => key !== FORM)

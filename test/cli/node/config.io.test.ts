@@ -35,6 +35,29 @@ describe('fencepost config check', () => {
     expect((await check(`${file} --drain 2s --drain-ms 2000`)).err).toContain('not both');
   });
 
+  it.each([
+    ['--auto-repair=false', '', { autoRepair: { value: false, origin: '--auto-repair' } }],
+    ['--auto-repair=on', 'autoRepair: false', { autoRepair: { value: true } }],
+    ['--auto-repair', 'autoRepair: false', { autoRepair: { value: true } }],
+    ['--audit-grants=no', 'auditGrants: true', { auditGrants: { value: false } }],
+  ])('takes %s before the file "%s"', async (flag, lines, settings) => {
+    const { out, err } = await check(`${flag} ${file} --json`, lines);
+    expect(err).toBe('');
+    expect(JSON.parse(out)).toMatchObject({ settings });
+  });
+
+  it.each([
+    ['--auto-repair=perhaps', '--auto-repair: autoRepair must be true or false'],
+    ['--auto-repair=', '--auto-repair: autoRepair must be true or false'],
+    ['--auto-repair --auto-repair=false', '--auto-repair is repeated'],
+    ['--auto-repair=true --auto-repair=false', '--auto-repair is repeated'],
+    ['--auto-repair false', 'unexpected argument "false"'],
+    ['--form=false', 'there is no flag --form'],
+  ])('rejects %s', async (flags, problem) => {
+    const { code, err } = await check(`${file} ${flags}`);
+    expect([code, err]).toEqual([2, expect.stringContaining(problem)]);
+  });
+
   it('prints one document with --json', async () => {
     const { out, err } = await check(`--config ${file} --json`, 'floor: 1796000000000041');
     expect(err).toBe('');
