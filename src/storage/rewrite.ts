@@ -7,6 +7,7 @@
  */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { AssertionFailed } from '../base/assert.js';
 import { sameDigest } from '../base/digest.js';
 import type { Entry } from '../raft/types.js';
 import type { StoreContents } from '../replica/types.js';
@@ -37,6 +38,16 @@ const NO_MARK: DiskState['mark'] = {
   recreate: () => Promise.resolve(),
   close: () => Promise.resolve(),
 };
+
+/**
+ * The node's memory differs from what it has written. Such a node must neither grant leases nor send its state to others, so
+ * it exits. Its next start loads the old database, or asks the peers for a repair if that is damaged.
+ */
+export class FaultyMemory extends AssertionFailed {
+  constructor(part: 'state' | 'log') {
+    super(`the ${part} in this node's memory differs from the one that it has written: check the host's memory`);
+  }
+}
 
 /**
  * Replaces the database of `disk` with `contents`, which must describe the writes that `queue` has got so far. If it
@@ -71,7 +82,7 @@ export async function rewrite(
     await queue.between(async () => {
       await copy.repeat(backlog.splice(0));
       if (!isDeepStrictEqual(markAt(copy.disk, copy.disk.log.last), markAt(disk, disk.log.last)))
-        throw new Error("the log in this node's memory differs from the one that it has written");
+        throw new FaultyMemory('log');
       await database?.close();
       database = undefined;
       await switchDatabases(directory, disk, copy.disk).catch((error: unknown) => {
@@ -81,6 +92,9 @@ export async function rewrite(
       for (const prefix of copy.unusedPrefixes) queue.sweep(prefix);
     });
     await writeRepairs(ports.files, path, contents.repairs);
+  } catch (error) {
+    if (error instanceof FaultyMemory) queue.fail(error);
+    throw error;
   } finally {
     queue.copyJobsTo(undefined);
     await database?.close();
@@ -117,10 +131,7 @@ function recordsCheck(written: TableSum, { records }: StoreContents): (copied: T
   const exempt = oldest && encodeStateRecord(oldest).key;
   const expected = written.sumWithout(exempt);
   return (copied) => {
-    if (!sameDigest(copied.sumWithout(exempt), expected))
-      throw new Error(
-        "the state in this node's memory differs from the one that it has written: check the host's memory",
-      );
+    if (!sameDigest(copied.sumWithout(exempt), expected)) throw new FaultyMemory('state');
   };
 }
 

@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { AssertionFailed } from '../../src/base/assert.js';
 import { crc32c } from '../../src/base/digest.js';
 import type { Repair } from '../../src/base/repair.js';
 import { type Store, StoreDamaged } from '../../src/replica/ports.js';
@@ -210,26 +211,36 @@ describe('a running store', () => {
     expect(await readMember(path, EXPECTED)).toMatchObject({ records, entries: entries(1, last, 1) });
   });
 
-  it.each([
-    ['differs', [domainRecord('x', 2, 'holder-in-a-table'), domainRecord('y', 7)]],
-    ['is missing', RECORDS.slice(1)],
-  ])('keeps the old database if a lease in memory %s', async (_, records) => {
-    const { path, store, reports } = await running();
-    store.rewrite({ ...CONTENTS, records });
-    await reports.until('rewritten');
-    expect(reports.latest).toMatchObject({ error: expect.stringContaining('differs') as string });
-    await store.close();
-    expect((await readMember(path, EXPECTED)).records).toEqual(RECORDS);
-  });
+  const FAULTY_MEMORY = {
+    'a wrong token': { ...CONTENTS, records: [domainRecord('x', 2, 'holder-in-a-table'), domainRecord('y', 7)] },
+    'lost a lease': { ...CONTENTS, records: RECORDS.slice(1) },
+    'another log': { ...CONTENTS, entries: entries(1, 9, 1, 9) },
+  };
 
-  it('keeps the old database if the log in memory differs from it', async () => {
+  it.each(Object.entries(FAULTY_MEMORY))(
+    'fails if the memory has %s, and starts with the old data',
+    async (_, wrong) => {
+      const { path, store, reports } = await running();
+      store.rewrite(wrong);
+      await expect(reports.until('rewritten')).rejects.toThrow("check the host's memory");
+      // The node exits with the code of an internal check, and does not blame its disk.
+      expect(reports.error).toBeInstanceOf(AssertionFailed);
+      await store.close();
+      const restarted = await openStore(path, EXPECTED);
+      await restarted.close();
+      expect(restarted.loaded).toMatchObject({ records: RECORDS, entries: entries(1, 9, 1) });
+      expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'MARK', 'database']);
+    },
+  );
+
+  it('asks for a repair after a restart, if the memory is faulty and the database was deleted', async () => {
     const { path, store, reports } = await running();
-    store.rewrite({ ...CONTENTS, entries: entries(1, 9, 1, 9) });
-    await reports.until('rewritten');
-    expect(reports.latest).toMatchObject({ error: expect.stringContaining('differs') as string });
+    rmSync(join(path, 'database'), { recursive: true });
+    store.rewrite(FAULTY_MEMORY['a wrong token']);
+    await expect(reports.until('rewritten')).rejects.toThrow("check the host's memory");
     await store.close();
-    expect((await readMember(path, EXPECTED)).entries).toEqual(entries(1, 9, 1));
-    expect(readdirSync(path).sort()).toEqual(['IDENTITY', 'MARK', 'database']);
+    const refusal = await openStore(path, EXPECTED).catch((error: unknown) => error);
+    expect(await replacementAfter(path, refusal, NOW)).toMatchObject({ cause: 'damaged' });
   });
 });
 

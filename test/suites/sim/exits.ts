@@ -1,5 +1,7 @@
 /** What the supervisor and the operator do when a member's process exits by itself. */
 import { RolledBack } from '../../../src/raft/rollback.js';
+import { FaultyMemory } from '../../../src/storage/rewrite.js';
+import { ByteDisk } from './disk/byte-disk.js';
 import { isInjected } from './disk/device.js';
 import type { OperatedWorld, Restore } from './faults/restore.js';
 import type { SimMember } from './member.js';
@@ -39,7 +41,8 @@ export function handleExit(world: SupervisedWorld, member: SimMember, ending: Ex
       if (ending.error instanceof RolledBack && world.checksDisabled) {
         world.coverage.count('member left after a rollback');
         member.gone = true;
-      } else world.asserted(ending.error);
+      } else if (ending.error instanceof FaultyMemory && hasFaultyMemory(member)) world.startLater(member, restartMs);
+      else world.asserted(ending.error);
       return;
     case 'disk':
       if (isInjected(ending.error)) world.startLater(member, restartMs);
@@ -52,6 +55,10 @@ export function handleExit(world: SupervisedWorld, member: SimMember, ending: Ex
         member.gone = true;
       } else world.report({ code: 'REFUSED', text: `${member.node}: ${ending.message}` });
   }
+}
+
+function hasFaultyMemory({ disk }: SimMember): boolean {
+  return disk instanceof ByteDisk && disk.faultyMemory !== undefined;
 }
 
 /** Does what the message of a failed bootstrap advises. Returns false if the operator has nothing to correct. */

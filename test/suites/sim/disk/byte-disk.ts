@@ -1,7 +1,7 @@
 import type { DirectoryId } from '../../../../src/base/ids.js';
 import type { MemberAddress } from '../../../../src/raft/types.js';
 import type { Store } from '../../../../src/replica/ports.js';
-import type { Genesis, Loaded } from '../../../../src/replica/types.js';
+import type { Genesis, Loaded, StoreContents } from '../../../../src/replica/types.js';
 import {
   DATABASE,
   IDENTITY_FILE,
@@ -38,6 +38,8 @@ const REWRITE_OPERATIONS = 40;
 
 /** A disk that runs the production storage code over simulated files and a simulated database. */
 export class ByteDisk implements Disk {
+  /** While it is set, a rewrite gets the result of this function in place of the node's memory. */
+  faultyMemory: ((contents: StoreContents) => StoreContents) | undefined;
   readonly #device: Device;
   readonly #expected: ExpectedOwner;
   readonly #trials: Trials | undefined;
@@ -102,7 +104,10 @@ export class ByteDisk implements Disk {
         if (process.markIsCurrent) this.#trials?.atRest();
         if (rare) this.#trials?.tryEveryOperation();
       },
-      beforeRewrite: () => this.#trials?.tryEveryOperation(REWRITE_OPERATIONS),
+      beforeRewrite: (contents) => {
+        this.#trials?.tryEveryOperation(REWRITE_OPERATIONS);
+        return this.faultyMemory?.(contents) ?? contents;
+      },
       closed: () => {
         this.#device.closed(process);
       },

@@ -7,7 +7,8 @@ import { never, type DiskProcess } from './device.js';
 interface StoreHooks {
   /** Is called before a write or a snapshot is submitted. `rare` is true if a write truncates or replaces the log. */
   readonly beforeSubmit?: (rare: boolean) => void;
-  readonly beforeRewrite?: () => void;
+  /** Returns the contents that the store gets. */
+  readonly beforeRewrite?: (contents: StoreContents) => StoreContents;
   /** Is called when the process has closed the store, even if the close failed. */
   readonly closed: () => void;
 }
@@ -79,8 +80,7 @@ export class ProcessStore implements Store {
 
   rewrite(contents: StoreContents): void {
     if (!this.#process.isAlive()) return;
-    this.#hooks.beforeRewrite?.();
-    this.#store.rewrite(contents);
+    this.#store.rewrite(this.#hooks.beforeRewrite?.(contents) ?? contents);
   }
 
   openSnapshot(): SnapshotReader {

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { nextInt } from '../../../../../src/base/random.js';
 import { repairView } from '../../../../../src/replica/repair/state.js';
+import type { StoreContents } from '../../../../../src/replica/types.js';
 import { DATABASE, IDENTITY_FILE, MARK_FILE, SET_ASIDE_FOLDER } from '../../../../../src/storage/directory.js';
 import { ByteDisk } from '../../disk/byte-disk.js';
 import type { SimMember } from '../../member.js';
@@ -58,21 +59,39 @@ async function rotTogether(stage: Stage, leader: SimMember): Promise<void> {
   await stage.acquire(await stage.leader());
 }
 
-/** The memory loses a lease on its way to the store, whose database is intact. */
+function loseLeases(contents: StoreContents): StoreContents {
+  return { ...contents, records: contents.records.filter(({ type }) => type !== 'domain') };
+}
+
+function flipEntries(contents: StoreContents): StoreContents {
+  const entries = contents.entries.map((entry) => ({ ...entry, payload: entry.payload.map((byte) => byte ^ 1) }));
+  return { ...contents, entries };
+}
+
+/** The memory changes on its way to the store. The node must exit, and return with its own database or the peers' data. */
 async function rewriteWrongly(stage: Stage, leader: SimMember): Promise<void> {
   const member = stage.other(leader);
   await stage.acquire(leader);
   await stage.wait(500);
-  const store = await stage.orWaitForever(member.store);
-  const rewrite = store.rewrite.bind(store);
-  store.rewrite = (contents) => {
-    rewrite({ ...contents, records: contents.records.filter(({ type }) => type !== 'domain') });
+  const { replica } = member;
+  const before = member.member;
+  const spoil = pick(stage.random, [loseLeases, flipEntries]);
+  let isSpoilt = false;
+  diskOf(member).faultyMemory = (contents) => {
+    // The log in memory may be empty, and all leases may have ended.
+    isSpoilt ||= !isDeepStrictEqual(spoil(contents), contents);
+    return spoil(contents);
   };
   // The recovery trials would only add a second report of the same loss.
   member.corrupted = true;
-  member.dispatch({ type: 'damaged', detail: 'a finding' });
+  const isDamaged = chance(stage.random, 500);
+  if (isDamaged) damageTable(member);
+  else member.dispatch({ type: 'damaged', detail: 'a finding' });
   await stage.wait(WATCH_MS);
-  check(stage, repairsOf(member) === 0, `${member.node} has replaced its database with a wrong one`);
+  check(stage, !isSpoilt || member.replica !== replica, `${member.node} keeps running with faulty memory`);
+  diskOf(member).faultyMemory = undefined;
+  await expectRepair(stage, member);
+  check(stage, isDamaged || isDeepStrictEqual(member.member, before), `${member.node} has lost an intact database`);
   member.corrupted = false;
   await restart(stage, member);
 }
