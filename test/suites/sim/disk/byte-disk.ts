@@ -143,6 +143,12 @@ export class ByteDisk implements Disk {
     if (database instanceof DatabaseNode) plantRecord(database.records);
   }
 
+  /** Replaces the write-ahead log with `length` zeros, which leave no bad checksum. */
+  zeroLog(length: number): void {
+    const database = find(this.#root, `${PATH}/${DATABASE}`);
+    if (database instanceof DatabaseNode) database.lostLog = new Uint8Array(length);
+  }
+
   /** Empties IDENTITY. A start finds that before its first write. */
   damageIdentity(): void {
     const file = find(this.#root, `${PATH}/${IDENTITY_FILE}`);

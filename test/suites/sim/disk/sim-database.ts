@@ -1,4 +1,5 @@
 /** The `Database` port over simulated records. It stands in for LevelDB, with the latency of a simulated disk. */
+import { basename } from 'node:path';
 import {
   withDirectoryErrors,
   type Database,
@@ -7,15 +8,21 @@ import {
   type Databases,
   type Operation,
 } from '../../../../src/storage/database.js';
+import type { Files } from '../../../../src/storage/files.js';
 import type { KeyRange } from '../../../../src/storage/format/keys.js';
+import { rereadDatabaseFiles } from '../../../../src/storage/leveldb/reread.js';
 import { CorruptBytes } from '../../../../src/wire/codec/corrupt.js';
 import { never, type Device, type DiskProcess } from './device.js';
 import { DirectoryNode, FileNode, type Node } from './file-tree.js';
 import { bytesOf, changesOf, Records, textOf, type Change, type KeyText, type View } from './records.js';
 import { directoryAt, find } from './sim-files.js';
 
+const MANIFEST = 'MANIFEST-000002';
+const LOG = '000003.log';
 /** The files without which a database cannot be opened. */
-const NAMES = ['MANIFEST-000002', '000003.log', 'CURRENT'];
+const NAMES = [MANIFEST, LOG, 'CURRENT'];
+/** The MANIFEST of a real database that has no table yet, so that all its writes are in `LOG`. */
+const FIRST_MANIFEST = Buffer.from('Vvm4+BwAAQEabGV2ZWxkYi5CeXRld2lzZUNvbXBhcmF0b3KknIu+CAABAgMJAAMEBAA=', 'base64');
 /** LevelDB clears a range in several batches. This is the number of keys in each simulated batch. */
 const CLEARED_TOGETHER = 4;
 
@@ -24,10 +31,13 @@ export class DatabaseNode extends DirectoryNode {
   readonly records: Records;
   /** The process that has the database open. */
   user: DiskProcess | undefined;
+  /** What is left of a write-ahead log that has lost its writes. A process that has the database open still sees them. */
+  lostLog: Uint8Array | undefined;
 
-  constructor(records = new Records()) {
+  constructor(records = new Records(), lostLog?: Uint8Array) {
     super();
     this.records = records;
+    this.lostLog = lostLog;
   }
 
   override losePower(device: Device): void {
@@ -36,11 +46,11 @@ export class DatabaseNode extends DirectoryNode {
   }
 
   override copy(): DatabaseNode {
-    return this.copyTo(new DatabaseNode(new Records(this.records.view)));
+    return this.copyTo(new DatabaseNode(new Records(this.records.view), this.lostLog));
   }
 
   override fork(forks: Map<Node, Node>): DatabaseNode {
-    return this.forkTo(new DatabaseNode(this.records.fork()), forks);
+    return this.forkTo(new DatabaseNode(this.records.fork(), this.lostLog), forks);
   }
 }
 
@@ -55,6 +65,7 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
           const node = find(root, location);
           if (!(node instanceof DatabaseNode)) throw new CorruptBytes('CURRENT', 'is missing');
           for (const name of NAMES) if (!node.names.has(name)) throw new CorruptBytes(name, 'is missing');
+          if (node.lostLog !== undefined) throw new CorruptBytes(LOG, 'has lost its writes');
           if (node.user?.isAlive() === true) throw new Error(`${location}: is already open`);
           // On opening, LevelDB moves the write-ahead log into a synced table.
           node.records.flush();
@@ -65,11 +76,13 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
   return {
     open,
     reopen: open,
-    // The simulated files are empty, so only the checks of the records can find damage within them.
-    reread: (location) =>
-      find(root, location) === undefined
-        ? Promise.reject(new CorruptBytes('CURRENT', 'is missing'))
-        : Promise.resolve(),
+    reread(location, files, pacer, syncedWrite) {
+      const node = find(root, location);
+      if (node === undefined) return Promise.reject(new CorruptBytes('CURRENT', 'is missing'));
+      // Otherwise the simulated files are empty, so only the checks of the records can find damage within them.
+      if (!(node instanceof DatabaseNode) || node.lostLog === undefined) return Promise.resolve();
+      return rereadDatabaseFiles(location, withLog(files, node.lostLog), pacer, syncedWrite);
+    },
     create(location) {
       const slash = location.lastIndexOf('/');
       const create = (names: readonly string[]) => {
@@ -92,6 +105,16 @@ export function simulatedDatabases(root: DirectoryNode, process: DiskProcess): D
       });
     },
   };
+}
+
+/** Gives the files of a database their real contents, for the production code that reads LevelDB's formats. */
+function withLog(files: Files, log: Uint8Array): Files {
+  const contents = new Map([
+    ['CURRENT', bytesOf(`${MANIFEST}\n`)],
+    [MANIFEST, FIRST_MANIFEST],
+    [LOG, log],
+  ]);
+  return { ...files, reread: async (path, pace) => (await files.reread(path, pace)) && contents.get(basename(path)) };
 }
 
 class SimulatedView implements DatabaseView {

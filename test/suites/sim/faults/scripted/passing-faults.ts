@@ -43,7 +43,7 @@ export const PASSING_FAULT_SCENARIOS: readonly Scenario[] = [
   scenario('volumes are mounted after the repairs', mountAfterRepairs),
   scenario('a replaced volume returns at a reboot', mountAtReboot),
   scenario("another node's volume is mounted", mountAnother),
-  scenario('files are deleted under most nodes', deleteFiles),
+  scenario('files are lost under most nodes', loseFiles),
 ];
 
 /** One, two or all disks fail. Most of their hosts are reset meanwhile. */
@@ -190,12 +190,14 @@ async function mountAnother(stage: Stage, leader: SimMember): Promise<void> {
   await expectAllVoters(stage);
 }
 
-async function deleteFiles(stage: Stage): Promise<void> {
+/** Files are deleted, or the write-ahead log is zeroed or cut off. The next start would refuse each of these directories. */
+async function loseFiles(stage: Stage): Promise<void> {
   const members = stage.others(stage.other());
   const all = [IDENTITY_FILE, MARK_FILE, DATABASE];
   for (const member of members) {
     member.corrupted = true;
-    for (const name of pick(stage.random, [all, ...all.map((each) => [each])])) diskOf(member).delete(name);
+    if (chance(stage.random, 300)) diskOf(member).zeroLog(pick(stage.random, [0, 4_096]));
+    else for (const name of pick(stage.random, [all, ...all.map((each) => [each])])) diskOf(member).delete(name);
   }
   await expectRewrites(stage, members, REPAIRS_FILE);
 }
