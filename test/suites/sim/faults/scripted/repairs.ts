@@ -76,10 +76,10 @@ async function rewriteWrongly(stage: Stage, leader: SimMember): Promise<void> {
   const { replica } = member;
   const before = member.member;
   const spoil = pick(stage.random, [loseLeases, flipEntries]);
-  let isSpoilt = false;
+  let wrongRewrites = 0;
   diskOf(member).faultyMemory = (contents) => {
     // The log in memory may be empty, and all leases may have ended.
-    isSpoilt ||= !isDeepStrictEqual(spoil(contents), contents);
+    if (!isDeepStrictEqual(spoil(contents), contents)) wrongRewrites++;
     return spoil(contents);
   };
   // The recovery trials would only add a second report of the same loss.
@@ -88,7 +88,7 @@ async function rewriteWrongly(stage: Stage, leader: SimMember): Promise<void> {
   if (isDamaged) damageTable(member);
   else member.dispatch({ type: 'damaged', detail: 'a finding' });
   await stage.wait(WATCH_MS);
-  check(stage, !isSpoilt || member.replica !== replica, `${member.node} keeps running with faulty memory`);
+  check(stage, wrongRewrites === 0 || member.replica !== replica, `${member.node} keeps running with faulty memory`);
   diskOf(member).faultyMemory = undefined;
   await expectRepair(stage, member);
   check(stage, isDamaged || isDeepStrictEqual(member.member, before), `${member.node} has lost an intact database`);
