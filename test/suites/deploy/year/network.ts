@@ -73,6 +73,11 @@ export class Machine extends Host {
     return this.log.split('systemd: fencepost.service exited').length - 1;
   }
 
+  /** How often its node has written its data again from memory. */
+  get rewrites(): number {
+    return this.log.match(/"method":"rewrite".*"data directory repaired"/g)?.length ?? 0;
+  }
+
   /** Whether its node has given up its data directory, and systemd has given up the node. */
   get hasRetired(): boolean {
     return existsSync(this.path('var/lib/fencepost/RETIRED')) && !this.runsNode;

@@ -353,26 +353,35 @@ export class Year implements Site {
   /** Causes the losses, and checks the time before the operator acts. Returns the nodes that need a new host. */
   async #suffer(losses: Losses): Promise<string[]> {
     const remaining: Machine[] = [];
-    const exited: Promise<boolean>[] = [];
+    const emptied: Promise<void>[] = [];
     for (const [node, loss] of Object.entries(losses)) {
       const machine = this.#hostOf(node);
       note(`${node} at ${machine.address}: ${loss}`);
-      const { exits } = machine;
-      if (loss === 'emptied while running')
-        exited.push(until(`the exit of the emptied ${node}`, () => machine.exits > exits, { everyMs: 200 }));
+      if (loss === 'emptied while running') emptied.push(this.#emptyWhileRunning(node, machine));
       else machine.powerOff();
       if (loss === 'host lost') continue;
       if (loss === 'reinstalled') machine.reinstall();
-      else machine.emptyDisk();
+      if (loss === 'emptied while stopped') machine.emptyDisk();
       remaining.push(machine);
     }
-    await Promise.all(exited);
+    await Promise.all(emptied);
     await Promise.all(remaining.map((machine) => machine.boot()));
     const repaired = this.#repairedAfter(losses).map((node) => this.#hostOf(node));
     for (const machine of repaired) await this.#checker.serves(machine);
     await this.#checker.idle(remaining.filter((machine) => !repaired.includes(machine)));
     if (repaired.length < Object.keys(losses).length) await this.#checker.unhealthy();
     return lostNodes(losses);
+  }
+
+  /** The node must write its data again, or exit as the last release does. The year's plan needs the data to stay lost. */
+  async #emptyWhileRunning(node: string, machine: Machine): Promise<void> {
+    const { exits, rewrites } = machine;
+    machine.emptyDisk();
+    const hasNoticed = (): boolean => machine.exits > exits || machine.rewrites > rewrites;
+    await until(`the rewrite or the exit of the emptied ${node}`, hasNoticed, { everyMs: 200 });
+    if (machine.rewrites === rewrites) return;
+    machine.powerOff();
+    machine.emptyDisk();
   }
 
   /** Returns the nodes that must repair themselves, without a command. */
