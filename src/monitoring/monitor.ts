@@ -278,8 +278,16 @@ export class Monitor {
     const verdicts = (status?.role === 'leader' ? status.members : []).flatMap(({ node, verdict, evidenceAgeMs }) =>
       verdict === undefined ? [] : [{ node, ...verdict, evidenceAgeMs }],
     );
+    // A follower has a verdict only on a peer to which its own path has failed.
+    const judged =
+      status?.role === 'leader' ? [] : (status?.members ?? []).filter(({ verdict }) => verdict !== undefined);
+    const unreached = judged.map(({ node }) => node);
     const { stopping } = this.#view();
-    return { status: 200, body: `${JSON.stringify({ verdicts, stopping })}\n`, contentType: 'application/json' };
+    return {
+      status: 200,
+      body: `${JSON.stringify({ verdicts, unreached, stopping })}\n`,
+      contentType: 'application/json',
+    };
   }
 
   async #notVotingReasons(): Promise<string[]> {

@@ -36,12 +36,21 @@ export async function nextUpdate(
   const verdicts = await askLeader(present);
   // A pod's name is its node id.
   const verdictOn = ({ metadata }: Pod): DatedVerdict | undefined => verdicts.get(metadata.name);
-  const standInsFor = (target: Pod): Pod[] =>
-    present.filter((pod) => pod !== target && canStandIn(verdictOn(pod), verdictOn(target)));
+  const standInsFor = (target: Pod): Pod[] => {
+    const able = present.filter((pod) => pod !== target && canStandIn(verdictOn(pod), verdictOn(target)));
+    if (verdictOn(target)?.leads !== true) return able;
+    // The next leader can count only on the members that it reaches itself.
+    const groups = able.map((next) =>
+      able.filter(({ metadata }) => verdictOn(next)?.unreached?.includes(metadata.name) !== true),
+    );
+    return groups.toSorted((left, right) => right.length - left.length)[0] ?? [];
+  };
   const last = outdated.findLast((pod) => isEnough(standInsFor(pod).length, present.length));
   if (last === undefined) {
     const reasons = [...verdicts.values()].map(({ reason }) => reason).filter((reason) => reason !== '');
-    return { wait: `waiting until enough members work: ${reasons.join('; ')}` };
+    const cause =
+      reasons.length > 0 ? reasons.join('; ') : 'the followers do not reach each other; run fencepost health';
+    return { wait: `waiting until enough members work: ${cause}` };
   }
   const standIns = standInsFor(last);
   const untested = standIns.filter((pod) => lacksNewEvidence(verdictOn(pod) ?? {}, waitedMs));

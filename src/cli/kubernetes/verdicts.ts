@@ -5,16 +5,22 @@ import type { Verdict } from '../../base/verdict.js';
 import type { Pod } from './api.js';
 import { fetchFromPod, httpOriginOf } from './http-port.js';
 
-/** A node of 0.8.0 gives neither `evidenceAgeMs` nor `stopping`. */
+/** A node of 0.8.0 gives only the verdicts, without `evidenceAgeMs`. */
 const PAGE = z.object({
   verdicts: z.array(
     z.object({ node: z.string(), condition: z.string(), reason: z.string(), evidenceAgeMs: z.number().optional() }),
   ),
+  unreached: z.array(z.string()).default([]),
   stopping: z.boolean().default(false),
 });
 
 /** A verdict, with the age of the leader's evidence about the member's disk and link. */
-export type DatedVerdict = Verdict & Pick<MemberView, 'evidenceAgeMs'>;
+export type DatedVerdict = Verdict &
+  Pick<MemberView, 'evidenceAgeMs'> & {
+    readonly leads?: boolean;
+    /** The peers to which a follower's own path has failed. */
+    readonly unreached?: readonly string[];
+  };
 
 /**
  * Returns the verdicts by node id. Rejects if no pod gives any, because a ready member may still be unable to stand in for
@@ -32,8 +38,15 @@ export async function fetchVerdicts(
   const pages = await Promise.all(pods.map((pod) => fetchPage(pod).catch(() => undefined)));
   const stopping = pods.find((_, at) => pages[at]?.stopping === true);
   if (stopping !== undefined) throw new Error(`${stopping.metadata.name} is shutting down`);
-  const verdicts = pages.find((page) => page !== undefined && page.verdicts.length > 0)?.verdicts;
-  if (verdicts !== undefined) return new Map(verdicts.map(({ node, ...verdict }) => [node, verdict]));
+  const pageOf = new Map(pods.map(({ metadata }, at) => [metadata.name, pages[at]]));
+  const leaderPage = pages.find((page) => page !== undefined && page.verdicts.length > 0);
+  if (leaderPage !== undefined)
+    return new Map(
+      leaderPage.verdicts.map(({ node, ...verdict }) => {
+        const page = pageOf.get(node);
+        return [node, { ...verdict, leads: page === leaderPage, unreached: page?.unreached ?? [] }];
+      }),
+    );
   const unknown = pods.filter((_, at) => pages[at] === undefined).map(({ metadata }) => metadata.name);
   if (unknown.length === 0) throw new Error('no member leads');
   throw new Error(

@@ -75,3 +75,19 @@ it.each([
 ])('with the pods %s, enough members have passed a test to evict %s', async (given, name) => {
   expect(await stepWith(given, 4_000)).toMatchObject({ evict: { metadata: { name } } });
 });
+
+it('keeps the leader while its followers do not reach each other', async () => {
+  const working = { condition: 'working', reason: '' };
+  const verdicts = new Map<string, DatedVerdict>([
+    ['n0', { ...working, leads: true }],
+    ['n1', { ...working, unreached: ['n2'] }],
+    ['n2', { ...working, unreached: ['n1'] }],
+  ]);
+  const pods = ['old', 'new', 'new'].map((revision, at) => {
+    const { metadata, ...rest } = pod(revision, true);
+    return { ...rest, metadata: { ...metadata, name: `n${at}` } };
+  });
+  expect(await nextUpdate(setOf(3, 3), pods, () => Promise.resolve(verdicts), 0)).toEqual({
+    wait: 'waiting until enough members work: the followers do not reach each other; run fencepost health',
+  });
+});
