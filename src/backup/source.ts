@@ -6,6 +6,7 @@ import { SNAPSHOT_CHUNK_BYTES } from '../base/limits.js';
 import type { State } from '../lease/state.js';
 import { type SnapshotReader, type Store, StoreDamaged, type StoredChunk } from '../replica/ports.js';
 import type { Context } from '../replica/state.js';
+import type { Event } from '../replica/types.js';
 import { BackupFailed, type BackupOrder, type BackupSource } from '../server/admission/backup.js';
 import { BackupEncoder, type BackupHeader } from '../storage/format/backup.js';
 import type { SaveSnapshotResponse } from '../wire/generated/v1.js';
@@ -13,7 +14,7 @@ import { encodeBackupSummary } from '../wire/record/cluster.js';
 import type { Log } from '../log/log.js';
 import { revisionOfSnapshot } from './revisions.js';
 
-/** A node saves a snapshot a second after a change, so one that needs this long is far behind the leader. */
+/** A node that needs this long to save a revision is far behind the leader. */
 const CATCH_UP_MS = 30_000;
 const POLL_MS = 100;
 /** A node that waits sends an empty piece this often, so that the client does not take it for unreachable. */
@@ -21,16 +22,23 @@ const KEEP_ALIVE_MS = 2_000;
 /** One record may be larger than a chunk, and stock gRPC clients reject a message of 4 MiB. */
 const MAX_PIECE_BYTES = 1024 * 1024;
 
+interface RunningNode {
+  readonly store: Store;
+  readonly context: Context;
+  readonly dispatch: (event: Event) => void;
+}
+
 /** Creates the source of a node's backups. `running` returns both values once the replica has started. */
 export function backupSource(
   log: Log,
+  dispatch: (event: Event) => void,
   running: () => { readonly store: Store | undefined; readonly context: Context | undefined },
 ): BackupSource {
   return async function* (order) {
     const { store, context } = running();
     assert(store !== undefined && context !== undefined, 'a backup was requested before the replica started');
     try {
-      yield* backup(log, store, context, order);
+      yield* backup(log, { store, context, dispatch }, order);
     } catch (error) {
       if (!(error instanceof StoreDamaged)) throw error;
       const text = `the disk of node ${context.options.self.node} is damaged (${error.message})`;
@@ -39,13 +47,9 @@ export function backupSource(
   };
 }
 
-async function* backup(
-  log: Log,
-  store: Store,
-  context: Context,
-  order: BackupOrder,
-): AsyncGenerator<SaveSnapshotResponse> {
-  const { reader, first } = yield* openCurrent(store, context, order);
+async function* backup(log: Log, node: RunningNode, order: BackupOrder): AsyncGenerator<SaveSnapshotResponse> {
+  const { context } = node;
+  const { reader, first } = yield* openCurrent(node, order);
   try {
     const header = headerOf(context, first, order);
     const { revision, origin } = header;
@@ -58,10 +62,10 @@ async function* backup(
 
 /** Opens the latest snapshot, as soon as it includes the revision of the order. */
 async function* openCurrent(
-  store: Store,
-  { genesis, options }: Context,
+  { store, context, dispatch }: RunningNode,
   { atLeast, signal }: BackupOrder,
 ): AsyncGenerator<SaveSnapshotResponse, { readonly reader: SnapshotReader; readonly first: StoredChunk }> {
+  const { genesis, options } = context;
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     const reader = store.openSnapshot();
     let isCurrent = false;
@@ -81,6 +85,8 @@ async function* openCurrent(
     } finally {
       if (!isCurrent) await reader.close();
     }
+    // A slow disk would otherwise save its next snapshot only after this wait has timed out.
+    if (context.lease.revision >= (atLeast ?? 0)) dispatch({ type: 'backupWaits' });
     if (waitedMs > 0 && waitedMs % KEEP_ALIVE_MS === 0)
       yield { data: new Uint8Array(0), records: 0, estimatedRecords: 0 };
     await sleep(POLL_MS, undefined, { signal });

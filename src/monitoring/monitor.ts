@@ -55,7 +55,7 @@ export interface NodeView {
 }
 
 /** The parts that exist once the replica's state is loaded. */
-interface Attached extends Omit<VoterProbe, 'sleep'> {
+interface Attached extends Pick<VoterProbe, 'context' | 'dispatch'> {
   readonly hasher: StateHasher;
   readonly comparison: StateComparison;
   readonly statuses: PeerStatuses;
@@ -172,7 +172,7 @@ export class Monitor {
 
   /** Attaches the replica's state. Called once, when the state has been loaded. `retire` stops a diverged member. */
   attach(
-    { context, dispatch }: Omit<VoterProbe, 'sleep'>,
+    { context, dispatch }: Pick<VoterProbe, 'context' | 'dispatch'>,
     peers: PeerMonitor,
     retire: (retirement: Retirement) => void,
     settings: HistorySettings & Pick<NodeConfig, 'monitoredDomains'>,
@@ -293,7 +293,7 @@ export class Monitor {
   async #notVotingReasons(): Promise<string[]> {
     if (this.#attached === undefined) return ['voter: this node has not joined yet'];
     const { context, dispatch } = this.#attached;
-    return await notVotingReasons({ context, dispatch, sleep });
+    return await notVotingReasons({ context, dispatch, nowMs: () => performance.now(), sleep });
   }
 
   #readyz(furtherReasons: readonly string[] = []): Page {

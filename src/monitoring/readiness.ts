@@ -10,7 +10,8 @@ import type { Event } from '../replica/types.js';
 
 /** The apply lag that a ready member may have. Under load, some committed entries are always in flight. */
 const MAX_READY_LAG = 1_000;
-const WRITE_POLL_MS = 5;
+const FIRST_POLL_MS = 5;
+const MAX_POLL_MS = 100;
 
 /**
  * Returns the number of committed entries that this node has not applied. `leaderCommit` is the highest commit index
@@ -46,6 +47,7 @@ export function notReadyReasons(context: Readonly<Context>, leaderCommit: number
 export interface VoterProbe {
   readonly context: Readonly<Context>;
   readonly dispatch: (event: Event) => void;
+  readonly nowMs: () => number;
   readonly sleep: (ms: number) => Promise<unknown>;
 }
 
@@ -62,12 +64,13 @@ export async function notVotingReasons(probe: VoterProbe): Promise<string[]> {
   return [...reasons, ...notListedReasons(context)];
 }
 
-async function syncsWrite({ context, dispatch, sleep }: VoterProbe): Promise<boolean> {
+async function syncsWrite({ context, dispatch, nowMs, sleep }: VoterProbe): Promise<boolean> {
   const { persistence } = context.raft;
   const nextSeq = persistence.seq + 1;
   dispatch({ type: 'sync' });
-  for (let waitedMs = 0; waitedMs < EVIDENCE_MS; waitedMs += WRITE_POLL_MS) {
-    await sleep(WRITE_POLL_MS);
+  const endsAtMs = nowMs() + EVIDENCE_MS;
+  for (let pauseMs = FIRST_POLL_MS; nowMs() < endsAtMs; pauseMs = Math.min(2 * pauseMs, MAX_POLL_MS)) {
+    await sleep(pauseMs);
     const durableSeq = persistence.inFlight === undefined ? persistence.seq : persistence.inFlight.seq - 1;
     if (durableSeq >= nextSeq) return true;
   }

@@ -184,7 +184,10 @@ export class Node {
       },
       tls.client,
     );
-    const source = backupSource(log, () => ({ store: this.#store, context: this.#replica?.context }));
+    const source = backupSource(log, this.#dispatch.bind(this), () => ({
+      store: this.#store,
+      context: this.#replica?.context,
+    }));
     this.#server.serveBackups(backups?.observe(source) ?? source);
     this.#api = serveApi(this.#server, config, () => startDashboard(this.#monitor, log, this.#timers));
     addCertificateGauges(this.#monitor.registry, tls.certificates);

@@ -5,6 +5,7 @@
  */
 import type { NodeId } from '../base/ids.js';
 import { currentConfiguration } from './configuration.js';
+import { lastIndexOf } from './log.js';
 import { quorumValue } from './quorum.js';
 import type { Raft } from './state.js';
 
@@ -32,9 +33,9 @@ export function isShunned(raft: Raft, node: NodeId): boolean {
   return isUnfit && canWait && hasQuorumWithout(raft, node);
 }
 
-/** A follower that has just written may itself be what the leader waits for. */
-function isDiskIdle({ persistence, ticks, options }: Raft): boolean {
-  return persistence.inFlight === undefined && ticks - persistence.completedAt >= options.electionMinTicks;
+/** A follower that has just stored entries may itself be what the leader waits for. The test writes of probes do not count. */
+function isDiskIdle({ persistence, log, ticks, options }: Raft): boolean {
+  return persistence.stable === lastIndexOf(log) && ticks - persistence.storedAt >= options.electionMinTicks;
 }
 
 /**

@@ -10,6 +10,7 @@ export function createPersistence(lastIndex: number, term: number): Persistence 
     seq: 0,
     submittedAt: 0,
     completedAt: 0,
+    storedAt: 0,
     inFlight: undefined,
     submittedTo: lastIndex,
     stable: lastIndex,
@@ -108,6 +109,7 @@ export function completeWrite(raft: Raft, seq: number): readonly Message[] {
     inFlight.end <= lastIndexOf(raft.log),
     () => `entries up to ${inFlight.end} are durable beyond the end of the log`,
   );
+  if (inFlight.end > persistence.stable) persistence.storedAt = raft.ticks;
   persistence.stable = inFlight.end;
   persistence.durableTerm = inFlight.term;
   const due = held.findIndex((message) => message.needs > seq);

@@ -81,6 +81,8 @@ export interface Persistence {
   submittedAt: number;
   /** The tick at which the latest completed write became durable. */
   completedAt: number;
+  /** The same for the latest write with entries. */
+  storedAt: number;
   inFlight: { readonly seq: number; readonly term: number; readonly install: boolean; end: number } | undefined;
   /** Entries up to this index are durable or in the write in flight. Later entries wait for the next write. */
   submittedTo: number;

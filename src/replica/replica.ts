@@ -48,7 +48,7 @@ import {
   returnResults,
   routeAll,
 } from './routing/route.js';
-import { isSaving, saveSnapshotIfDue, snapshotWritten } from './snapshot/save.js';
+import { hastenSnapshot, isSaving, saveSnapshotIfDue, snapshotWritten } from './snapshot/save.js';
 import {
   chunksEnded,
   chunkStaged,
@@ -229,6 +229,9 @@ function handleEvent(context: Context, event: Exclude<Event, { type: 'tick' }>):
       return;
     case 'diskFree':
       recordDiskFree(context, event.bytes);
+      return;
+    case 'backupWaits':
+      hastenSnapshot(context);
       return;
     case 'sync':
       step(context.raft, event);

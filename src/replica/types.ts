@@ -197,6 +197,8 @@ export type Event =
   | { readonly type: 'accessFile'; readonly rules: stored.AccessRules }
   /** Free bytes on the file system of the data directory. */
   | { readonly type: 'diskFree'; readonly bytes: number }
+  /** A backup needs a snapshot of the present state. */
+  | { readonly type: 'backupWaits' }
   /** A probe needs a write that is newer than its question. */
   | { readonly type: 'sync' }
   /** The process has run out of file descriptors, or has some again. */

@@ -109,11 +109,14 @@ export class PeerLink {
     this.#signal('suspend');
   }
 
-  /** Replaces the connection of an open stream, and returns whether there was one. */
-  redial(reason: string): boolean {
+  /** Returns a function that replaces the connection that is open now. It returns false if that one is already gone. */
+  prepareRedial(reason: string): () => boolean {
     const dial = this.#phase.type === 'open' ? this.#dial : undefined;
-    if (dial !== undefined) this.#ended(dial, { reason, transient: true });
-    return dial !== undefined;
+    return () => {
+      if (dial === undefined || dial !== this.#dial) return false;
+      this.#ended(dial, { reason, transient: true });
+      return true;
+    };
   }
 
   /** Ends the backoff early, because the peer has just connected to this node. */

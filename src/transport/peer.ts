@@ -18,7 +18,7 @@ import { PathTest } from './path.js';
 import { type LinkOwner, PeerLink } from './peer-link.js';
 import type { Platform } from './platform.js';
 import type { SendQueueLimits } from './send-queue.js';
-import { SilenceCheck } from './silence.js';
+import { type Connections, SilenceCheck } from './silence.js';
 
 /** The queue limits of each stream. Only a control message with access rules is large, and the Raft windows already limit entries. */
 const LIMITS: Readonly<Record<StreamKind, SendQueueLimits>> = {
@@ -78,22 +78,11 @@ export class Peer {
       forward: this.#link('forward'),
       echo: this.#link('echo'),
     };
-    const { control, append, forward, echo } = this.#links;
     this.#acknowledgement = new Debt(platform, FORWARD_ACK_MS + options.echoTimeoutMs, () => {
       this.path.noteForwarding(true);
     });
-    const silence = new SilenceCheck({
-      platform,
-      timeoutMs: options.echoTimeoutMs,
-      frameCounter() {
-        const caller = options.callerOf(node);
-        return () => caller?.frames ?? 0;
-      },
-      redialEcho: () => echo.redial(SILENT),
-      redialOthers: () => {
-        for (const link of [control, append, forward]) link.redial(SILENT);
-      },
-    });
+    const connections = (): Connections => this.#connections();
+    const silence = new SilenceCheck({ platform, timeoutMs: options.echoTimeoutMs, connections });
     this.path = new PathTest({
       platform,
       silence,
@@ -170,6 +159,19 @@ export class Peer {
     queueMicrotask(() => {
       this.#emit(event);
     });
+  }
+
+  #connections(): Connections {
+    const { control, append, forward, echo } = this.#links;
+    const caller = this.#options.callerOf(this.#node);
+    const others = [control, append, forward].map((link) => link.prepareRedial(SILENT));
+    return {
+      countFrames: () => caller?.frames ?? 0,
+      redialEcho: echo.prepareRedial(SILENT),
+      redialOthers() {
+        for (const redial of others) redial();
+      },
+    };
   }
 
   #greeted(other: Hello): void {

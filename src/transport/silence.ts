@@ -9,24 +9,29 @@ import type { Platform } from './platform.js';
 /** A peer that was only paused sends its next heartbeat or reply within this time. */
 const GRACE_MS = 250;
 
+/** The connections with one peer at one moment. Later ones are neither counted nor replaced. */
+export interface Connections {
+  /** Counts the frames that have arrived on the peer's control connection. */
+  readonly countFrames: () => number;
+  /** Replaces the echo's connection. Returns false if it is not open. */
+  readonly redialEcho: () => boolean;
+  readonly redialOthers: () => void;
+}
+
 /** The dependencies of a {@link SilenceCheck}. */
 export interface SilencePorts {
   readonly platform: Platform;
   /** An echo is late after this many milliseconds. */
   readonly timeoutMs: number;
-  /** Returns a counter of the frames on the peer's present control connection. It ignores any later connection. */
-  readonly frameCounter: () => () => number;
-  /** Replaces the echo's connection. Returns false if none was open. */
-  readonly redialEcho: () => boolean;
-  readonly redialOthers: () => void;
+  readonly connections: () => Connections;
 }
 
 /** The check of the connections to one peer. */
 export class SilenceCheck {
   readonly #ports: SilencePorts;
   #cancelTimer: (() => void) | undefined;
-  /** Set from the replacement of the echo's connection until the decision. */
-  #isStillSilent: (() => boolean) | undefined;
+  /** The decision about the other connections, from the replacement of the echo's until it is made. */
+  #decide: (() => void) | undefined;
 
   constructor(ports: SilencePorts) {
     this.#ports = ports;
@@ -35,39 +40,42 @@ export class SilenceCheck {
   /** Call it when an echo is sent on a path that has been steady. */
   sent(): void {
     this.stop();
-    const { frameCounter, redialEcho, timeoutMs } = this.#ports;
-    const countFrames = frameCounter();
+    const { connections, timeoutMs } = this.#ports;
+    const { countFrames, redialEcho, redialOthers } = connections();
     const halfMs = Math.max(timeoutMs, ECHO_PAUSE_MS) / 2;
     // Messages that were in flight when the fault began still arrive in the first half.
     this.#after(halfMs, () => {
       const before = countFrames();
       const isSilent = (): boolean => countFrames() === before;
       this.#after(halfMs, () => {
-        if (isSilent() && redialEcho()) this.#isStillSilent = isSilent;
+        if (isSilent() && redialEcho())
+          this.#decide = () => {
+            if (isSilent()) redialOthers();
+          };
       });
     });
   }
 
   /** Call it when an echo returns. One on the new connection says nothing about the old ones. */
   echoed(): void {
-    if (this.#isStillSilent === undefined) this.stop();
+    if (this.#decide === undefined) this.stop();
   }
 
   /** Call it when the echo's stream has opened. */
   opened(): void {
-    if (this.#isStillSilent === undefined) {
+    if (this.#decide === undefined) {
       this.stop();
       return;
     }
     this.#after(GRACE_MS, () => {
-      if (this.#isStillSilent?.() === true) this.#ports.redialOthers();
+      this.#decide?.();
       this.stop();
     });
   }
 
   stop(): void {
     this.#cancelTimer?.();
-    this.#isStillSilent = undefined;
+    this.#decide = undefined;
   }
 
   #after(ms: number, task: () => void): void {

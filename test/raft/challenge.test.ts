@@ -54,6 +54,16 @@ describe('a follower that hears its leader', () => {
   });
 });
 
+it('the test writes of frequent probes do not keep a follower from doubting a stuck leader', () => {
+  const core = follower('steady', 'steady');
+  const preVotes = Array.from({ length: 40 }, () => {
+    core.feed({ type: 'sync' });
+    core.flush();
+    return listen(core, 1, true);
+  });
+  expect(preVotes.flat()).not.toEqual([]);
+});
+
 it('a doubted leader gets no pre-vote at first, and gets one if no better leader emerges', () => {
   const core = follower('steady', 'steady');
   listen(core, 40, true);

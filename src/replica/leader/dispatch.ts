@@ -6,14 +6,14 @@
 import type { ListCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
-import type { Domain } from '../../base/ids.js';
+import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_PREFIX_QUOTAS } from '../../base/limits.js';
 import { type LimitsChange, PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
 import { outcomeNote } from '../../base/work-outcome.js';
 import { conflictingField } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest, liveLease } from '../../lease/lookup.js';
-import type { Applied } from '../../lease/types.js';
+import type { Applied, Lease } from '../../lease/types.js';
 import { rejectIfDenied } from '../access/enforce.js';
 import { rulesAreSettled } from '../access/state.js';
 import { afterExpire, renewNow } from '../expiry/renewal.js';
@@ -283,14 +283,23 @@ function repeatGrant(context: Context, leadership: Leadership, request: LeaderRe
   const { call } = request;
   if (call.type !== 'acquire') throw violation`expected an acquire, got ${call.type}`;
   const known = findRequest(context.lease, call.requestId);
-  // The call must not overtake a release or a withdrawal in flight.
-  if (known?.type !== 'live' || leadership.waiters.freeing.has(nameOf(call.domain))) return false;
+  if (known?.type !== 'live' || isEnding(leadership, known.lease, call.requestId)) return false;
   if (conflictingField(context.lease, acquireCommand(context, request, call), known) !== undefined) return false;
   afterRound(context, leadership, () => {
     if (!request.done && !deferForEndWait(context, leadership, request))
       respondGranted(context, leadership, request, known.lease);
   });
   return true;
+}
+
+/** Whether a client's entry in flight may end the lease. A retry must not overtake it. */
+function isEnding({ waiters, pending }: Leadership, { domain, token }: Lease, requestId: RequestId): boolean {
+  if (!waiters.freeing.has(nameOf(domain))) return false;
+  return [...pending.values()].some(({ command }) => {
+    if (command.type === 'withdraw') return command.requestId === requestId;
+    if (command.type === 'forceRelease') return nameOf(command.domain) === nameOf(domain);
+    return command.type === 'release' && command.token === token;
+  });
 }
 
 /**

@@ -42,6 +42,11 @@ export function saveSnapshotIfDue(context: Context): void {
   if (aged || changedBytes(context.lease) >= options.snapshotAfterBytes) save(context);
 }
 
+/** Makes any unsaved changes due now. */
+export function hastenSnapshot({ snapshot }: Context): void {
+  if (snapshot.dirtySince !== undefined && snapshot.inFlight === undefined) snapshot.dirtySince = -Infinity;
+}
+
 /** Saves a snapshot even if nothing has changed. Returns false if it cannot, or if the leader is sending one. */
 export function saveSnapshotNow(context: Context): boolean {
   if (!canSave(context) || context.snapshot.incoming !== undefined) return false;

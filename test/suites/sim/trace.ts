@@ -121,6 +121,7 @@ function eventText(event: Event): string {
     case 'staged':
     case 'snapshotSent':
     case 'diskFree':
+    case 'backupWaits':
     case 'sync':
     case 'scrubbed':
     case 'damaged':

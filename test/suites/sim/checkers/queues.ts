@@ -268,6 +268,7 @@ function trackCall(seen: ProcessState, event: Event, leads: boolean): void {
     case 'stop':
     case 'streamEnded':
     case 'accessFile':
+    case 'backupWaits':
     case 'sync':
     case 'draining':
     case 'tick':

@@ -38,6 +38,7 @@ export async function isReadyVoter(stage: Stage, member: SimMember): Promise<boo
   const reasons = await notVotingReasons({
     context,
     dispatch: member.dispatch.bind(member),
+    nowMs: () => member.machine.monotonicMs,
     sleep: stage.wait.bind(stage),
   });
   const leaderCommit = stage.world.leader()?.replica?.context.applied ?? 0;

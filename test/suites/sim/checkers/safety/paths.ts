@@ -119,6 +119,7 @@ export class PathCounter implements Observer {
         if (!event.ok) this.#count('snapshot transfer failed');
         return;
       case 'accessFile':
+      case 'backupWaits':
       case 'sync':
       case 'draining':
       case 'tick':
