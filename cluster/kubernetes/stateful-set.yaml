@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/instance: fencepost
     app.kubernetes.io/name: fencepost
   annotations:
-    checksum/members: 50ccb3f9addee1c94342c52d4478e32803734fceb6d5dba31e8c26b3097bde42
+    checksum/members: 73b84eac65377c06b33b28dcb7f4d4811d90e990f99f7e949c3eb91426ece1bf
 spec:
   serviceName: fencepost
   # Changing this number does not change the membership. See docs/operations/by-hand.md.

@@ -119,7 +119,7 @@ spec:
                   https.get(call, async (response) => {
                     const { metadata, spec, status, message } = await require('stream/consumers').json(response);
                     const done =
-                      metadata.annotations?.['checksum/members'] === '50ccb3f9addee1c94342c52d4478e32803734fceb6d5dba31e8c26b3097bde42' &&
+                      metadata.annotations?.['checksum/members'] === '73b84eac65377c06b33b28dcb7f4d4811d90e990f99f7e949c3eb91426ece1bf' &&
                       status.observedGeneration === metadata.generation &&
                       status.updatedReplicas === spec.replicas &&
                       status.availableReplicas === spec.replicas;

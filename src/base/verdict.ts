@@ -17,6 +17,7 @@ export const EVIDENCE_WAIT_MS = 3 * EVIDENCE_MS;
  * - `unsteady`: it replies only now and then.
  * - `no_large_messages`: it gets small messages, but no large ones in time.
  * - `stuck`: it replies, but stores no entries.
+ * - `full_disk`: it is below the free-disk limit, and so many are that the cluster grants nothing.
  * - `slow_disk`: it works, but reports slow writes.
  * - `damaged_disk`: it works, but reports that its stored data is damaged.
  * - `no_descriptors`: it reports that it can open no further file or connection.
@@ -29,6 +30,7 @@ export type Condition =
   | 'unsteady'
   | 'no_large_messages'
   | 'stuck'
+  | 'full_disk'
   | Ailment;
 
 /** A problem that only the member itself can see. Its heartbeat replies tell the leader. */
@@ -64,6 +66,6 @@ export function canStandIn(voter: Verdict | undefined, target: Verdict | undefin
   if (voter.condition === 'damaged_disk') return true;
   // The cluster already does without a silent node.
   if (target?.condition === 'silent') return true;
-  // Such a node still commits, and restarts may be the remedy if all nodes have the problem.
-  return voter.condition === 'no_descriptors' && target?.condition === 'no_descriptors';
+  // Such a node still commits, and restarts may be the remedy if several nodes have the problem.
+  return ['no_descriptors', 'full_disk'].includes(voter.condition) && target?.condition === voter.condition;
 }

@@ -81,7 +81,9 @@ async function syncsWrite({ context, dispatch, nowMs, sleep }: VoterProbe): Prom
 export function notListedReasons({ raft, options }: Readonly<Context>): string[] {
   const includesSelf = (voters: readonly Member[]): boolean => voters.some((voter) => sameMember(voter, options.self));
   if (!includesSelf(membershipOf(raft).configuration.voters))
-    return ['voter: this node does not vote; repeat the fencepost member command that added it'];
+    return [
+      'voter: this node does not vote yet; wait for its repair, or repeat the fencepost member command that added it',
+    ];
   // Until the change that adds this member is complete, the cluster also needs a majority of the voters from before.
   const { voters, outgoing } = configurationAt(raft, commitIndex(raft)).configuration;
   const isSettled = includesSelf(voters) && (outgoing.length === 0 || includesSelf(outgoing));

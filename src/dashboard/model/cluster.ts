@@ -16,6 +16,7 @@ const CONDITIONS: Readonly<Record<string, Label>> = {
   stuck: { text: 'stuck', tone: 'bad' },
   slow_disk: { text: 'slow disk', tone: 'warn' },
   damaged_disk: { text: 'damaged disk', tone: 'bad' },
+  full_disk: { text: 'full disk', tone: 'bad' },
   no_descriptors: { text: 'no descriptors', tone: 'bad' },
 };
 

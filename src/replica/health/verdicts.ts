@@ -18,6 +18,7 @@ import { hasBadDisk } from '../repair/state.js';
 import type { Context } from '../state.js';
 import { hasAlarm } from './alarms.js';
 import { DESCRIPTORS_ALARM } from './descriptors.js';
+import { diskIsLow } from './disk-space.js';
 import { diskReportOf } from './disk-test.js';
 import { slowDiskAlarm } from './watchdog.js';
 
@@ -50,7 +51,9 @@ export function verdictOn(context: Context, member: Member): Verdict | undefined
     return { condition: 'no_large_messages', reason };
   }
   const follower = followers(raft).find((each) => sameMember(each.member, member));
-  const condition = follower === undefined ? (ownAilment(context) ?? 'working') : conditionOf(context, follower);
+  const found = follower === undefined ? (ownAilment(context) ?? 'working') : conditionOf(context, follower);
+  const isFull = (follower ?? raft).diskLow && diskIsLow(context);
+  const condition = found === 'working' && isFull ? 'full_disk' : found;
   return { condition, reason: reasonOf(condition, node) };
 }
 
@@ -137,6 +140,8 @@ function reasonOf(condition: Condition, node: NodeId): string {
       return `${node} receives heartbeats, but no large messages: check the MTU and the bandwidth of its link`;
     case 'stuck':
       return `${node} receives heartbeats, but stores no entries: check its log, its disk and its connections`;
+    case 'full_disk':
+      return `${node} is below the free-disk limit, so the cluster grants no new leases: free some space`;
     case 'slow_disk':
       return `${node} has a slow disk: use a faster one`;
     case 'damaged_disk':

@@ -1263,7 +1263,7 @@ export const OPENAPI: object = {
           directoryId: { description: "The id of the member's data directory.", type: 'string' },
           condition: {
             description:
-              'The verdict on the member, from several seconds of evidence: "working", "unproven", "catching_up", "silent",\n"unsteady", "no_large_messages", "stuck", "slow_disk", "damaged_disk" or "no_descriptors". The leader has one for\nevery member, and a follower only for a member to which its own path fails. Otherwise empty.',
+              'The verdict on the member, from several seconds of evidence: "working", "unproven", "catching_up", "silent",\n"unsteady", "no_large_messages", "stuck", "full_disk", "slow_disk", "damaged_disk" or "no_descriptors". The leader has one for\nevery member, and a follower only for a member to which its own path fails. Otherwise empty.',
             type: 'string',
           },
           reason: {

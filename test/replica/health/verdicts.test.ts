@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/base/ids.js';
 import { EVIDENCE_MS, EVIDENCE_WAIT_MS } from '../../../src/base/verdict.js';
 import { statusResponse } from '../../../src/replica/reads/responses.js';
 import type { Event } from '../../../src/replica/types.js';
-import { acquireOf } from '../helpers.js';
+import { acquireOf, others } from '../helpers.js';
 import { scene } from '../waiters/kit.js';
 
 /** A cluster that has worked for a while, and the leader's view of one follower. */
@@ -96,6 +96,19 @@ it('a member whose writes all take over a second has a slow disk, and one whose 
   expect(condition()).not.toBe('slow_disk');
   await cluster.run(EVIDENCE_MS);
   expect(condition()).toBe('stuck');
+});
+
+it('members have a full disk once so many lack space that nothing is granted', async () => {
+  const { cluster, leader, node, condition } = await watched();
+  const fill = async (name: string) => {
+    cluster.dispatchTo(cluster.node(name), { type: 'diskFree', bytes: 0 });
+    cluster.call(leader, acquireOf(`after-${name}`));
+    await cluster.run(500);
+  };
+  await fill(node);
+  expect(condition()).toBe('working');
+  for (const other of others(cluster, leader)) await fill(other);
+  expect(condition()).toBe('full_disk');
 });
 
 it('a member that has stopped is silent', async () => {

@@ -347,4 +347,14 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     source: FITNESS_DOC,
     code: 'VERDICT',
   },
+  {
+    name: 'full-disks-stand-in',
+    area: 'raft',
+    file: VERDICTS,
+    text: "found === 'working' && isFull ?",
+    replacement: "found === 'stuck' && isFull ?",
+    rule: 'No stop relies on members that lack the space to grant.',
+    source: FITNESS_DOC,
+    code: 'VERDICT',
+  },
 ];

@@ -1,5 +1,5 @@
 /** Stops that are safe a moment earlier or later. Random faults rarely fall into these moments. */
-import { allowsRemoval, isReadyVoter, PROBE_DELAY_MS } from '../../checkers/verdicts.js';
+import { allowsRemoval, allowsStop, isReadyVoter, PROBE_DELAY_MS } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
 import type { Impairment } from '../../network/impairments.js';
 import { chance, pick } from '../../random.js';
@@ -16,6 +16,7 @@ const LINK_FAULTS: readonly Impairment[] = [
 export const NARROW_STOP_SCENARIOS: readonly Scenario[] = [
   { name: 'a removal beside a draining voter', weight: 2, overrides: loadOverrides, run: removeBesideDrain },
   { name: 'a probe in a quiet cluster', weight: 3, overrides: loadOverrides, run: probeQuietVoter },
+  { name: 'a stop beside full disks', weight: 1, overrides: loadOverrides, run: stopBesideFullDisks },
   scenario('a stop right after a repair', stopAfterRepair, { weight: 2 }),
 ];
 
@@ -53,6 +54,16 @@ async function probeQuietVoter(stage: Stage, leader: SimMember): Promise<void> {
     if ((await load.longestGapMs(WATCHED_MS)) > WATCHED_MS / 2)
       report({ code: 'VERDICT', text: `/readyz/voter passed on ${faulty.node}, and the next stop ended all grants` });
   }
+  load.stop();
+}
+
+/** No majority is intact, so nothing is granted. The leader is the only node with space, and must not be spared. */
+async function stopBesideFullDisks(stage: Stage, leader: SimMember): Promise<void> {
+  const load = await Load.start(stage, Infinity);
+  for (const follower of stage.others(leader)) follower.freeBytes = 0;
+  await stage.wait(PROBE_DELAY_MS);
+  if (await allowsStop(stage, leader))
+    stage.world.report({ code: 'VERDICT', text: 'can-stop spares the only node that has space' });
   load.stop();
 }
 
