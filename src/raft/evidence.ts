@@ -15,6 +15,9 @@ import type { LeaderState, Raft } from './state.js';
 /** One or two gaps are a hiccup or a restart. This many can show a pattern. */
 export const KEPT_GAPS = 3;
 
+/** A new leader waits for the first write of a slow voter for this many maximum election timeouts. */
+const SLOW_VOTER_TIMEOUTS = 10;
+
 /** Records a reply of any kind. */
 export function noteReply(raft: Raft, peer: Peer): void {
   const { ticks } = raft;
@@ -39,6 +42,19 @@ export function quorumRepliedAt(raft: Raft, leader: LeaderState): number {
   return quorumValue(currentConfiguration(raft.configurations).voterSets, (voter) =>
     voter === raft.key ? raft.ticks : (leader.peers.get(voter)?.repliedAt ?? 0),
   );
+}
+
+/**
+ * Whether a new leader would have its quorum with the voters that are still storing its term. They reply only after that write,
+ * and their steady paths show that they are alive. A further election would need their slow disks too.
+ */
+export function awaitsSlowVoters(raft: Raft, leader: LeaderState): boolean {
+  if (raft.ticks - leader.electedAt >= SLOW_VOTER_TIMEOUTS * raft.options.electionMaxTicks) return false;
+  const counts = (peer: Peer | undefined): boolean =>
+    peer !== undefined &&
+    (isInContact(raft, peer) || (peer.match === 0 && raft.paths.get(peer.member.node) === 'steady'));
+  const { voterSets } = currentConfiguration(raft.configurations);
+  return quorumValue(voterSets, (voter) => Number(voter === raft.key || counts(leader.peers.get(voter)))) === 1;
 }
 
 /**

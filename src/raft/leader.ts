@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.js';
 import { adopt, currentConfiguration } from './configuration.js';
 import { endDeferrals } from './deferral.js';
-import { judgeCommits, quorumRepliedAt } from './evidence.js';
+import { awaitsSlowVoters, judgeCommits, quorumRepliedAt } from './evidence.js';
 import { appendEntry, entriesIn, lastIndexOf, payloadBytes } from './log.js';
 import { sameMember } from './member.js';
 import { createPeer } from './progress.js';
@@ -27,6 +27,7 @@ export function becomeLeader(raft: Raft): void {
     type: 'leader',
     peers: new Map(others.map((listed) => [listed.key, createPeer(listed, next, raft.ticks)])),
     termStart: next,
+    electedAt: raft.ticks,
     // The first replies take as long as the votes did.
     awaitsRepliesUntil: raft.ticks + 2 * raft.timer.elapsed,
     uncommittedBytes: payloadBytes(entriesIn(log, raft.commit, next - 1)),
@@ -50,7 +51,8 @@ export function tickLeader(raft: Raft, leader: LeaderState, quorumTimeouts: numb
   const { electionMinTicks, heartbeatTicks } = raft.options;
   const heard = quorumRepliedAt(raft, leader);
   assert(heard <= raft.ticks, () => `a quorum was heard at tick ${heard}, after the current tick ${raft.ticks}`);
-  if (raft.ticks - heard >= quorumTimeouts * electionMinTicks && raft.ticks >= leader.awaitsRepliesUntil) {
+  const isOverdue = raft.ticks - heard >= quorumTimeouts * electionMinTicks && raft.ticks >= leader.awaitsRepliesUntil;
+  if (isOverdue && !awaitsSlowVoters(raft, leader)) {
     becomeFollower(raft, raft.hard.term, undefined);
     return;
   }

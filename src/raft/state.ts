@@ -50,6 +50,8 @@ export interface LeaderState {
   readonly termStart: number;
   /** The tick before which check-quorum does not apply. */
   readonly awaitsRepliesUntil: number;
+  /** The tick at which this member became the leader. */
+  readonly electedAt: number;
   /** The payload size of all entries after the commit index. */
   uncommittedBytes: number;
   /** The end of the log at the latest tick; see `deferral.ts`. */

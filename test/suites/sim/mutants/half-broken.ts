@@ -357,4 +357,14 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     source: FITNESS_DOC,
     code: 'VERDICT',
   },
+  {
+    name: 'slow-voter-not-awaited',
+    area: 'raft',
+    file: 'src/raft/evidence.ts',
+    text: '>= SLOW_VOTER_TIMEOUTS * raft',
+    replacement: '>= 0 * SLOW_VOTER_TIMEOUTS * raft',
+    rule: 'A new leader waits for a live voter that is still storing its term.',
+    source: FITNESS_DOC,
+    code: 'GAP',
+  },
 ];

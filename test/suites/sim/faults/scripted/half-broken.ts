@@ -1,16 +1,14 @@
 /** Nodes that fail halfway. The cluster must keep granting, and its tools must not misjudge it. */
-import { SNAPSHOT_AFTER_BYTES, SNAPSHOT_AFTER_MS } from '../../../../../src/base/limits.js';
 import { forbidChallenges } from '../../checkers/challenges.js';
 import { checkKept } from '../../checkers/kept.js';
 import { allowsStop, healthProblems } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
 import { type Impairment, SHARING_CONNECTIONS } from '../../network/impairments.js';
 import type { Step } from '../../observation.js';
-import type { Parameters } from '../../parameters.js';
 import { sameMachines } from '../../profiles/alike.js';
 import { between, chance, pick } from '../../random.js';
 import type { World } from '../../world.js';
-import { Load, loadOverrides as overrides } from './load.js';
+import { Load, loadOverrides as overrides, withDefaultSnapshots } from './load.js';
 import type { Scenario, Stage } from './stage.js';
 
 /** While two voters and the path between them are intact, no time without a grant is longer. */
@@ -132,14 +130,6 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
       }),
   },
 ];
-
-function withDefaultSnapshots(parameters: Parameters): Partial<Parameters> {
-  const loaded = { ...parameters, ...overrides(parameters) };
-  return {
-    ...loaded,
-    replica: { ...loaded.replica, snapshotAfterBytes: SNAPSHOT_AFTER_BYTES, snapshotAfterMs: SNAPSHOT_AFTER_MS },
-  };
-}
 
 async function surviveOneNode(stage: Stage, leader: SimMember, fault: Fault): Promise<void> {
   const { report } = stage.world;

@@ -1,5 +1,6 @@
 /** The workload of the scenarios that measure for how long a cluster grants nothing. */
 import type { Domain } from '../../../../../src/base/ids.js';
+import { LOG_KEEP_BYTES, SNAPSHOT_AFTER_BYTES, SNAPSHOT_AFTER_MS } from '../../../../../src/base/limits.js';
 import { DISK_TEST_MS } from '../../../../../src/base/verdict.js';
 import { Actor } from '../../clients/actor.js';
 import type { SimMember } from '../../member.js';
@@ -21,6 +22,20 @@ export function loadOverrides(parameters: Parameters): Partial<Parameters> {
   const fleet = fleetOverrides(parameters, [DOMAIN, ...DOMAINS], 1);
   const replica = { ...parameters.replica, ...fleet.replica, diskTestMs: DISK_TEST_MS };
   return { ...fleet, replica, network, codecs: true, costs: parameters.costs };
+}
+
+/** Like {@link loadOverrides}, but snapshots are as rare as in production, which matters on slow disks. */
+export function withDefaultSnapshots(parameters: Parameters): Partial<Parameters> {
+  const loaded = { ...parameters, ...loadOverrides(parameters) };
+  return {
+    ...loaded,
+    replica: {
+      ...loaded.replica,
+      snapshotAfterBytes: SNAPSHOT_AFTER_BYTES,
+      snapshotAfterMs: SNAPSHOT_AFTER_MS,
+      logKeepBytes: LOG_KEEP_BYTES,
+    },
+  };
 }
 
 /** A client that reaches all nodes. It holds one lease, and keeps acquiring and releasing others. */

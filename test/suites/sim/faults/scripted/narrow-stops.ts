@@ -1,9 +1,10 @@
 /** Stops that are safe a moment earlier or later. Random faults rarely fall into these moments. */
+import { checkKept } from '../../checkers/kept.js';
 import { allowsRemoval, allowsStop, isReadyVoter, PROBE_DELAY_MS } from '../../checkers/verdicts.js';
 import type { SimMember } from '../../member.js';
 import type { Impairment } from '../../network/impairments.js';
-import { chance, pick } from '../../random.js';
-import { Load, loadOverrides } from './load.js';
+import { between, chance, pick } from '../../random.js';
+import { Load, loadOverrides, withDefaultSnapshots } from './load.js';
 import { KILLED, scenario, wipe } from './repair-kit.js';
 import type { Scenario, Stage } from './stage.js';
 
@@ -17,6 +18,7 @@ export const NARROW_STOP_SCENARIOS: readonly Scenario[] = [
   { name: 'a removal beside a draining voter', weight: 2, overrides: loadOverrides, run: removeBesideDrain },
   { name: 'a probe in a quiet cluster', weight: 3, overrides: loadOverrides, run: probeQuietVoter },
   { name: 'a stop beside full disks', weight: 1, overrides: loadOverrides, run: stopBesideFullDisks },
+  { name: 'a stop beside a slow disk', weight: 2, overrides: withDefaultSnapshots, run: stopBesideSlowDisk },
   scenario('a stop right after a repair', stopAfterRepair, { weight: 2 }),
 ];
 
@@ -64,6 +66,23 @@ async function stopBesideFullDisks(stage: Stage, leader: SimMember): Promise<voi
   await stage.wait(PROBE_DELAY_MS);
   if (await allowsStop(stage, leader))
     stage.world.report({ code: 'VERDICT', text: 'can-stop spares the only node that has space' });
+  load.stop();
+}
+
+/** The successor wins with the old leader's vote, and then needs the follower that has not yet stored the new term. */
+async function stopBesideSlowDisk(stage: Stage, leader: SimMember): Promise<void> {
+  const load = await Load.start(stage, Infinity);
+  const slow = stage.other(leader);
+  const syncMs = between(stage.random, 1_200, 2_000);
+  slow.disk.delaySyncs(syncMs);
+  await stage.wait(WATCHED_MS);
+  await stage.transferLeadership(leader, stage.other(leader, slow));
+  leader.kill(KILLED);
+  const gapMs = await load.longestGapMs(2 * WATCHED_MS);
+  if (gapMs > 1_000 + 3 * syncMs)
+    stage.world.report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
+  checkKept([load.held], stage.world.report);
+  slow.disk.delaySyncs(0);
   load.stop();
 }
 
