@@ -78,8 +78,10 @@ async function rewriteWrongly(stage: Stage, leader: SimMember): Promise<void> {
   const spoil = pick(stage.random, [loseLeases, flipEntries]);
   let wrongRewrites = 0;
   diskOf(member).faultyMemory = (contents) => {
-    // The log in memory may be empty, and all leases may have ended.
-    if (!isDeepStrictEqual(spoil(contents), contents)) wrongRewrites++;
+    // All leases may have ended. A snapshot in flight may compact the whole log, which is then not copied.
+    const keepFrom = replica?.context.snapshot.inFlight?.keepFrom ?? 0;
+    const copied = { ...contents, entries: contents.entries.filter(({ index }) => index >= keepFrom) };
+    if (!isDeepStrictEqual(spoil(copied), copied)) wrongRewrites++;
     return spoil(contents);
   };
   // The recovery trials would only add a second report of the same loss.
