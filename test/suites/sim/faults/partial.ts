@@ -181,6 +181,9 @@ export function startPartialFaults(
       for (const other of members.filter((each) => each !== member && chance(random, perMille))) {
         const [from, to] = isOutgoing ? [member.node, other.node] : [other.node, member.node];
         const fault = isCommon ? common : drawLinkFault(random, allowsHidden);
+        // Only a leader sends entries, so no evidence shows that a follower could not.
+        const isIdleStream = fault.type === 'stream' && fault.kind === 'append' && from !== world.leader()?.node;
+        if (isIdleStream && !allowsHidden) continue;
         coverage.count(`partial fault: link ${fault.type}`);
         drawn.push(`${from}>${to} ${JSON.stringify(fault)}`);
         hasLinkFault = true;
