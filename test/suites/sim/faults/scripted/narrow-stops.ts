@@ -19,6 +19,7 @@ export const NARROW_STOP_SCENARIOS: readonly Scenario[] = [
   { name: 'a probe in a quiet cluster', weight: 3, overrides: loadOverrides, run: probeQuietVoter },
   { name: 'a stop beside full disks', weight: 1, overrides: loadOverrides, run: stopBesideFullDisks },
   { name: 'a stop beside a slow disk', weight: 2, overrides: withDefaultSnapshots, run: stopBesideSlowDisk },
+  { name: 'a stop beside a hung disk', weight: 2, overrides: loadOverrides, run: stopBesideHungDisk },
   scenario('a stop right after a repair', stopAfterRepair, { weight: 2 }),
 ];
 
@@ -83,6 +84,19 @@ async function stopBesideSlowDisk(stage: Stage, leader: SimMember): Promise<void
     stage.world.report({ code: 'GAP', text: `nothing was granted for ${gapMs.toFixed(0)} ms` });
   checkKept([load.held], stage.world.report);
   slow.disk.delaySyncs(0);
+  load.stop();
+}
+
+/** The disk hangs just before the question, while its verdict is still `working`. */
+async function stopBesideHungDisk(stage: Stage, leader: SimMember): Promise<void> {
+  const load = await Load.start(stage, Infinity);
+  load.pause();
+  await stage.wait(2_000);
+  const hung = stage.other(leader);
+  hung.disk.stall();
+  const allows = pick(stage.random, [allowsStop, allowsRemoval]);
+  if (await allows(stage, stage.other(leader, hung)))
+    stage.world.report({ code: 'VERDICT', text: `a stop or a removal relies on ${hung.node}, whose disk hangs` });
   load.stop();
 }
 
