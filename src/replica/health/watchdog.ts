@@ -90,3 +90,8 @@ export function pendingWriteMs({ health, time }: Context): number {
 export function recentWriteMs(context: Context): number {
   return Math.max(context.health.watchdog.lastWriteMs, pendingWriteMs(context));
 }
+
+/** Whether the last write was slow, or the one in flight is beginning to be. */
+export function writesSlowly(context: Context): boolean {
+  return context.health.watchdog.slow !== undefined || 2 * pendingWriteMs(context) > context.options.heartbeatMs;
+}

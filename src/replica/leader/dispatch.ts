@@ -46,7 +46,7 @@ import { grantsBlocked } from '../revisions/state.js';
 import { queueResult } from '../routing/state.js';
 import type { Context, Leadership } from '../state.js';
 import { startLongPoll } from '../waiters/queue.js';
-import { freedByChange, waitersToSkip } from '../waiters/skip.js';
+import { freedByChange, mayBeFreed, waitersToSkip } from '../waiters/skip.js';
 import { endWaitOf } from '../waiters/tracker.js';
 import { resolveChange } from './edit-quota.js';
 import { acquireBytes, acquireCommand, afterRound, ownerOf, tryPropose } from './propose.js';
@@ -293,9 +293,9 @@ function repeatGrant(context: Context, leadership: Leadership, request: LeaderRe
 }
 
 /** Whether a client's entry in flight may end the lease. A retry must not overtake it. */
-function isEnding({ waiters, pending }: Leadership, { domain, token }: Lease, requestId: RequestId): boolean {
-  if (!waiters.freeing.has(nameOf(domain))) return false;
-  return [...pending.values()].some(({ command }) => {
+function isEnding(leadership: Leadership, { domain, token }: Lease, requestId: RequestId): boolean {
+  if (!mayBeFreed(leadership, nameOf(domain))) return false;
+  return [...leadership.pending.values()].some(({ command }) => {
     if (command.type === 'withdraw') return command.requestId === requestId;
     if (command.type === 'forceRelease') return nameOf(command.domain) === nameOf(domain);
     return command.type === 'release' && command.token === token;

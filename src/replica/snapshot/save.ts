@@ -10,7 +10,7 @@ import { entryAt } from '../../raft/log.js';
 import { step } from '../../raft/raft.js';
 import type { Entry, SnapshotMeta } from '../../raft/types.js';
 import { configurationAt, submittedIndex } from '../../raft/view.js';
-import { pendingWriteMs } from '../health/watchdog.js';
+import { writesSlowly } from '../health/watchdog.js';
 import { type Context, log } from '../state.js';
 import { createState, keptBytesOf } from './state.js';
 
@@ -22,8 +22,8 @@ const SLOW_DISK_FACTOR = 30;
 
 /** Returns for how long a change may stay in the log alone. */
 export function maxUnsavedMs(context: Context): number {
-  const { options, health } = context;
-  const isSlow = health.watchdog.slow !== undefined || 2 * pendingWriteMs(context) > options.heartbeatMs;
+  const { options } = context;
+  const isSlow = writesSlowly(context);
   return options.snapshotAfterMs * (isSlow ? SLOW_DISK_FACTOR : 1);
 }
 

@@ -71,6 +71,11 @@ export function freedBy(command: Command): readonly Domain[] {
   return type === 'release' || type === 'withdraw' || type === 'forceRelease' ? [nameOf(command.domain)] : NO_ITEMS;
 }
 
+/** Whether an entry in flight may free the domain `name`, or one of its slots. */
+export function mayBeFreed({ waiters }: Leadership, name: Domain): boolean {
+  return waiters.freeing.has(name);
+}
+
 /** Counts an entry that may free one domain or slot for each of `names`, when it is appended (1) or applied (−1). */
 export function countFreeing({ waiters: { freeing } }: Leadership, names: readonly Domain[], by: 1 | -1): void {
   for (const name of names) {

@@ -27,7 +27,7 @@ const warn = (warning: string): void => expect.fail(warning);
 
 it("the leader's verdicts suffice", async () => {
   const pods = [await pod('n0'), await pod('n1', [{ node: 'n0', ...WORKING }])];
-  expect(await fetchVerdicts(pods, warn)).toEqual(new Map([['n0', WORKING]]));
+  expect(await fetchVerdicts(pods, warn)).toEqual(new Map([['n0', { ...WORKING, leads: false, unreached: [] }]]));
 });
 
 it('an update waits while the leader may be a pod that cannot be asked', async () => {
