@@ -1,5 +1,6 @@
 /** The check for low disk space. Every member stores the same data, so the leader considers every voter's disk. */
 import { step } from '../../raft/raft.js';
+import type { Member } from '../../raft/types.js';
 import { followers, someDiskLow } from '../../raft/view.js';
 import { type Context, log } from '../state.js';
 import { clearAlarm, raiseAlarm } from './alarms.js';
@@ -12,6 +13,14 @@ export function diskIsLow(context: Context): boolean {
   const low = voters.filter((each) => each.diskLow).length;
   const all = voters.length + 1;
   return all - low < Math.floor(all / 2) + 1;
+}
+
+/** Returns the members below the free-disk limit. A removal must not leave them half of the votes. */
+export function membersWithoutSpace(context: Context): { readonly member: Member; readonly reason: string }[] {
+  const all = [{ member: context.options.self, diskLow: ownDiskLow(context) }, ...followers(context.raft)];
+  return all
+    .filter(({ diskLow }) => diskLow)
+    .map(({ member }) => ({ member, reason: `${member.node} is below the free-disk limit` }));
 }
 
 /** Records a measurement of free space, and starts or ends the alarm. */

@@ -10,6 +10,7 @@ import type { Member, MemberAddress, Roster } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
 import { rolledBackMembers } from '../health/alarms.js';
 import { diskReportOf, evidenceSince, testDisks } from '../health/disk-test.js';
+import { membersWithoutSpace } from '../health/disk-space.js';
 import { impairedMembers } from '../health/verdicts.js';
 import { reject, respond } from '../leader/respond.js';
 import type { LeaderRequest } from '../leader/state.js';
@@ -131,7 +132,7 @@ export function plannedStep(
     since: index,
     lastIndex: lastIndex(raft),
     followers: followers(raft),
-    impaired: impairedMembers(context),
+    impaired: [...impairedMembers(context), ...(call.change.type === 'remove' ? membersWithoutSpace(context) : [])],
     untested: members.filter((member) => (provenSince(member) ?? askedAt) < askedAt),
     draining: members.filter((member) => diskReportOf(context, member)?.isDraining === true),
     rolledBack: rolledBackMembers(context),

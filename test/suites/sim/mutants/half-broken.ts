@@ -367,4 +367,14 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     source: FITNESS_DOC,
     code: 'GAP',
   },
+  {
+    name: 'removal-leaves-full-disks',
+    area: 'raft',
+    file: 'src/replica/health/disk-space.ts',
+    text: '.filter(({ diskLow }) => diskLow)',
+    replacement: '.filter(({ diskLow }) => diskLow && all.length === 0)',
+    rule: 'A removal leaves a majority that has the space to grant.',
+    source: FITNESS_DOC,
+    code: 'VERDICT',
+  },
 ];

@@ -55,6 +55,8 @@ export const ACCESS_SCENARIOS: readonly Scenario[] = [
       const bringBack = pick(random, ABSENCES)(stage, away);
       await revoke(stage, checker, stage.others(away));
       await stage.wait(chance(random, 500) ? LONG_MS : between(random, 0, 500));
+      // No connection outlives its process, so a new process never gets a copy of a heartbeat to the old one.
+      if (!away.up) stage.world.network.forgetMessages();
       bringBack();
       await stage.wait(between(random, 0, 1_000));
       const current = await stage.leader();
