@@ -99,6 +99,7 @@ export function startElection(raft: Raft, transfer: boolean): void {
   becomeFollower(raft, term, undefined);
   setHard(raft, { term, vote: self });
   restartTimer(raft);
+  raft.timer.electionAt = raft.ticks;
   const attempt = ++raft.attempt;
   raft.role = { type: 'candidate', stage: 'real', term, attempt, firstAttempt: attempt, votes: new Map() };
   const last = lastPosition(raft.log);

@@ -29,7 +29,7 @@ export function becomeLeader(raft: Raft): void {
     termStart: next,
     electedAt: raft.ticks,
     // The first replies take as long as the votes did.
-    awaitsRepliesUntil: raft.ticks + 2 * raft.timer.elapsed,
+    awaitsRepliesUntil: raft.ticks + 2 * (raft.ticks - raft.timer.electionAt),
     uncommittedBytes: payloadBytes(entriesIn(log, raft.commit, next - 1)),
     lastIndexAtTick: next,
     heartbeatElapsed: 0,

@@ -101,6 +101,8 @@ export interface Persistence {
 
 /** The election timer, in ticks. */
 export interface Timer {
+  /** The tick at which this member last began an election. */
+  electionAt: number;
   elapsed: number;
   timeout: number;
   /** The number of terms that this member has entered since its backoff last ended; see `backoff.ts`. */

@@ -191,7 +191,7 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     name: 'new-leader-awaits-no-replies',
     area: 'raft',
     file: 'src/raft/leader.ts',
-    text: 'raft.ticks + 2 * raft.timer.elapsed',
+    text: 'raft.ticks + 2 * (raft.ticks - raft.timer.electionAt)',
     replacement: 'raft.ticks',
     rule: 'A new leader waits for its first replies as long as it has waited for the votes.',
     source: FITNESS_DOC,
