@@ -50,9 +50,9 @@ export function quorumRepliedAt(raft: Raft, leader: LeaderState): number {
  */
 export function awaitsSlowVoters(raft: Raft, leader: LeaderState): boolean {
   if (raft.ticks - leader.electedAt >= SLOW_VOTER_TIMEOUTS * raft.options.electionMaxTicks) return false;
+  const isStoringTerm = (peer: Peer): boolean => peer.match === 0 && raft.paths.get(peer.member.node) === 'steady';
   const counts = (peer: Peer | undefined): boolean =>
-    peer !== undefined &&
-    (isInContact(raft, peer) || (peer.match === 0 && raft.paths.get(peer.member.node) === 'steady'));
+    peer !== undefined && (isInContact(raft, peer) || isStoringTerm(peer));
   const { voterSets } = currentConfiguration(raft.configurations);
   return quorumValue(voterSets, (voter) => Number(voter === raft.key || counts(leader.peers.get(voter)))) === 1;
 }

@@ -24,7 +24,7 @@ export class MessageStream implements StreamHandler {
   readonly #emit: (event: Event) => void;
   readonly #onEnd: (stream: MessageStream) => void;
   readonly #replies = new SendQueue(REPLY_LIMITS);
-  #frames = 0;
+  readonly #incoming: Incoming;
 
   /** `onEnd` is called once, when the stream has ended. */
   constructor(
@@ -36,6 +36,7 @@ export class MessageStream implements StreamHandler {
   ) {
     this.node = hello.node;
     this.#self = self;
+    this.#incoming = incoming;
     this.#hello = hello;
     this.#emit = emit;
     this.#onEnd = onEnd;
@@ -45,7 +46,6 @@ export class MessageStream implements StreamHandler {
   }
 
   frame(bytes: Buffer): void {
-    this.#frames++;
     receiveMessages(bytes, this.#self, this.#hello, this.#emit);
   }
 
@@ -55,9 +55,9 @@ export class MessageStream implements StreamHandler {
     if (!replaced) this.#emit({ type: 'streamEnded', node: this.node });
   }
 
-  /** The number of frames with messages so far. */
+  /** See {@link Incoming.frames}. */
   get frames(): number {
-    return this.#frames;
+    return this.#incoming.frames;
   }
 
   /** Sends a reply back on this stream. The reply is dropped if the queue is full. */

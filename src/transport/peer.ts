@@ -61,7 +61,6 @@ export class Peer {
   #address: string | undefined;
   /** The hello that the peer sent on the control stream. */
   #other: Hello | undefined;
-  #acknowledgesCalls = false;
   /** Replaced when the address changes, because failures at the old address say nothing about the new one. */
   #outages: OutageLog | undefined;
 
@@ -136,8 +135,9 @@ export class Peer {
     const sent = this.#links.forward.send(
       partFrame(encodeForwardedCall({ id, term, principal, timeoutMs, longPollMs, call })),
     );
+    const acknowledgesCalls = (this.#other?.format ?? 0) >= FORWARD_ACK_VERSION;
     if (!sent) this.#forwarded.take(of);
-    else if (this.#acknowledgesCalls) this.#acknowledgement.incur();
+    else if (acknowledgesCalls) this.#acknowledgement.incur();
     return sent;
   }
 
@@ -176,7 +176,6 @@ export class Peer {
 
   #greeted(other: Hello): void {
     this.#other = other;
-    this.#acknowledgesCalls = other.format >= FORWARD_ACK_VERSION;
     this.#links.echo.start();
     this.path.start(other.boot);
   }

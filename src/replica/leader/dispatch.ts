@@ -295,7 +295,7 @@ function repeatGrant(context: Context, leadership: Leadership, request: LeaderRe
 /** Whether a client's entry in flight may end the lease. A retry must not overtake it. */
 function isEnding(leadership: Leadership, { domain, token }: Lease, requestId: RequestId): boolean {
   if (!mayBeFreed(leadership, nameOf(domain))) return false;
-  return [...leadership.pending.values()].some(({ command }) => {
+  return leadership.pending.values().some(({ command }) => {
     if (command.type === 'withdraw') return command.requestId === requestId;
     if (command.type === 'forceRelease') return nameOf(command.domain) === nameOf(domain);
     return command.type === 'release' && command.token === token;

@@ -123,6 +123,8 @@ export function plannedStep(
   // The evidence about the paths takes two seconds, which only a change that lowers the redundancy is worth.
   const provenSince = (member: Member): number | undefined =>
     call.change.type === 'remove' ? evidenceSince(context, member) : diskReportOf(context, member)?.passed;
+  // Other changes may be the remedy for full disks.
+  const withoutSpace = call.change.type === 'remove' ? membersWithoutSpace(context) : [];
   const facts: MemberFacts = {
     self: options.self,
     cluster: genesis.cluster,
@@ -132,7 +134,7 @@ export function plannedStep(
     since: index,
     lastIndex: lastIndex(raft),
     followers: followers(raft),
-    impaired: [...impairedMembers(context), ...(call.change.type === 'remove' ? membersWithoutSpace(context) : [])],
+    impaired: [...impairedMembers(context), ...withoutSpace],
     untested: members.filter((member) => (provenSince(member) ?? askedAt) < askedAt),
     draining: members.filter((member) => diskReportOf(context, member)?.isDraining === true),
     rolledBack: rolledBackMembers(context),
