@@ -269,9 +269,9 @@ class Pump {
     return this.#waiting.length > 0;
   }
 
-  /** True if the sender's socket is closed and no delivery is held back. */
+  /** True if the sender's socket is closed and no delivery is held back or delayed. A block may yet hold a delayed one. */
   get ended(): boolean {
-    return this.#from.destroyed && this.#waiting.length === 0;
+    return this.#from.destroyed && this.#waiting.length === 0 && this.#delayed.length === 0;
   }
 
   /** Holds back all deliveries for `ms`, or with Infinity until {@link flush}. */

@@ -60,3 +60,25 @@ it('a connection that closes during a partition is closed at the other end when 
     server.close();
   }
 });
+
+it('the delayed bytes of a sender that dies behind a partition all arrive when it heals', async () => {
+  const accepted: Socket[] = [];
+  const server = createServer((socket) => accepted.push(socket)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const proxy = await TcpProxy.start((server.address() as AddressInfo).port);
+  let received = '';
+  const client = connect(proxy.port, '127.0.0.1').on('data', (bytes) => (received += String(bytes)));
+  try {
+    await until('the connection', () => accepted.length === 1);
+    proxy.delay(300);
+    proxy.partition();
+    accepted[0]?.end('last words');
+    await until('the bytes to be held', () => proxy.holdsBytes);
+    proxy.heal();
+    await until('all bytes', () => received === 'last words');
+  } finally {
+    client.destroy();
+    await proxy.close();
+    server.close();
+  }
+});
