@@ -62,7 +62,8 @@ fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace,
                          in the fleets and in halfway, network has TLS but no delay
   --against REF|DIR      also measure the nodes and clients of the last release, a commit or a built directory;
                          --systems may limit that to some of ${[...TWINS.values()].join(', ')};
-                         in the fleets, its clients call the nodes of this build
+                         in the fleets, its clients call the nodes of this build;
+                         in outage, its nodes serve the clients of this build
   --clients N            the size of the fleets (default: ${SIZES.full.fleet.clients} at the full size)
   --separate-cores       in the fleets, run all servers on one core and all clients on another; needs taskset
   --slow-hosts           --separate-cores, with two busy loops on the servers' core during the faults;

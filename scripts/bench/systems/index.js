@@ -12,6 +12,7 @@ import { zookeeper } from './zookeeper.js';
 /**
  * @typedef {object} Systems
  * @property {Fencepost[]} builds this build and the one to compare with, through their TypeScript clients
+ * @property {Fencepost[]} nodes the same builds, even if their TypeScript clients are not measured
  * @property {System[]} clients the same builds through their other clients, and ZooKeeper through kazoo
  * @property {System[]} fleets the client libraries of both builds, each with the nodes of this build
  * @property {System[]} peers the installed ones of etcd and ZooKeeper
@@ -39,6 +40,7 @@ export async function findSystems({ systems, against, workloads, settings }) {
   /** @type {Systems} */
   const found = {
     builds: builds.filter(({ name }) => systems.includes(name)),
+    nodes: builds,
     clients: [],
     fleets: [],
     peers: [],
@@ -56,7 +58,7 @@ export async function findSystems({ systems, against, workloads, settings }) {
     ? Object.entries(DRIVERS)
     : []) {
     for (const build of builds) {
-      const name = build.name === 'against' ? `${client}-against` : client;
+      const name = systemName(client, build);
       if (!systems.includes(name)) continue;
       const driver = await orSkip(name, () => driverOf(build.root));
       if (driver === undefined) continue;
@@ -88,6 +90,16 @@ export async function findSystems({ systems, against, workloads, settings }) {
     });
   }
   return found;
+}
+
+/**
+ * Returns the name under which the results of a client with this build appear.
+ * @param {string} client
+ * @param {Fencepost} build
+ */
+export function systemName(client, build) {
+  if (build.name !== 'against') return client;
+  return client === 'fencepost' ? 'against' : `${client}-against`;
 }
 
 /**

@@ -3,13 +3,15 @@
  * endpoints, and ours have default options. The holder releases through a follower, as soon as it can.
  */
 import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startTestCluster } from '../../../dist/testing/index.js';
+import { pathToFileURL } from 'node:url';
 import { importTestModule } from '../builds.js';
 import { buildPrograms } from '../load/adapters.js';
 import { Load } from '../load/load.js';
 import { until } from '../processes.js';
 import { etcd } from '../systems/etcd.js';
+import { systemName } from '../systems/index.js';
 
 const FAULTS = /** @type {const} */ (['killed', 'partitioned', 'frozen']);
 /** A run fails if a waiter has no grant after this time. */
@@ -30,7 +32,11 @@ export async function outage(session) {
   const programs = await buildPrograms(session.options.systems, built);
   const peers = session.systems.peers.filter(({ name }) => name === 'etcd');
   const turns = FAULTS.flatMap((fault) => [
-    { name: `fencepost, ${fault}`, fault, measure: () => inFencepost(programs, fault) },
+    ...session.systems.nodes.map((build) => ({
+      name: `${build.name}, ${fault}`,
+      fault,
+      measure: () => inFencepost(build, programs, fault),
+    })),
     ...peers.map(({ driver }) => ({ name: `etcd, ${fault}`, fault, measure: () => inEtcd(driver, fault) })),
   ]);
   await session.alternate(turns, async ({ fault, measure }, run) => {
@@ -41,10 +47,13 @@ export async function outage(session) {
 }
 
 /**
+ * @param {import('../systems/fencepost.js').Fencepost} build provides the nodes; the clients are always those of this build
  * @param {readonly Program[]} programs
  * @param {Fault} fault
  */
-async function inFencepost(programs, fault) {
+async function inFencepost(build, programs, fault) {
+  /** @type {typeof import('../../../dist/testing/index.js')} */
+  const { startTestCluster } = await import(pathToFileURL(join(build.root, 'dist/testing/index.js')).href);
   const { Adapter, granted } = await importTestModule('suites/clients/conformance/adapter.ts');
   const cluster = await startTestCluster();
   /** @type {AsyncDisposable[]} */
@@ -63,7 +72,8 @@ async function inFencepost(programs, fault) {
         .granted;
       const pending = granted(adapter.send('acquire', { domain, ttlMs: DEFAULT_TTL_MS, waitMs: 600_000 }));
       pending.catch(() => undefined);
-      waiters.push({ name: domain, granted: pending, release: () => call('Release', { lease: { domain, token } }) });
+      const name = systemName(domain, build);
+      waiters.push({ name, granted: pending, release: () => call('Release', { lease: { domain, token } }) });
     }
     await settle(2_000);
     const leader = await cluster.leader();
