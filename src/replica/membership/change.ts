@@ -8,6 +8,7 @@ import { keyOf } from '../../raft/member.js';
 import { step } from '../../raft/raft.js';
 import type { Member, MemberAddress, Roster } from '../../raft/types.js';
 import { followers, lastIndex, membershipOf } from '../../raft/view.js';
+import { checkpointBefore } from '../expiry/before-transfer.js';
 import { rolledBackMembers } from '../health/alarms.js';
 import { diskReportOf, evidenceSince, testDisks } from '../health/disk-test.js';
 import { membersWithoutSpace } from '../health/disk-space.js';
@@ -35,7 +36,14 @@ export function changeMembers(
     unfinished?.change === describe(call) && request.arrivedAt - unfinished.repliedAt < context.options.electionMaxMs;
   const askedAt = isRepeated ? unfinished.askedAt : request.arrivedAt;
   if (!isRepeated && context.options.diskTestMs !== undefined) testDisks(context);
-  leadership.membership.work.push({ request, call, askedAt, asked: undefined, found: undefined });
+  leadership.membership.work.push({
+    request,
+    call,
+    askedAt,
+    asked: undefined,
+    found: undefined,
+    hasBegunTransfer: false,
+  });
 }
 
 /** Records the identity that the process at a peer address reported. */
@@ -72,6 +80,12 @@ function advance(context: Context, leadership: Leadership, work: MemberWork): vo
       if (work.asked === undefined) {
         work.asked = next.peerAddress;
         context.out.push({ type: 'identify', node: call.change.node, peerAddress: next.peerAddress });
+      }
+      break;
+    case 'transfer':
+      if (!work.hasBegunTransfer) {
+        work.hasBegunTransfer = true;
+        checkpointBefore(context, leadership, () => step(context.raft, { type: 'transfer', to: undefined }));
       }
       break;
     case 'reconfigure': {

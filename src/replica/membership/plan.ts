@@ -47,6 +47,8 @@ export type MemberStep = { readonly progress: string } & (
   | { readonly type: 'refuse'; readonly reason: Reason }
   /** Ask the process at this address for its identity, then plan again. */
   | { readonly type: 'identify'; readonly peerAddress: string }
+  /** Transfer the leadership. The next leader continues the change. */
+  | { readonly type: 'transfer' }
   | { readonly type: 'reconfigure'; readonly to: Roster }
 );
 
@@ -120,7 +122,11 @@ function remove(facts: MemberFacts, node: NodeId, force: boolean): MemberStep {
   const to = { voters: without(voters, node), learners: without(learners, node), addresses };
   if (to.voters.length === 0) return reject('WOULD_LOSE_QUORUM', `${node} is the only voter and cannot be removed`);
   const isVoter = to.voters.length < voters.length;
-  return (isVoter ? checkQuorum(facts, to.voters, force) : undefined) ?? reconfigure(to);
+  const obstacle = isVoter ? checkQuorum(facts, to.voters, force) : undefined;
+  if (obstacle !== undefined) return obstacle;
+  // A leader knows only its own paths. The other voters may be unable to reach each other, which their leader would see.
+  const isOwnRemoval = node === facts.self.node && !force;
+  return isOwnRemoval ? { type: 'transfer', progress: `${node} first transfers its leadership` } : reconfigure(to);
 }
 
 /** Adds the new directory as a learner. The old directory stays a voter until one joint change swaps the two. */

@@ -15,6 +15,8 @@ export interface MemberWork {
   /** The peer address that the leader asked for its identity. `found` is the result. */
   asked: string | undefined;
   found: Identity | undefined;
+  /** A transfer holds back all proposals, so a call begins at most one. */
+  hasBegunTransfer: boolean;
 }
 
 /** A leadership transfer request. It outlives the leadership in which it started. */

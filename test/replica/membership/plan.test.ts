@@ -86,6 +86,7 @@ function next(change: MemberChange, given: Given = {}, found?: Identity, force =
     case 'refuse':
       return `${step.reason}: ${step.progress}`;
     case 'identify':
+    case 'transfer':
     case 'wait':
     case 'done':
       return `${step.type}: ${step.progress}`;
@@ -175,6 +176,13 @@ describe('remove', () => {
     expect(next(remove, { impaired: 'n3/a' })).toMatch(/^WOULD_LOSE_QUORUM: .*\(n3 is stuck\): repair them first/);
     expect(next(remove, { impaired: 'n3/a' }, undefined, true)).toContain('n1/a n3/a |');
     expect(next(remove, { impaired: 'n2/a' })).toContain('n1/a n3/a |');
+  });
+
+  it('leaves the removal of the leader to its successor, unless it is forced or bound to fail', () => {
+    const own = { ...remove, node: N('n1') };
+    expect(next(own)).toBe('transfer: n1 first transfers its leadership');
+    expect(next(own, {}, undefined, true)).toContain('n2/a n3/a |');
+    expect(next(own, { heard: 'n2/a' })).toMatch(/^WOULD_LOSE_QUORUM/);
   });
 
   it('waits while a new leader does not yet know which members respond', () => {

@@ -377,4 +377,14 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     source: FITNESS_DOC,
     code: 'VERDICT',
   },
+  {
+    name: 'leader-removes-itself',
+    area: 'raft',
+    file: 'src/replica/membership/plan.ts',
+    text: 'const isOwnRemoval = node === facts.self.node && !force;',
+    replacement: 'const isOwnRemoval = false as boolean;',
+    rule: 'A leader leaves its own removal to its successor, which knows its own paths to the other voters.',
+    source: FITNESS_DOC,
+    code: 'VERDICT',
+  },
 ];

@@ -72,29 +72,25 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
   ...Object.entries(FAULTS).map(([name, fault]): Scenario => ({
     name: `one node: ${name}`,
-    weight: 4,
     overrides,
     run: (stage, leader) => surviveOneNode(stage, leader, fault),
   })),
-  { name: 'a challenge ends in a split vote', weight: 4, overrides, run: splitVote },
+  { name: 'a challenge ends in a split vote', overrides, run: splitVote },
   {
     name: 'a stuck leader feeds one follower',
-    weight: 2,
     overrides: (parameters) => ({ ...overrides(parameters), ...sameMachines(5) }),
     run: feedOneFollower,
   },
-  { name: 'only the deposed leader can lead', weight: 4, overrides, run: reelect },
-  { name: 'a transfer beside a wrong MTU', weight: 2, overrides, run: transferToFitVoter },
-  { name: 'all nodes: lossy links', weight: 4, overrides, run: surviveLossEverywhere },
+  { name: 'only the deposed leader can lead', overrides, run: reelect },
+  { name: 'a transfer beside a wrong MTU', overrides, run: transferToFitVoter },
+  { name: 'all nodes: lossy links', overrides, run: surviveLossEverywhere },
   {
     name: 'all nodes: wrong MTU',
-    weight: 4,
     overrides,
     run: (stage) => keepLeader(stage, impairing(WRONG_MTU), [MAX_GAP_MS, MAX_GAP_MS]),
   },
   {
     name: 'all nodes: slow disk',
-    weight: 4,
     overrides: withDefaultSnapshots,
     run(stage) {
       const syncMs = between(stage.random, 300, 2_000);
@@ -108,11 +104,10 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
       );
     },
   },
-  { name: 'all nodes: slow links', weight: 4, overrides, run: electOverSlowLinks },
-  { name: 'all nodes: narrow links', weight: 4, overrides, run: burstOverNarrowLinks },
+  { name: 'all nodes: slow links', overrides, run: electOverSlowLinks },
+  { name: 'all nodes: narrow links', overrides, run: burstOverNarrowLinks },
   {
     name: 'all nodes: connections forgotten',
-    weight: 2,
     overrides,
     run: (stage) =>
       keepGranting(stage, ({ members, network }) => {
@@ -121,7 +116,6 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'no call reaches the leader',
-    weight: 2,
     overrides,
     run: (stage, { node: leader }) =>
       keepGranting(stage, ({ members, network: { wire } }) => {

@@ -15,12 +15,13 @@ const LINK_FAULTS: readonly Impairment[] = [
 ];
 
 export const NARROW_STOP_SCENARIOS: readonly Scenario[] = [
-  { name: 'a removal beside a draining voter', weight: 2, overrides: loadOverrides, run: removeBesideDrain },
-  { name: 'a probe in a quiet cluster', weight: 3, overrides: loadOverrides, run: probeQuietVoter },
-  { name: 'a stop beside full disks', weight: 1, overrides: loadOverrides, run: stopBesideFullDisks },
-  { name: 'a stop beside a slow disk', weight: 2, overrides: withDefaultSnapshots, run: stopBesideSlowDisk },
-  { name: 'a stop beside a hung disk', weight: 2, overrides: loadOverrides, run: stopBesideHungDisk },
-  scenario('a stop right after a repair', stopAfterRepair, { weight: 2 }),
+  { name: 'a removal beside a draining voter', overrides: loadOverrides, run: removeBesideDrain },
+  { name: 'a removal of the only link', overrides: loadOverrides, run: removeOnlyLink },
+  { name: 'a probe in a quiet cluster', overrides: loadOverrides, run: probeQuietVoter },
+  { name: 'a stop beside full disks', overrides: loadOverrides, run: stopBesideFullDisks },
+  { name: 'a stop beside a slow disk', overrides: withDefaultSnapshots, run: stopBesideSlowDisk },
+  { name: 'a stop beside a hung disk', overrides: loadOverrides, run: stopBesideHungDisk },
+  scenario('a stop right after a repair', stopAfterRepair),
 ];
 
 /** The draining voter still passes every test, but exits right after the change. */
@@ -36,6 +37,22 @@ async function removeBesideDrain(stage: Stage, leader: SimMember): Promise<void>
     stage.world.report({ code: 'VERDICT', text: 'the leader removed a voter while another was shutting down' });
   load.stop();
   draining.start();
+}
+
+/** The followers cannot reach each other, so they can form no majority without the leader, which does not know that. */
+async function removeOnlyLink(stage: Stage, leader: SimMember): Promise<void> {
+  const load = await Load.start(stage, Infinity);
+  const one = stage.other(leader);
+  const another = stage.other(leader, one);
+  stage.partition([one], [another]);
+  stage.partition([another], [one]);
+  await stage.wait(PROBE_DELAY_MS);
+  if ((await allowsRemoval(stage, leader)) && (await load.longestGapMs(WATCHED_MS)) > WATCHED_MS / 2)
+    stage.world.report({
+      code: 'VERDICT',
+      text: `the removal of ${leader.node} left voters that cannot reach each other`,
+    });
+  load.stop();
 }
 
 /** Clients only renew, so nothing but the probe can show the follower's fault before the cluster needs that follower. */

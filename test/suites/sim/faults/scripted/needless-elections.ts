@@ -17,8 +17,8 @@ const LARGE_LEASES = 30;
 
 /** Scenarios in which no rule for a half-broken node may apply. */
 export const NEEDLESS_ELECTION_SCENARIOS: readonly Scenario[] = [
-  { name: 'a snapshot fills a link', weight: 3, overrides: snapshotOverrides(3), run: fillLink },
-  { name: 'commits wait for two snapshots', weight: 3, overrides: snapshotOverrides(5), run: waitForSnapshots },
+  { name: 'a snapshot fills a link', overrides: snapshotOverrides(3), run: fillLink },
+  { name: 'commits wait for two snapshots', overrides: snapshotOverrides(5), run: waitForSnapshots },
 ];
 
 /** The log is short, so a member that was down needs a snapshot, and that has many chunks. */

@@ -23,7 +23,7 @@ const TOLERANCE = 1.25;
 const DURATION_MS = 40 * TTL_MS;
 
 /** The nodes share one core. The leader is killed, and all nodes then restart in turn. */
-export const OVERLOAD_SCENARIO: Scenario = { name: 'overloaded fleet', weight: 2, overrides, run };
+export const OVERLOAD_SCENARIO: Scenario = { name: 'overloaded fleet', overrides, run };
 
 function overrides(parameters: Parameters): Partial<Parameters> {
   const fleet = fleetOverrides(parameters, DOMAINS, SCALE);
