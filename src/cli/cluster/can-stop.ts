@@ -110,10 +110,12 @@ export function lacksNewEvidence({ evidenceAgeMs = 0 }: Pick<MemberView, 'eviden
 
 /** Returns how many of `voters` the best next leader reaches, including itself. */
 function largestGroup(voters: readonly MemberView[], answers: readonly GetStatusAnswer[]): number {
-  const sizes = voters.map((next) => {
-    const seen = answers.find(({ node }) => node === next.node)?.members ?? [];
-    const unreached = seen.filter(({ verdict }) => verdict !== undefined).map(({ node }) => node);
-    return voters.filter(({ node }) => !unreached.includes(node)).length;
-  });
+  const doubts = (from: NodeId, to: NodeId): boolean => {
+    const seen = answers.find(({ node }) => node === from)?.members ?? [];
+    return seen.some(({ node, verdict }) => node === to && verdict !== undefined);
+  };
+  // The two ends of a path test it at different times, so one may not have noticed its fault yet.
+  const reaches = (from: NodeId, to: NodeId): boolean => !doubts(from, to) && !doubts(to, from);
+  const sizes = voters.map((next) => voters.filter(({ node }) => reaches(next.node, node)).length);
   return Math.max(0, ...sizes);
 }

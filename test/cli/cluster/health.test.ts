@@ -345,6 +345,11 @@ describe("the leader's verdicts", () => {
       1, 1, 0,
     ]);
   });
+
+  it('keep the leader if only one follower has noticed that the path between them is broken', async () => {
+    const replies = through([leaderSees({}), up('n3')], status('n1', { members: judged({ n3: 'unproven' }) }));
+    expect((await run('member can-stop n2 --timeout-ms 1 --endpoints a:1', replies)).code).toBe(1);
+  });
 });
 
 describe('missed work', () => {

@@ -387,4 +387,14 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     source: FITNESS_DOC,
     code: 'VERDICT',
   },
+  {
+    name: 'path-judged-by-one-end',
+    area: 'raft',
+    file: 'src/cli/cluster/can-stop.ts',
+    text: '!doubts(from, to) && !doubts(to, from)',
+    replacement: '!doubts(from, to)',
+    rule: 'can-stop relies on a path between two followers only if neither has seen it fail.',
+    source: FITNESS_DOC,
+    code: 'VERDICT',
+  },
 ];
