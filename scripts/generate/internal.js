@@ -283,8 +283,10 @@ function formatFunction(message) {
         return implicit ? `if (${value} !== ${scalarOf(field).zero}) ${raise}` : raise;
       }),
     );
+  // A required field raises the format whatever its value.
+  const parameter = steps.some((step) => step.includes('message.')) ? 'message' : '_message';
   return `/** Returns the lowest format that has all the fields that are set. */
-    export function formatOf${message.name}(message: Omit<types.${message.name}, 'format'>): number {
+    export function formatOf${message.name}(${parameter}: Omit<types.${message.name}, 'format'>): number {
       let format = 1;
       ${steps.join('\n')}
       return format;

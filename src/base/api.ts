@@ -12,6 +12,13 @@ import type { DomainDetails, ListQuery, ListScan } from './list-query.js';
 import type { LimitCheckView } from './missed-work.js';
 import type { Revision } from './revision.js';
 import type {
+  ChangeScheduleAnswer,
+  ChangeScheduleCall,
+  ListSchedulesAnswer,
+  ListSchedulesCall,
+  RunView,
+} from './schedules.js';
+import type {
   ChangeSemaphoreAnswer,
   ChangeSemaphoreCall,
   ListSemaphoresAnswer,
@@ -40,6 +47,8 @@ export interface LeaseView extends LeaseOptions {
   readonly grantedAtUnixMs: number;
   /** In the grant of a shared lease: what the reader renews and releases. */
   readonly share?: LeaseRef;
+  /** In the grant of a scheduled acquire. */
+  readonly run?: RunView;
   /** In a read or a denial, if the lease has a crash grace. */
   readonly lifeline?: LifelineStatus;
 }
@@ -210,6 +219,8 @@ export type ForwardableCall =
   | ChangeLimitsCall
   | ChangeSemaphoreCall
   | ListSemaphoresCall
+  | ChangeScheduleCall
+  | ListSchedulesCall
   | ChangeMembersCall;
 /** Every call that a node accepts. */
 export type Call = ForwardableCall | GetStatusCall | GetStateHashCall | GetHistoryCall;
@@ -435,6 +446,8 @@ export type Answer =
   | ChangeLimitsAnswer
   | ChangeSemaphoreAnswer
   | ListSemaphoresAnswer
+  | ChangeScheduleAnswer
+  | ListSchedulesAnswer
   | ChangeMembersAnswer
   | TransferLeadershipAnswer
   | GetStatusAnswer

@@ -27,5 +27,7 @@ export const ACCESS_RULES_VERSION = 9;
 export const DISK_TEST_VERSION = 9;
 /** A node that allows this version acknowledges forwarded calls. */
 export const FORWARD_ACK_VERSION = 9;
+/** From this version on, a domain may have a schedule. */
+export const SCHEDULE_VERSION = 10;
 /** The highest version that this build supports. */
-export const LATEST_CLUSTER_VERSION = 9;
+export const LATEST_CLUSTER_VERSION = 10;

@@ -4,6 +4,7 @@
  */
 import { MAX_SEMAPHORE_NAME_BYTES } from './domain.js';
 import type { RequestId } from './ids.js';
+import type { ScheduleSpec } from './schedules.js';
 
 /** Who sees an option in a view of the lease. */
 export type Audience = 'everyone' | 'holder' | 'nobody';
@@ -28,6 +29,8 @@ const OPTIONS = {
   crashGraceMs: option('crash_grace_ms', 'holder', 5_000),
   /** The id of that lifeline. It is a secret like a request id. */
   lifelineId: option('lifeline_id', 'nobody', '00000000-0000-4000-8000-000000000001' as RequestId),
+  /** The schedule for whose next run the request waits. */
+  schedule: option<ScheduleSpec>('schedule', 'nobody', { cron: '', timeZone: '', everyMs: 100, latestOnly: false }),
 };
 
 /** An unset option has no property, so that most records keep their size. */

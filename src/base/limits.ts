@@ -185,3 +185,5 @@ export const EXPIRY_MARGIN_MS = 100;
 
 /** The date of this release, 2026-12-01. An earlier wall clock must be wrong, so bootstrap rejects it. */
 export const BUILD_DATE_UNIX_MS = 1_796_083_200_000;
+/** The schedules of a cluster. Applying an entry depends on it, so a change needs a new cluster version. */
+export const MAX_SCHEDULES = 40_000;

@@ -50,7 +50,18 @@ export function missedWorkText(check: LimitCheckView, duration: (ms: number) => 
       return `is held too long: its lease is ${age} old, and its limit is ${limit}`;
     case 'vacancy':
       return `is vacant: it has had no holder for ${age}, and its limit is ${limit}`;
+    case 'late':
+      return `is late: its oldest unfinished run was due ${age} ago`;
+    case 'failing':
+      return `is failing: no attempt has succeeded at the run that was due ${age} ago`;
+    case 'suspended':
+      return 'is suspended, and starts no run without an operator';
     default:
       return `has exceeded its limit ${check.limit} of ${limit}`;
   }
+}
+
+/** Whether the check concerns a schedule, and not a monitored domain. */
+export function isOfSchedule({ limit }: LimitCheckView): boolean {
+  return limit === 'late' || limit === 'failing' || limit === 'suspended';
 }

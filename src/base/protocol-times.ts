@@ -129,6 +129,8 @@ export const MAX_RENEW_BACKOFF_MS = 1_000;
 export const CLOCK_CHECK_MS = 1_000;
 /** How long a close waits for work. Renewals have ended by then, and a 3 s lease has about this much time left. */
 export const CLOSE_WORK_MS = 2_000;
+/** How long a close first waits for running scheduled jobs, whose leases it keeps renewing. */
+export const CLOSE_JOB_MS = 60_000;
 /** How long a close waits for releases and withdrawals. */
 export const CLOSE_CLEANUP_MS = { typescript: 2_000, python: 2_000, go: 2_000, java: 3_000 } as const;
 

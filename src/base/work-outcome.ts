@@ -6,7 +6,11 @@ const NOTES = {
   no_progress: 'progress timeout',
   time_limit: 'time limit',
   abandoned: 'abandoned',
+  succeeded: undefined,
 } as const;
+
+/** The note of a scheduled run whose release reports no outcome. */
+export const ABANDONED_NOTE = NOTES.abandoned;
 
 type WorkOutcome = keyof typeof NOTES;
 
@@ -22,9 +26,9 @@ export interface WorkEnd {
   readonly signal?: string;
 }
 
-/** Returns the note for the lease's tenure, or undefined without an outcome. */
+/** Returns the note for the lease's tenure, or undefined if the holder reports no failure. */
 export function outcomeNote({ outcome, exitCode, signal }: WorkEnd): string | undefined {
-  if (outcome === undefined) return undefined;
+  if (outcome === undefined || outcome === 'succeeded') return undefined;
   if (exitCode !== undefined) return `${NOTES[outcome]} with exit code ${exitCode}`;
   return signal === undefined ? NOTES[outcome] : `${NOTES[outcome]} with signal ${signal}`;
 }

@@ -1,11 +1,13 @@
 /** The client's public methods. `lease/holdings.ts` manages its leases. */
 import type { Call, Freshness } from '../base/api.js';
 import { MAX_PAGE_SIZE } from '../base/limits.js';
+import { CLOSE_JOB_MS } from '../base/protocol-times.js';
 import { ClosedError, type FencepostError, UnexpectedAnswerError } from './errors.js';
 import { group } from './group/group.js';
 import { type GroupOptions, groupSettings, type ShardWork } from './group/options.js';
 import { inCallerContext } from './group/worker.js';
-import { elect, type ElectOptions } from './lease/elect.js';
+import { elect, type ElectOptions, type ElectPorts } from './lease/elect.js';
+import { type Job, schedule, type ScheduleOptions, scheduleSettings } from './lease/schedule.js';
 import { Holdings } from './lease/holdings.js';
 import type { Lease } from './lease/lease.js';
 import {
@@ -61,6 +63,8 @@ export class Client implements AsyncDisposable {
   readonly #transport: Transport;
   readonly #holdings: Holdings;
   readonly #elections = new Set<AbortController>();
+  /** The calls of `schedule`, by the controller that ends them. */
+  readonly #schedules = new Map<AbortController, Promise<void>>();
   readonly #closed = new AbortController();
   readonly #observePorts: ObservePorts;
   #closing: Promise<void> | undefined;
@@ -182,6 +186,33 @@ export class Client implements AsyncDisposable {
     } finally {
       this.#elections.delete(close);
     }
+  }
+
+  /**
+   * Runs `job` whenever a run of the schedule is due, in one of the processes that make this call. A run counts as done
+   * when `job` returns. After an error, a crash or a lost lease, the cluster grants the same run again, so `job` must be
+   * safe to repeat for one `run.dueAt`. Missed runs follow in order, and runs never overlap. A previous attempt in a paused
+   * process may still be running, and only a guard stops its writes. See docs/guides/schedules.md.
+   *
+   * Resolves after `options.signal` has aborted or the client is closed, once a running job has ended. Rejects with
+   * {@link InvalidOptionsError} for an invalid option, and on any other {@link FencepostError} that is not retryable, such
+   * as `INVALID_REQUEST` for a cron expression that can never be due.
+   */
+  async schedule(domain: string, options: ScheduleOptions, job: Job): Promise<void> {
+    const settings = scheduleSettings(domain, options);
+    checkWork('schedule', job);
+    if (this.#closing !== undefined) throw new ClosedError('The client was closed.', { outcome: 'not-done' });
+    const close = new AbortController();
+    const ports: ElectPorts = {
+      runtime: this.#runtime,
+      close: close.signal,
+      acquire: (each, retrying) => this.#holdings.acquireRun(domain, settings.spec, each, retrying),
+      warn: this.#holdings.warn,
+      warnOfWait: this.#holdings.warnOfWait.bind(undefined, domain),
+    };
+    const running = schedule(ports, settings, job);
+    this.#schedules.set(close, running);
+    await running.finally(() => this.#schedules.delete(close));
   }
 
   /**
@@ -323,7 +354,9 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Tells the work of `withLease`, `withLeases`, `elect` and `group` to stop, and gives it two seconds to end. Work that
+   * Waits up to a minute for the running jobs of `schedule`, and starts no further one.
+   *
+   * Then tells all work under a lease to stop, and gives it two seconds to end. Work that
    * still runs causes a warning. Then releases all leases, waits up to two seconds for the releases, and closes the
    * connections. Pending calls reject with {@link ClosedError}.
    *
@@ -344,12 +377,23 @@ export class Client implements AsyncDisposable {
     return this.close();
   }
 
-  #close(): Promise<void> {
+  async #close(): Promise<void> {
     const closed = new ClosedError('The client was closed.');
-    return this.#holdings.close(closed, () => {
+    // A job may still need this client for other leases.
+    if (this.#schedules.size > 0) await this.#endSchedules(closed);
+    await this.#holdings.close(closed, () => {
       this.#closed.abort();
       for (const abort of [...this.#elections]) abort.abort(closed);
     });
+  }
+
+  async #endSchedules(closed: ClosedError): Promise<void> {
+    const ended = Promise.allSettled(this.#schedules.values());
+    for (const close of this.#schedules.keys()) close.abort(closed);
+    const timeout: PromiseWithResolvers<void> = Promise.withResolvers();
+    const cancel = this.#runtime.timers.set(CLOSE_JOB_MS, timeout.resolve);
+    await Promise.race([ended, timeout.promise]);
+    cancel();
   }
 
   async #request<C extends Call>(call: C): Promise<ResponseTo<C>> {

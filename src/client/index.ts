@@ -51,6 +51,7 @@ export { shardOf } from './group/shard-of.js';
 export type { LeaseEvent, Logger } from './lease/events.js';
 export type { AcquireAllOptions, WithLeaseOptions, WithLeasesOptions } from './lease/several.js';
 export type { ElectOptions } from './lease/elect.js';
+export type { Job, Run, ScheduleOptions } from './lease/schedule.js';
 export { CLIENT_ERRORS } from './error-codes.js';
 export type { ErrorCode } from './error-codes.js';
 export {

@@ -26,6 +26,7 @@ import {
 } from '../base/limits.js';
 import { CALL_TIMEOUT_MS, MIN_CALL_TIMEOUT_MS } from '../base/protocol-times.js';
 import { type Revision, ZERO_REVISION } from '../base/revision.js';
+import type { ScheduleSpec } from '../base/schedules.js';
 import { utf8Length } from '../base/utf8.js';
 import { InvalidOptionsError } from './errors.js';
 import type { Logger } from './lease/events.js';
@@ -92,8 +93,8 @@ export interface AcquireOptions {
   readonly coolDownMs?: number;
   /**
    * How long after the grant the domain stays unavailable, even if the lease is released or expires earlier, in
-   * milliseconds, from 0 to 86 400 000. Default: 0. The cluster keeps the time, so the process need not wait. Use it to
-   * run a scheduled job on only one host. It needs cluster version 3.
+   * milliseconds, from 0 to 86 400 000. Default: 0. The cluster keeps the time, so the process need not wait. Use it if
+   * something else times a job on several hosts, and prefer {@link Client.schedule} otherwise.
    */
   readonly minHoldMs?: number;
   /**
@@ -159,6 +160,7 @@ export interface AcquireSettings {
   readonly crashGraceMs: number;
   readonly progressTimeoutMs: number;
   readonly metadata: Metadata;
+  readonly schedule?: ScheduleSpec;
   readonly signal: AbortSignal | undefined;
 }
 

@@ -22,6 +22,11 @@ export interface LastUse {
  */
 const IGNORED_GAPS = ['clock_step', 'outage'];
 
+/** Whether a lease that ended for `reason` had reached its client. A live lease has no reason, and may yet be withdrawn. */
+export function wasUsed(reason: string): boolean {
+  return reason !== '' && reason !== 'withdrawn' && reason !== 'left_queue';
+}
+
 /** Finds the last use of a name. The search continues past gaps, because a gap is no evidence of a use. */
 export async function lastUse(history: Pick<LeaseHistory, 'page'>, domain: Domain): Promise<LastUse> {
   // With a start time, the period before the bootstrap is a gap too.
@@ -31,15 +36,14 @@ export async function lastUse(history: Pick<LeaseHistory, 'page'>, domain: Domai
   let gapEndUnixMs = 0;
   let pageToken = '';
   do {
-    const { tenures, gaps, nextPageToken } = await history.page({ type: 'getHistory', ...query, pageToken });
+    const { tenures: all, gaps, nextPageToken } = await history.page({ type: 'getHistory', ...query, pageToken });
+    const tenures = all.filter(({ reason }) => wasUsed(reason));
     const hidingGaps = gaps.filter(({ reason }) => !IGNORED_GAPS.includes(reason));
     gapEndUnixMs = Math.max(gapEndUnixMs, ...hidingGaps.map(({ toUnixMs }) => toUnixMs || Infinity));
     grantedAtUnixMs = Math.max(grantedAtUnixMs, ...tenures.map((tenure) => tenure.grantedAtUnixMs));
     endedAtUnixMs = Math.max(endedAtUnixMs, ...tenures.map((tenure) => tenure.endedAtUnixMs));
     // Tenures come by their end. Slots overlap, so one that ended earlier may have begun later.
-    const isLast = tenures.some(
-      (tenure) => tenure.domain === domain || (tenure.endedAtUnixMs > 0 && tenure.endedAtUnixMs <= grantedAtUnixMs),
-    );
+    const isLast = tenures.some((tenure) => tenure.domain === domain || tenure.endedAtUnixMs <= grantedAtUnixMs);
     pageToken = isLast ? '' : nextPageToken;
   } while (pageToken !== '');
   return {

@@ -2,12 +2,14 @@
 import { FROZEN_SEMAPHORE_VERSION } from '../base/cluster-version.js';
 import type { Domain } from '../base/ids.js';
 import { type LeaseOptions, withOptions } from '../base/lease-options.js';
+import { sameSpec } from '../base/schedules.js';
 import type { CommandOf } from './commands.js';
 import { grantDomain, grantWaiter } from './grant-next.js';
 import { termsOf, endedRequest, findRequest, type FoundRequest, blockingLease, queueOf } from './lookup.js';
 import { joinQueue } from './mutate.js';
-import { overLeases, overWaiters } from './quotas.js';
+import { overLeases, overSchedules, overWaiters } from './quotas.js';
 import { conflictingTerm } from './reuse.js';
+import { createSchedule } from './runs.js';
 import { admitSemaphore, overSemaphores } from './semaphore-quota.js';
 import { targetFor } from './shares.js';
 import { slotDomain, slotsDiffer } from './slots.js';
@@ -25,6 +27,8 @@ export function acquire(state: State, command: AcquireCommand, effects: ApplyEff
   // The id may have taken effect already, and its record may have been evicted. A grant could then be the second one.
   if (command.seenRevision < forgotten) return { type: 'tooOld', forgotten };
   const { domain, slots } = command;
+  // An older program that times the job itself would otherwise run it a second time.
+  if (command.schedule === undefined && state.schedules.has(domain)) return { type: 'scheduled' };
   if (slotsDiffer(state, domain, slots)) return notGranted(state, domain, 'slots_differ');
   // The first grant creates the semaphore and takes slot 0.
   const createsSemaphore = slots > 1 && !state.slots.has(domain);
@@ -41,7 +45,7 @@ export function acquire(state: State, command: AcquireCommand, effects: ApplyEff
  * Handles an Acquire whose id is known. The result comes from the current state. A recorded response could report a
  * grant whose lease has since ended.
  *
- * The domain, TTL, holder, cool-down, slot count, mode and owner must match the first request. The metadata, `waitMs`
+ * The domain, TTL, holder, cool-down, slot count, mode, schedule and owner must match the first request. The metadata, `waitMs`
  * and `seenRevision` may differ. A waiter that nothing blocks is granted: a handoff had skipped it, grants were frozen,
  * or the writer ahead of it has left.
  */
@@ -82,6 +86,8 @@ export function conflictingField(
 }
 
 function otherMode(known: LeaseOptions, command: LeaseOptions): string | undefined {
+  // A node of 0.8.0 may have dropped the schedule from the first call. The client withdraws a grant without a run.
+  if (known.schedule !== undefined && !sameSpec(known.schedule, command.schedule)) return 'schedule';
   return known.shared === command.shared ? undefined : 'shared';
 }
 
@@ -93,8 +99,13 @@ function queueOrReject(state: State, command: AcquireCommand, effects: ApplyEffe
   if (createsSemaphore && state.clusterVersion < FROZEN_SEMAPHORE_VERSION)
     return notGranted(state, domain, 'recovering');
   if (queueOf(state, domain).length >= state.limits.queue) return notGranted(state, domain, 'queue_full');
-  const over = (createsSemaphore ? overSemaphores(state, command) : undefined) ?? overWaiters(state, command);
+  const newTerms = state.schedules.has(domain) ? undefined : command.schedule;
+  const over =
+    (createsSemaphore ? overSemaphores(state, command) : undefined) ??
+    (newTerms && overSchedules(state, command)) ??
+    overWaiters(state, command);
   if (over !== undefined) return over;
+  if (newTerms !== undefined) createSchedule(state, command, newTerms);
   if (createsSemaphore) admitSemaphore(state, command);
   const waiter = waiterFrom(state, command);
   joinQueue(state, waiter);

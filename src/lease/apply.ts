@@ -8,6 +8,7 @@ import type { Revision } from '../base/revision.js';
 import { adoptAccess } from './access.js';
 import { acquire } from './acquire.js';
 import { advance, raiseVersion } from './advance.js';
+import { changeSchedule, stepSchedules } from './change-schedule.js';
 import { changeSemaphore } from './change-semaphore.js';
 import { checkpoint, checkpointHolds, endCoolDown, endGrantFreeze, clearCheckpoints } from './checkpoint.js';
 import type { Command } from './commands.js';
@@ -72,6 +73,11 @@ function dispatch(state: State, term: number, command: Command, effects: ApplyEf
       return changeLimits(state, command);
     case 'changeSemaphore':
       return changeSemaphore(state, command, effects);
+    case 'changeSchedule':
+      return changeSchedule(state, command, effects);
+    case 'stepSchedules':
+      stepSchedules(state, command, effects);
+      return undefined;
     case 'expire':
       expire(state, command, term, effects);
       return undefined;

@@ -4,7 +4,8 @@
  * them with a real heap.
  */
 import type { Metadata } from '../base/api.js';
-import type { CoolDown, Semaphore, Lease } from './types.js';
+import type { CoolDown, Schedule, Semaphore, Lease } from './types.js';
+import { scheduleCharacters, termsCharacters } from './size.js';
 
 /** One lease or waiter, without the characters of its strings. */
 const OBJECT_BYTES = 240;
@@ -16,6 +17,10 @@ const SHARE_BYTES = 800;
 const LIFELINE_BYTES = 1_000;
 const COOL_DOWN_BYTES = 500;
 const SEMAPHORE_BYTES = 500;
+/** A schedule with two terms, three ends of runs and the leader's timer, without the characters of its strings. */
+const SCHEDULE_BYTES = 1_200;
+/** What a request adds that names a schedule. */
+const TERMS_BYTES = 100;
 /** What a forgettable semaphore adds while it is idle: its sort key without the name, and three index entries. */
 const IDLE_KEY_BYTES = 130;
 /** An array and two strings. 4 KiB of metadata can be over 2 000 pairs. */
@@ -26,7 +31,7 @@ const CHARACTER_BYTES = 2;
 /** The fields that decide the size of a lease, of a waiter, or of the acquire that creates one. */
 export type RequestFields = Pick<
   Lease,
-  'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal' | 'shared' | 'lifelineId'
+  'domain' | 'requestId' | 'holder' | 'metadata' | 'owner' | 'principal' | 'shared' | 'lifelineId' | 'schedule'
 >;
 
 /** A lease or a waiter in the state. */
@@ -39,10 +44,12 @@ export function requestFootprint({
   principal,
   shared,
   lifelineId,
+  schedule,
 }: RequestFields): number {
   const characters = domain.length + holder.length + owner.length + principal.length;
   const fixed = OBJECT_BYTES + INDEX_BYTES + (shared ? SHARE_BYTES : 0) + (lifelineId ? LIFELINE_BYTES : 0);
-  return fixed + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
+  const termsBytes = schedule === undefined ? 0 : TERMS_BYTES + CHARACTER_BYTES * termsCharacters(schedule);
+  return fixed + termsBytes + requestId.length + CHARACTER_BYTES * characters + metadataFootprint(metadata);
 }
 
 /** The metadata of a lease, a waiter or a call. */
@@ -61,4 +68,9 @@ export function coolDownFootprint({ domain, principal = '' }: CoolDown): number 
 export function semaphoreFootprint({ name, slots, principal, usedAt }: Semaphore): number {
   const indexBytes = usedAt === undefined ? 0 : IDLE_KEY_BYTES + name.length;
   return SEMAPHORE_BYTES + indexBytes + 8 * slots + CHARACTER_BYTES * (name.length + principal.length);
+}
+
+/** A schedule. */
+export function scheduleFootprint(schedule: Schedule): number {
+  return SCHEDULE_BYTES + CHARACTER_BYTES * scheduleCharacters(schedule);
 }

@@ -11,7 +11,7 @@ import type { HashScan, State } from './state.js';
 const NAMES_PER_READ = 64;
 
 /**
- * Begins a scan of the current revision. Semaphores and finished requests have small limits, so they are copied at
+ * Begins a scan of the current revision. Semaphores, schedules and finished requests have small limits, so they are copied at
  * once.
  */
 export function createScan(state: State): HashScan {
@@ -22,6 +22,7 @@ export function createScan(state: State): HashScan {
     waiters: [],
     coolDowns: [],
     semaphores: Array.from(state.slots.values(), ({ semaphore }) => semaphore),
+    schedules: [...state.schedules.values()],
     finished: state.requests.finished.slice(0),
   };
 }

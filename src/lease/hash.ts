@@ -1,6 +1,6 @@
 /**
  * A digest of the whole state, used to compare members at one revision. It is the sum of the digests of the summary and
- * of each lease, waiter, cool-down, semaphore and finished request. The sum depends neither on iteration order nor on
+ * of each lease, waiter, cool-down, semaphore, schedule and finished request. The sum depends neither on iteration order nor on
  * how a member's snapshots group the records. Members with different hashes at one revision have therefore diverged.
  */
 import { FIRST_CLUSTER_VERSION } from '../base/cluster-version.js';
@@ -8,7 +8,7 @@ import { addDigest, digestHex, digestValue } from '../base/digest.js';
 import { LEASE_OPTIONS } from '../base/lease-options.js';
 import { collectNext, createScan } from './hash-scan.js';
 import type { HashScan, State } from './state.js';
-import type { FinishedRequest, Lease, Semaphore, Waiter } from './types.js';
+import type { FinishedRequest, Lease, Schedule, Semaphore, Waiter } from './types.js';
 
 /** The cost of hashing a record, and of each metadata pair and character in it, in about microseconds. */
 const RECORD_COST = 6;
@@ -46,6 +46,8 @@ function takeRecord(scan: HashScan): { readonly fields: readonly unknown[]; read
   }
   const semaphore = scan.semaphores.pop();
   if (semaphore !== undefined) return { fields: semaphoreFields(semaphore), cost: RECORD_COST };
+  const schedule = scan.schedules.pop();
+  if (schedule !== undefined) return { fields: scheduleFields(schedule), cost: RECORD_COST };
   const request = scan.finished.pop();
   return request === undefined ? undefined : { fields: requestFields(request), cost: RECORD_COST };
 }
@@ -125,6 +127,25 @@ function waiterFields(waiter: Waiter): readonly unknown[] {
 
 function semaphoreFields({ name, slots, principal, minSlots, usedAt }: Semaphore): readonly unknown[] {
   return ['counting', name, slots, principal, ...present(minSlots, usedAt)];
+}
+
+function scheduleFields(schedule: Schedule): readonly unknown[] {
+  const { domain, terms, earlier, principal, version, isOpen, failures, lastSuccess, lastError, lastSkip } = schedule;
+  const times = [schedule.doneUntilUnixMs, schedule.dueAtUnixMs, schedule.steppedAtUnixMs, schedule.triggeredAtUnixMs];
+  return [
+    'schedule',
+    domain,
+    terms,
+    earlier,
+    principal,
+    version,
+    times,
+    isOpen,
+    failures,
+    lastSuccess,
+    lastError,
+    lastSkip,
+  ];
 }
 
 function requestFields(request: FinishedRequest): readonly unknown[] {

@@ -5,11 +5,11 @@ import { leasedDomainProblem, MAX_SLOTS, nameOf, prefixProblem, slotOf } from '.
 import { type Numbering, type Revision, ZERO_REVISION } from '../base/revision.js';
 import { createFifo, push } from '../base/collections/fifo.js';
 import { MIN_SLOTS } from '../base/semaphores.js';
-import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
+import { coolDownFootprint, requestFootprint, scheduleFootprint, semaphoreFootprint } from './footprint.js';
 import { Forgettable } from './forgettable.js';
 import { NameIndex } from './name-index.js';
 import { enqueue } from './queue.js';
-import { count, countCoolDown, countSemaphore, createCounts } from './quotas.js';
+import { count, countCoolDown, countSchedule, countSemaphore, createCounts } from './quotas.js';
 import { createRequests, isKnown, markHolding, markFinished, markWaiting } from './requests.js';
 import { addShare } from './shares.js';
 import { recordBytes } from './size.js';
@@ -17,6 +17,7 @@ import { accepts, createSlots, isIdle, setTaken } from './slots.js';
 import type { State } from './state.js';
 import type {
   CoolDown,
+  Schedule,
   Semaphore,
   FinishedRequest,
   Lease,
@@ -100,13 +101,15 @@ export function* loadInSteps(
     coolDowns: new StringMap(),
     slots: new Map(),
     forgettable: new Forgettable(),
+    schedules: new Map(),
+    scheduleNames: new NameIndex(),
     shared: new Map(),
     names: new NameIndex(),
     requests: createRequests(forgotten),
     counts: createCounts(limits),
     changes: {
       takenAt: appliedRevision,
-      dirty: { domain: new Map(), waiter: new Map(), coolDown: new Map(), semaphore: new Map() },
+      dirty: { domain: new Map(), waiter: new Map(), coolDown: new Map(), semaphore: new Map(), schedule: new Map() },
       batches: createFifo(),
       outdated: [],
       bytes: 0,
@@ -177,6 +180,9 @@ function* sort(state: State, records: Iterable<StateRecord>): Generator<number, 
       case 'semaphore':
         sorted.semaphore.push([record.domain, record.semaphore]);
         break;
+      case 'schedule':
+        loadSchedule(state, record.domain, record.schedule);
+        break;
       case 'finished':
         loadBatch(state, record.lastRevision, record.requests, sorted.finished);
         sorted.batches.push(record.lastRevision);
@@ -205,6 +211,20 @@ function loadSemaphore(state: State, key: string, semaphore: Semaphore): void {
   state.footprint += semaphoreFootprint(semaphore);
 }
 
+function loadSchedule(state: State, key: string, schedule: Schedule): void {
+  const { domain, dueAtUnixMs, doneUntilUnixMs, isOpen } = schedule;
+  check(domain === key, () => `the record of schedule ${key} holds schedule ${domain}`);
+  check(!state.schedules.has(domain), () => `there are two records of schedule ${domain}`);
+  check(
+    dueAtUnixMs === 0 ? !isOpen : dueAtUnixMs > doneUntilUnixMs,
+    () => `schedule ${domain} has the run ${dueAtUnixMs}, but is done until ${doneUntilUnixMs}`,
+  );
+  state.schedules.set(domain, schedule);
+  state.scheduleNames.addSorted(domain);
+  countSchedule(state, schedule, 1);
+  state.footprint += scheduleFootprint(schedule);
+}
+
 function loadLease(state: State, key: string, lease: Lease): void {
   const { domain, token, requestId } = lease;
   check(domain === key, () => `the record of domain ${key} holds a lease of ${domain}`);
@@ -213,6 +233,10 @@ function loadLease(state: State, key: string, lease: Lease): void {
   else checkDomain(state, domain);
   checkRevision(state, token, () => `domain ${domain} is held by token ${token}`);
   check(!isKnown(state.requests, requestId), () => `request ${requestId} holds two domains, including ${domain}`);
+  check(
+    lease.schedule === undefined || state.schedules.get(domain)?.isOpen === true,
+    () => `the lease of ${domain} names a schedule that has no open run`,
+  );
   state.leases.set(domain, lease);
   markHolding(state.requests, requestId, domain);
   if (!lease.shared) setTaken(state, domain, true);
@@ -273,6 +297,10 @@ function* loadWaiters(state: State, waiters: Sorted['waiters'][number][]): Gener
     check(
       slotOf(domain) === undefined && (semaphore === undefined ? slots === 1 : accepts(semaphore, slots)),
       () => `request ${requestId} waits for one of ${slots} slots of ${domain}, which has a different slot count`,
+    );
+    check(
+      waiter.schedule === undefined || state.schedules.has(domain),
+      () => `request ${requestId} waits for a run of ${domain}, which has no schedule`,
     );
     markWaiting(state.requests, waiter);
     const queue = state.queues.get(domain);

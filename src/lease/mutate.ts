@@ -7,16 +7,25 @@ import { nameOf } from '../base/domain.js';
 import type { Domain, RequestId } from '../base/ids.js';
 import { at, shift } from '../base/collections/fifo.js';
 import { withOptions } from '../base/lease-options.js';
-import { coolDownFootprint, requestFootprint, semaphoreFootprint } from './footprint.js';
+import { coolDownFootprint, requestFootprint, scheduleFootprint, semaphoreFootprint } from './footprint.js';
 import { beforeChange } from './hash-scan.js';
 import { dequeue, enqueue } from './queue.js';
-import { count, countCoolDown, countSemaphore, recountPrefixes } from './quotas.js';
+import { count, countCoolDown, countSchedule, countSemaphore, recountPrefixes } from './quotas.js';
 import { evict, markHolding, markFinished, markWaiting } from './requests.js';
 import { addShare, removeShare } from './shares.js';
 import { recordBytes } from './size.js';
 import { createSlots, isIdle, minSlotsOf, setTaken } from './slots.js';
 import type { Slots, State } from './state.js';
-import type { AcquireTerms, CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, Waiter } from './types.js';
+import type {
+  AcquireTerms,
+  CoolDown,
+  Schedule,
+  Semaphore,
+  FinishedRequest,
+  Lease,
+  StateLimits,
+  Waiter,
+} from './types.js';
 
 /** Makes `lease` the live lease of its domain, at the revision that is being applied. */
 export function grant(state: State, lease: Lease): void {
@@ -237,6 +246,31 @@ export function deleteSemaphore(state: State, { semaphore, count: used }: Slots)
   state.footprint -= semaphoreFootprint(semaphore);
   countSemaphore(state, semaphore, -1);
   state.forgettable.remove(semaphore);
+}
+
+/** Creates or replaces the schedule of a domain. Its version becomes the revision that is being applied. */
+export function putSchedule(state: State, changed: Omit<Schedule, 'version'>): void {
+  const schedule = { ...changed, version: state.revision };
+  const { domain, isOpen, dueAtUnixMs, doneUntilUnixMs } = schedule;
+  if (dueAtUnixMs === 0 ? isOpen : dueAtUnixMs <= doneUntilUnixMs)
+    throw violation`the schedule of ${domain} has the run ${dueAtUnixMs}, but is done until ${doneUntilUnixMs}`;
+  const old = state.schedules.get(domain);
+  markDirty(state, state.changes.dirty.schedule, domain, old !== undefined, recordBytes.schedule(schedule));
+  state.schedules.set(domain, schedule);
+  state.footprint += scheduleFootprint(schedule) - (old === undefined ? 0 : scheduleFootprint(old));
+  if (old !== undefined) return;
+  state.scheduleNames.addSorted(domain);
+  countSchedule(state, schedule, 1);
+}
+
+/** Deletes a schedule that no lease or waiter names. */
+export function deleteSchedule(state: State, schedule: Schedule): void {
+  const { domain } = schedule;
+  markDirty(state, state.changes.dirty.schedule, domain, true, recordBytes.domainKey(domain));
+  state.schedules.delete(domain);
+  state.scheduleNames.remove(domain);
+  state.footprint -= scheduleFootprint(schedule);
+  countSchedule(state, schedule, -1);
 }
 
 /** Ends the grant freeze. */

@@ -4,11 +4,11 @@
  */
 import { violation } from '../base/assert.js';
 import { COOL_DOWN_LIMIT_VERSION } from '../base/cluster-version.js';
-import { MIN_COOL_DOWN_LIMIT } from '../base/limits.js';
+import { MAX_SCHEDULES, MIN_COOL_DOWN_LIMIT } from '../base/limits.js';
 import type { CommandOf } from './commands.js';
 import { countNames } from './names.js';
 import type { Usage, Counts, State } from './state.js';
-import type { CoolDown, Semaphore, QuotaKind, Result, StateLimits } from './types.js';
+import type { CoolDown, Schedule, Semaphore, QuotaKind, Result, StateLimits } from './types.js';
 
 const NONE: Readonly<Usage> = { leases: 0, waiters: 0, coolDowns: 0 };
 
@@ -23,6 +23,7 @@ export function createCounts({ prefixes }: StateLimits): Counts {
   return {
     waiters: 0,
     names: new Map(),
+    schedules: new Map(),
     principals: new Map(),
     prefixes: new Map(prefixes.map(({ prefix }) => [prefix, { leases: 0, waiters: 0, coolDowns: 0 }])),
   };
@@ -48,10 +49,27 @@ export function countCoolDown(state: State, { domain, principal }: CoolDown, by:
 }
 
 /** Adds (`by` = 1) or removes (`by` = −1) a semaphore in the count of its creator. */
-export function countSemaphore({ counts: { names } }: State, { principal }: Semaphore, by: 1 | -1): void {
-  const own = (names.get(principal) ?? 0) + by;
-  if (own === 0) names.delete(principal);
-  else names.set(principal, own);
+export function countSemaphore({ counts }: State, { principal }: Semaphore, by: 1 | -1): void {
+  countFor(counts.names, principal, by);
+}
+
+/** Adds (`by` = 1) or removes (`by` = −1) a schedule in the count of its creator. */
+export function countSchedule({ counts }: State, { principal }: Schedule, by: 1 | -1): void {
+  countFor(counts.schedules, principal, by);
+}
+
+function countFor(counts: Map<string, number>, principal: string, by: 1 | -1): void {
+  const own = (counts.get(principal) ?? 0) + by;
+  if (own === 0) counts.delete(principal);
+  else counts.set(principal, own);
+}
+
+/** Returns the rejection if the principal may create no further schedule. It may have half of what the others leave. */
+export function overSchedules({ counts, schedules }: State, { principal }: Owned): Result | undefined {
+  const own = counts.schedules.get(principal) ?? 0;
+  const left = MAX_SCHEDULES - schedules.size;
+  if (own < left) return undefined;
+  return left <= 0 ? overQuota('this cluster', 'schedules', MAX_SCHEDULES) : overQuota(principal, 'schedules', own);
 }
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Converts the state to records for the state table. Each lease, waiter, cool-down and semaphore is one record. The
+ * Converts the state to records for the state table. Each lease, waiter, cool-down, semaphore and schedule is one record. The
  * requests that finished between two snapshots share one record, which is removed once all of them are evicted.
  *
  * All objects in a record are immutable. A snapshot therefore shares them with the state and still describes exactly
@@ -38,6 +38,11 @@ export function takeChanges(state: State): StateChanges {
     const semaphore = state.slots.get(domain)?.semaphore;
     if (semaphore !== undefined) put.push({ type: 'semaphore', domain, semaphore });
     else if (stored) remove.push({ type: 'semaphore', domain });
+  }
+  for (const [domain, { stored }] of dirty.schedule) {
+    const schedule = state.schedules.get(domain);
+    if (schedule !== undefined) put.push({ type: 'schedule', domain, schedule });
+    else if (stored) remove.push({ type: 'schedule', domain });
   }
   for (const [waiter, { stored }] of dirty.waiter) {
     const { queuedAt } = waiter;
@@ -102,6 +107,7 @@ export function* savedRecords(state: State): Iterable<StateRecord> {
 
 function* openRecords(state: State): Iterable<StateRecord> {
   for (const [domain, semaphore] of state.slots) yield { type: 'semaphore', domain, semaphore: semaphore.semaphore };
+  for (const [domain, schedule] of state.schedules) yield { type: 'schedule', domain, schedule };
   for (const [domain, lease] of state.leases) yield { type: 'domain', domain, lease };
   for (const [domain, coolDown] of state.coolDowns) yield { type: 'coolDown', domain, coolDown };
   for (const queue of state.queues.values()) {

@@ -1,6 +1,7 @@
 /**
  * The commands that end leases and waits: Release, Withdraw, ForceRelease, Expire and EndWait. Each hands a freed
- * domain to the next waiter in the same entry.
+ * domain to the next waiter in the same entry. Withdraw and EndWait end only grants that no job has seen, so a scheduled
+ * run stays open after them.
  */
 import { COOL_DOWN_CONTROL_VERSION } from '../base/cluster-version.js';
 import { appended } from '../base/collections/short-list.js';
@@ -8,11 +9,13 @@ import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { CRASH_END } from '../base/lifeline.js';
 import { ZERO_REVISION } from '../base/revision.js';
+import { ABANDONED_NOTE } from '../base/work-outcome.js';
 import type { CommandOf, HeldFor } from './commands.js';
 import { grantNext, grantNextAll } from './grant-next.js';
 import { termsOf, currentToken, describeEnd, findRequest, finishedLease, liveLease } from './lookup.js';
 import { close, end, finishUngranted, leaveQueue, open } from './mutate.js';
 import { hasOtherOwner } from './reuse.js';
+import { completeRun, failRun } from './runs.js';
 import { holdersOf } from './shares.js';
 import type { State } from './state.js';
 import type { ApplyEffects, FinishedRequest, Lease, Result, Waiter } from './types.js';
@@ -26,6 +29,8 @@ export function release(state: State, command: CommandOf<'release'>, effects: Ap
   if (lease !== undefined) {
     if (hasOtherOwner(lease, command)) return { type: 'reused', difference: 'owner' };
     endLease(state, lease, 'released', effects);
+    if (command.succeeded) completeRun(state, lease, command.atUnixMs);
+    else failRun(state, lease, command.note ?? ABANDONED_NOTE, command.atUnixMs);
     closeFor(state, lease, holdLeftMs(lease, command), effects);
     grantNext(state, nameOf(lease.domain), command, effects);
     return { type: 'released', released: true, ended: undefined };
@@ -67,7 +72,10 @@ export function forceRelease(state: State, command: CommandOf<'forceRelease'>, e
   const { domain, token, by, note } = command;
   const current = currentToken(state, domain);
   if (current !== token) return { type: 'forceReleased', released: false, currentToken: current };
-  for (const lease of holdersOf(state, domain)) endLease(state, lease, 'force_released', effects, by, note);
+  for (const lease of holdersOf(state, domain)) {
+    endLease(state, lease, 'force_released', effects, by, note);
+    failRun(state, lease, 'force-released', command.atUnixMs);
+  }
   grantNext(state, nameOf(domain), command, effects);
   return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
 }
@@ -98,6 +106,7 @@ export function expire(state: State, command: CommandOf<'expire'>, term: number,
     const lease = liveLease(state, key);
     if (lease?.version !== key.version) continue;
     endLease(state, lease, 'expired', effects, cause?.by, cause?.note);
+    failRun(state, lease, 'expired', command.atUnixMs);
     const closedMs = Math.max(lease.coolDownMs, holdLeftMs(lease, key));
     if (closedMs === 0) freed.push(lease.domain);
     closeFor(state, lease, closedMs, effects);

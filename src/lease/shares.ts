@@ -11,8 +11,12 @@ import type { State } from './state.js';
 import type { FinishedRequest, Lease, Waiter } from './types.js';
 
 /** Returns the domain, slot or share that a new or waiting request can be granted now, or undefined. */
-export function targetFor(state: State, request: Pick<Waiter, 'domain' | 'requestId' | 'shared'>): Domain | undefined {
+export function targetFor(
+  state: State,
+  request: Pick<Waiter, 'domain' | 'requestId' | 'shared' | 'schedule'>,
+): Domain | undefined {
   const { domain, requestId } = request;
+  if (request.schedule !== undefined && state.schedules.get(domain)?.isOpen !== true) return undefined;
   if (request.shared !== true) return firstFree(state, domain);
   const sharing = state.shared.get(domain);
   if (sharing === undefined) return firstFree(state, domain) === undefined ? undefined : slotDomain(domain, 0);

@@ -12,7 +12,16 @@ import type { Forgettable } from './forgettable.js';
 import type { NameIndex } from './name-index.js';
 import type { Queue } from './queue.js';
 import type { RequestTable } from './requests.js';
-import type { CoolDown, Semaphore, FinishedRequest, Lease, StateLimits, StateSummary, Waiter } from './types.js';
+import type {
+  CoolDown,
+  Schedule,
+  Semaphore,
+  FinishedRequest,
+  Lease,
+  StateLimits,
+  StateSummary,
+  Waiter,
+} from './types.js';
 
 /** The state at one revision. Other modules read it through the functions of this folder where those exist. */
 export interface State {
@@ -38,6 +47,9 @@ export interface State {
   /** The semaphores, by name. */
   readonly slots: Map<Domain, Slots>;
   readonly forgettable: Forgettable;
+  readonly schedules: Map<Domain, Schedule>;
+  /** The sorted keys of `schedules`. */
+  readonly scheduleNames: NameIndex;
   /** The domains that have readers. This index of `leases` is not stored. */
   readonly shared: Map<Domain, Sharing>;
   /** The sorted keys of `leases`, `shared`, `queues` and `coolDowns`, for List. */
@@ -45,7 +57,7 @@ export interface State {
   readonly requests: RequestTable;
   readonly counts: Counts;
   readonly changes: ChangeLog;
-  /** The estimated heap of the leases, waiters, cool-downs and semaphores, in bytes. */
+  /** The estimated heap of the leases, waiters, cool-downs, semaphores and schedules, in bytes. */
   footprint: number;
   /** The hashes that are being computed. */
   readonly scans: HashScan[];
@@ -62,6 +74,7 @@ export interface HashScan {
   readonly waiters: Waiter[];
   readonly coolDowns: CoolDown[];
   readonly semaphores: Semaphore[];
+  readonly schedules: Schedule[];
   readonly finished: FinishedRequest[];
 }
 
@@ -93,6 +106,8 @@ export interface Counts {
   waiters: number;
   /** The number of semaphores that each principal created. */
   readonly names: Map<string, number>;
+  /** The number of schedules that each principal created. */
+  readonly schedules: Map<string, number>;
   readonly principals: Map<string, Usage>;
   /** Replaced when the limits change. */
   prefixes: ReadonlyMap<string, Usage>;
@@ -108,6 +123,7 @@ export interface ChangeLog {
     readonly waiter: Map<Waiter, Dirty>;
     readonly coolDown: Map<Domain, Dirty>;
     readonly semaphore: Map<Domain, Dirty>;
+    readonly schedule: Map<Domain, Dirty>;
   };
   /** The key of every `finished` record that the table holds, ascending. */
   readonly batches: Fifo<Revision>;

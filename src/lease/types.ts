@@ -9,6 +9,7 @@ import type { EndedView } from '../base/api.js';
 import type * as stored from '../base/generated/internal.js';
 import type { Domain } from '../base/ids.js';
 import type { Revision } from '../base/revision.js';
+import type { ScheduleOutcome } from '../base/schedules.js';
 import type { SemaphoreOutcome, SemaphoreView } from '../base/semaphores.js';
 
 /** The grant of one domain, or of one slot of a semaphore, to one holder. It is identified by (domain, token). */
@@ -31,6 +32,11 @@ export interface CoolDown extends stored.CoolDownRecord {
 /** A name with several slots. Its first grant or waiter creates it, and only an operator resizes it. */
 export interface Semaphore extends stored.SemaphoreRecord {
   readonly name: Domain;
+}
+
+/** A domain that is granted only while a run is due. Its first waiter creates it, and only an operator deletes it. */
+export interface Schedule extends stored.ScheduleRecord {
+  readonly domain: Domain;
 }
 
 /** The terms of an Acquire, apart from the domain. A retry with the same id must have the same terms. */
@@ -70,13 +76,16 @@ export type Result =
       readonly outcome: SemaphoreOutcome;
       readonly before: SemaphoreView | undefined;
     }
+  /** The domain has a schedule, and the Acquire names none. */
+  | { readonly type: 'scheduled' }
+  | { readonly type: 'scheduleChanged'; readonly outcome: ScheduleOutcome; readonly dueAtUnixMs: number }
   /** The result of an internal command, a no-op or a configuration entry. No client waits for it. */
   | { readonly type: 'done' };
 
 /** The reason why an entry did not grant an Acquire. */
 export type RejectReason = 'held' | 'recovering' | 'queue_full' | 'cool_down' | 'slots_differ';
 /** The resource that a quota counts, as error messages name it. */
-export type QuotaKind = 'leases' | 'leases and waiters' | 'waiters' | 'cool-downs' | 'semaphores';
+export type QuotaKind = 'leases' | 'leases and waiters' | 'waiters' | 'cool-downs' | 'semaphores' | 'schedules';
 
 /** The result and all effects of one entry. */
 export interface Applied {
@@ -105,6 +114,7 @@ export type StateRecord =
   | { readonly type: 'waiter'; readonly queuedAt: Revision; readonly waiter: Waiter }
   | { readonly type: 'coolDown'; readonly domain: Domain; readonly coolDown: CoolDown }
   | { readonly type: 'semaphore'; readonly domain: Domain; readonly semaphore: Semaphore }
+  | { readonly type: 'schedule'; readonly domain: Domain; readonly schedule: Schedule }
   /** The requests that finished between two snapshots, in order. The key is the last request's revision. */
   | { readonly type: 'finished'; readonly lastRevision: Revision; readonly requests: readonly FinishedRequest[] };
 
@@ -113,6 +123,7 @@ export type RecordKey =
   | { readonly type: 'domain'; readonly domain: Domain }
   | { readonly type: 'coolDown'; readonly domain: Domain }
   | { readonly type: 'semaphore'; readonly domain: Domain }
+  | { readonly type: 'schedule'; readonly domain: Domain }
   | { readonly type: 'waiter'; readonly queuedAt: Revision }
   | { readonly type: 'finished'; readonly lastRevision: Revision };
 

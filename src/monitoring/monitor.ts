@@ -26,9 +26,11 @@ import { addDomainGauges } from './metrics/domains.js';
 import { addGauges } from './metrics/gauges.js';
 import { addHistogram } from './metrics/histogram.js';
 import { createMeter } from './metrics/meter.js';
+import { addScheduleGauges } from './metrics/schedules.js';
 import { addProcessMetrics } from './metrics/process.js';
 import { scraped } from '../log/scraped.js';
 import { createHttpServer, type HttpServer, type Page } from './http-server.js';
+import { scheduleProblems } from '../replica/schedules/views.js';
 import { MonitoredDomains } from './monitored-domains.js';
 import { PeerStatuses } from './peer-status.js';
 import { notReadyReasons, notVotingReasons, type VoterProbe } from './readiness.js';
@@ -201,6 +203,7 @@ export class Monitor {
       monotonicMs: () => performance.now(),
     });
     addDomainGauges(this.registry, domains);
+    addScheduleGauges(this.registry, context);
     domains.start();
     const statuses = new PeerStatuses(context, peers);
     this.#attached = { context, dispatch, hasher, comparison, history, fetcher, domains, statuses };
@@ -225,7 +228,10 @@ export class Monitor {
       ...status,
       alarms: [...status.alarms, ...alarms, ...unchecked],
       warnings: this.warnings.current,
-      limitChecks: this.#attached?.domains.checks() ?? [],
+      limitChecks:
+        this.#attached === undefined
+          ? []
+          : [...this.#attached.domains.checks(), ...scheduleProblems(this.#attached.context)],
       accessDigest,
       ...(initRun !== undefined && { initRun }),
       ...(withoutBackupMs !== undefined && { withoutBackupMs }),

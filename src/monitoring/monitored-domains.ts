@@ -2,9 +2,9 @@
 import { nameOf } from '../base/domain.js';
 import type { Domain } from '../base/ids.js';
 import { type DomainLimit, type MonitoredDomain, parseMonitoredDomain } from '../config/monitored-domains.js';
-import type { LastTime, LastUse } from '../history/last-use.js';
+import { type LastTime, type LastUse, wasUsed } from '../history/last-use.js';
 import type { Command } from '../lease/commands.js';
-import { blockingLease, blockingLeases, leaseOf, queueOf } from '../lease/lookup.js';
+import { blockingLease, blockingLeases, queueOf } from '../lease/lookup.js';
 import type { State } from '../lease/state.js';
 import type { Applied, Lease } from '../lease/types.js';
 
@@ -92,11 +92,15 @@ export class MonitoredDomains {
   }
 
   /** Notes the effects of an entry. */
-  applied({ granted, ended }: Applied, command: Command | undefined): void {
+  applied({ ended }: Applied, command: Command | undefined): void {
     if (this.#names.size === 0 || command === undefined || !('atUnixMs' in command)) return;
     const known = this.#knowledge;
-    for (const lease of granted) this.#note(known.granted, lease, lease.grantedAtUnixMs);
-    for (const { lease } of ended) this.#note(known.ended, lease, command.atUnixMs);
+    // Only the end of a lease shows whether its client got the grant. Until then, the state has it.
+    for (const { lease, reason } of ended) {
+      if (!wasUsed(reason)) continue;
+      this.#note(known.granted, lease, lease.grantedAtUnixMs);
+      this.#note(known.ended, lease, command.atUnixMs);
+    }
   }
 
   /** Checks every configured limit. The result is empty while the node is not ready. */
@@ -151,7 +155,9 @@ export class MonitoredDomains {
 
   #note(times: Map<Domain, number>, { domain }: Lease, unixMs: number): void {
     const name = nameOf(domain);
-    if (this.#names.has(name)) times.set(name, unixMs);
+    if (!this.#names.has(name)) return;
+    // Slots overlap, so the one that ends last may have begun first.
+    times.set(name, name === domain ? unixMs : Math.max(unixMs, times.get(name) ?? 0));
   }
 
   get #knowledge(): Knowledge {
@@ -211,7 +217,9 @@ function startOf(measure: Measure, known: Knowledge, name: Domain): LastTime {
   const { state } = known;
   switch (measure) {
     case 'every': {
-      const seen = leaseOf(state, name)?.grantedAtUnixMs ?? known.granted.get(name);
+      const live = blockingLeases(state, name).map((lease) => lease.grantedAtUnixMs);
+      const ended = known.granted.get(name);
+      const seen = live.length === 0 ? ended : Math.max(ended ?? 0, ...live);
       return seen === undefined ? lastRecalled(known, name).grant : exactly(seen);
     }
     case 'vacancy': {

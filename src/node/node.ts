@@ -33,6 +33,7 @@ import { beginReplacement, type Replacement } from '../storage/replace.js';
 import { retireDirectory, type Retirement, retirementOf, retirementOfFailing } from '../storage/retired.js';
 import { isClientCall } from '../transport/snapshot-throttle.js';
 import type { Transport } from '../transport/transport.js';
+import { createCalendar } from './calendar.js';
 import { entryCodec } from '../wire/record/command.js';
 import { NodeAccess } from '../credentials/access/node-access.js';
 import { backupSource } from '../backup/source.js';
@@ -387,6 +388,7 @@ export class Node {
     const replica = createReplica(
       { ...replicaOptions(this.#config, directory), accessFile: this.#access.file?.rules },
       entryCodec,
+      createCalendar(),
       store.loaded,
       this.#monitor.meter,
     );

@@ -16,6 +16,7 @@ import { becomeReady } from './leadership.js';
 import { warnIfLimitsDiffer } from './limits.js';
 import { newLeaderApplied } from './membership/leader-transfer.js';
 import { revisionOf } from './revisions/mapping.js';
+import { settleSchedules } from './schedules/tick.js';
 import { entryApplied, resetSnapshotState } from './snapshot/save.js';
 import { takeStaged } from './snapshot/transfer.js';
 import { type Context, type Leadership, log } from './state.js';
@@ -93,6 +94,7 @@ function afterApply(
   }
   const released = settleTimers(context, leadership, applied, pending);
   settleCoolDowns(context, leadership, applied);
+  settleSchedules(context, leadership, applied, pending?.command);
   settleWaits(context, leadership, applied, index);
   if (pending !== undefined) {
     respondToEntry(context, leadership, pending, applied);

@@ -43,6 +43,7 @@ export function audit(context: Context, command: Command | undefined, applied: A
   }
   if (command?.type === 'limits') auditLimitsChange(context, command, applied.result, revision);
   if (command?.type === 'changeSemaphore') auditSemaphoreChange(context, command, applied.result, revision);
+  if (command?.type === 'changeSchedule') auditScheduleChange(context, command, applied.result, revision);
   if (!auditGrants) return;
   for (const lease of applied.granted) {
     const reason = command?.type === 'acquire' && command.requestId === lease.requestId ? 'acquired' : 'handoff';
@@ -74,6 +75,25 @@ function auditSemaphoreChange(
   const message = action === 'delete' ? 'semaphore deleted' : 'semaphore resized';
   const fields = { domain: name, slots: `${before.slots} -> ${slots}`, by, revision };
   log(context, 'audit', message, fields);
+}
+
+const SCHEDULE_MESSAGES = {
+  trigger: 'run triggered',
+  skip: 'run skipped',
+  skip_all: 'all due runs skipped',
+  delete: 'schedule deleted',
+} as const;
+
+function auditScheduleChange(
+  context: Context,
+  command: CommandOf<'changeSchedule'>,
+  result: Result,
+  revision: Revision,
+): void {
+  assert(result.type === 'scheduleChanged', () => `a change of a schedule had the result ${result.type}`);
+  const { domain, action, dueAtUnixMs, by, note } = command;
+  if (result.outcome === 'done')
+    log(context, 'audit', SCHEDULE_MESSAGES[action], { domain, dueAtUnixMs, by, note, revision });
 }
 
 function auditLease(context: Context, message: string, lease: Lease, more: LogFields, detail = false): void {

@@ -12,7 +12,7 @@ import * as membership from './membership/state.js';
 import * as memory from './memory/state.js';
 import type { Meter } from './metrics.js';
 import * as peers from './peers/state.js';
-import type { EntryCodec } from './ports.js';
+import type { Calendar, EntryCodec } from './ports.js';
 import * as reads from './reads/state.js';
 import * as repair from './repair/state.js';
 import { snapshotRevision } from './revisions/mapping.js';
@@ -26,6 +26,7 @@ import * as watch from './watch/state.js';
 export function createContext(
   options: ReplicaOptions,
   codec: EntryCodec,
+  calendar: Calendar,
   loaded: Loaded,
   meter: Meter | undefined,
 ): Context {
@@ -41,6 +42,7 @@ export function createContext(
   return {
     options,
     codec,
+    calendar,
     meter,
     genesis,
     raft,

@@ -21,6 +21,7 @@ import * as membership from './membership/state.js';
 import * as repair from './repair/state.js';
 import { continueAdvance, startAdvance } from './revisions/advance.js';
 import * as revisions from './revisions/state.js';
+import * as schedules from './schedules/state.js';
 import * as snapshot from './snapshot/state.js';
 import { abortSnapshots } from './snapshot/transfer.js';
 import { type Context, type Leadership, log } from './state.js';
@@ -54,6 +55,7 @@ export function syncLeadership(context: Context): void {
       membership: membership.createLeaderState(raft),
       repair: repair.createLeaderState(),
       revisions: revisions.createLeaderState(),
+      schedules: schedules.createLeaderState(),
       snapshot: snapshot.createLeaderState(),
       waiters: waiters.createLeaderState(),
     };

@@ -12,6 +12,7 @@ import * as reads from './reads/tick.js';
 import * as repair from './repair/tick.js';
 import * as revisions from './revisions/tick.js';
 import * as routing from './routing/tick.js';
+import * as schedules from './schedules/tick.js';
 import * as snapshot from './snapshot/tick.js';
 import type { Context, Leadership, PartLeaderStates, PartStates, RaftHandler } from './state.js';
 import * as waiters from './waiters/tick.js';
@@ -42,6 +43,7 @@ export const PARTS: readonly Part[] = Object.values({
   lifelines: whileLeading(lifelines),
   waiters: whileLeading(waiters),
   holds: whileLeading(holds),
+  schedules: whileLeading(schedules),
   revisions: whileLeading(revisions),
   access: whileLeading(access),
   peers,

@@ -26,6 +26,12 @@ export interface EntryCodec {
   encodeConfiguration(configuration: Configuration): Uint8Array;
 }
 
+/** Reads cron expressions. Its results depend on the host's time zone rules, so only a leader's proposals may use them. */
+export interface Calendar {
+  /** Returns the first due time after `afterUnixMs`, or the reason why there is none. It never throws. */
+  nextAfter(cron: string, timeZone: string, afterUnixMs: number): number | { readonly problem: string };
+}
+
 /** The effects that go to other members. */
 export type PeerEffect = Extract<
   Effect,

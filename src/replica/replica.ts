@@ -31,7 +31,7 @@ import type { Meter } from './metrics.js';
 import { PARTS } from './parts.js';
 import { handlePath, noteAilment } from './peers/evidence.js';
 import { handleHello, heardFrom, probed, streamEnded } from './peers/failure-detector.js';
-import type { EntryCodec } from './ports.js';
+import type { Calendar, EntryCodec } from './ports.js';
 import { resumeReads } from './reads/tick.js';
 import { damageFound, rewriteEnded, rewriteIfDue } from './repair/own-disk.js';
 import { continueRepair } from './repair/peers.js';
@@ -90,10 +90,11 @@ export interface SleepingReplica extends Replica {
 export function createReplica(
   options: ReplicaOptions,
   codec: EntryCodec,
+  calendar: Calendar,
   loaded: Loaded,
   meter?: Meter,
 ): SleepingReplica {
-  const context = createContext(options, codec, loaded, meter);
+  const context = createContext(options, codec, calendar, loaded, meter);
   return {
     context,
     idleMs: () => idleMs(context),

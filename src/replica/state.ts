@@ -19,11 +19,12 @@ import type { MembershipLeaderState, MembershipState } from './membership/state.
 import type { MemoryState } from './memory/state.js';
 import type { Meter } from './metrics.js';
 import type { PeersState } from './peers/state.js';
-import type { EntryCodec } from './ports.js';
+import type { Calendar, EntryCodec } from './ports.js';
 import type { ReadsState } from './reads/state.js';
 import type { RepairLeaderState, RepairState } from './repair/state.js';
 import type { RevisionsLeaderState } from './revisions/state.js';
 import type { RoutingState } from './routing/state.js';
+import type { SchedulesLeaderState } from './schedules/state.js';
 import type { SnapshotLeaderState, SnapshotState } from './snapshot/state.js';
 import type { CallId, CallResult, Effect, Genesis, LogFields, ReplicaOptions, Time } from './types.js';
 import type { WaitersLeaderState } from './waiters/state.js';
@@ -57,6 +58,7 @@ export interface PartLeaderStates {
   readonly membership: MembershipLeaderState;
   readonly repair: RepairLeaderState;
   readonly revisions: RevisionsLeaderState;
+  readonly schedules: SchedulesLeaderState;
   readonly snapshot: SnapshotLeaderState;
   readonly waiters: WaitersLeaderState;
 }
@@ -72,6 +74,7 @@ export interface Leadership extends LeaderState, PartLeaderStates {
 export interface Context extends PartStates {
   readonly options: ReplicaOptions;
   readonly codec: EntryCodec;
+  readonly calendar: Calendar;
   readonly meter: Meter | undefined;
   readonly genesis: Genesis;
   readonly raft: Raft;

@@ -5,6 +5,7 @@
  */
 import type { Call, GetAnswer, LeaseView, ListAnswer } from '../base/api.js';
 import { at, createFifo, type Fifo, push, shift } from '../base/collections/fifo.js';
+import type { ListSchedulesAnswer } from '../base/schedules.js';
 import type { ListSemaphoresAnswer } from '../base/semaphores.js';
 
 /** A call is large when it has more leases or metadata pairs than this. */
@@ -14,7 +15,7 @@ const BULK_PAIRS = 200;
 const SEMAPHORE_PAGE_COST = 10_000;
 
 /** A response whose size depends on the state. */
-export type ReadAnswer = GetAnswer | ListAnswer | ListSemaphoresAnswer;
+export type ReadAnswer = GetAnswer | ListAnswer | ListSemaphoresAnswer | ListSchedulesAnswer;
 
 /** Does its work and returns the cost. */
 export type Task = () => number;
@@ -84,6 +85,7 @@ export function callCost(call: Call): number {
 /** The cost of building and encoding the response to a read. */
 export function readCost(answer: ReadAnswer): number {
   if (answer.type === 'listSemaphores') return SEMAPHORE_PAGE_COST;
+  if (answer.type === 'listSchedules') return 20 + 150 * answer.schedules.length;
   const views = answer.type === 'get' ? [answer.lease, ...answer.waiters] : answer.domains.map(({ lease }) => lease);
   return views.reduce((sum, view) => sum + 15 + metadataCost(view?.metadata ?? []), 20);
 }

@@ -226,6 +226,7 @@ function nameOf(key: RecordKey): string {
     case 'domain':
     case 'coolDown':
     case 'semaphore':
+    case 'schedule':
       return `${key.type} ${key.domain}`;
     case 'waiter':
       return `waiter ${String(key.queuedAt).padStart(16, '0')}`;

@@ -228,6 +228,8 @@ export function grantEverything(): (arrived: { readonly call: Call }) => Reply {
       case 'changeLimits':
       case 'changeSemaphore':
       case 'listSemaphores':
+      case 'changeSchedule':
+      case 'listSchedules':
       case 'lifeline':
       case 'changeMembers':
       case 'getStatus':

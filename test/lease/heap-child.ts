@@ -10,6 +10,7 @@ import { STATE_LIMITS, WATCH_LIMITS } from '../../src/base/limits.js';
 import { type Revision, ZERO_REVISION } from '../../src/base/revision.js';
 import { createReplica } from '../../src/replica/replica.js';
 import type { CallResult, Event, Genesis } from '../../src/replica/types.js';
+import { createCalendar } from '../../src/node/calendar.js';
 import { entryCodec } from '../../src/wire/record/command.js';
 import { defaultOptions } from '../support/replica-options.js';
 
@@ -39,6 +40,7 @@ const replica = createReplica(
     seed: 1,
   },
   entryCodec,
+  createCalendar(),
   {
     genesis,
     hard: { term: 0, vote: undefined },

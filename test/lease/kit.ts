@@ -11,6 +11,7 @@ import { type State, summaryOf } from '../../src/lease/state.js';
 import type {
   Applied,
   CoolDown,
+  Schedule,
   Semaphore,
   FinishedRequest,
   Lease,
@@ -181,12 +182,13 @@ export interface Contents {
   readonly waiters: Waiter[];
   readonly coolDowns: CoolDown[];
   readonly semaphore: Semaphore[];
+  readonly schedules: Schedule[];
   readonly finished: FinishedRequest[];
 }
 
 /** The contents of records. */
 export function contents(records: Iterable<StateRecord>): Contents {
-  const found: Contents = { leases: [], waiters: [], coolDowns: [], semaphore: [], finished: [] };
+  const found: Contents = { leases: [], waiters: [], coolDowns: [], semaphore: [], schedules: [], finished: [] };
   for (const record of records) {
     switch (record.type) {
       case 'domain':
@@ -201,6 +203,9 @@ export function contents(records: Iterable<StateRecord>): Contents {
       case 'semaphore':
         found.semaphore.push(record.semaphore);
         break;
+      case 'schedule':
+        found.schedules.push(record.schedule);
+        break;
       case 'finished':
         found.finished.push(...record.requests);
     }
@@ -209,8 +214,9 @@ export function contents(records: Iterable<StateRecord>): Contents {
 }
 
 /** Sorts each list by its unique key. */
-export function inOrder({ leases, waiters, coolDowns, semaphore, finished }: Contents): Contents {
+export function inOrder({ leases, waiters, coolDowns, semaphore, schedules, finished }: Contents): Contents {
   return {
+    schedules: schedules.toSorted((left, right) => byText(left.domain, right.domain)),
     leases: leases.toSorted((left, right) => left.token - right.token || byText(left.domain, right.domain)),
     waiters: waiters.toSorted((left, right) => left.queuedAt - right.queuedAt),
     coolDowns: coolDowns.toSorted((left, right) => byText(left.domain, right.domain)),
@@ -259,6 +265,7 @@ export function keyText(key: RecordKey): string {
     case 'domain':
     case 'coolDown':
     case 'semaphore':
+    case 'schedule':
       return `${key.type} ${key.domain}`;
     case 'waiter':
       return `waiter ${key.queuedAt}`;

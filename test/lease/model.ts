@@ -2,6 +2,7 @@
  * The reference model of the lease rules (docs/internals). It uses plain arrays and runs no code from
  * `src/lease`. The property tests and the simulator compare the real state machine with it.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { EndedView } from '../../src/base/api.js';
 import type { Domain, RequestId } from '../../src/base/ids.js';
 import type { LeaseOptions } from '../../src/base/lease-options.js';
@@ -13,6 +14,7 @@ import type { HoldCheckpoint, LeaseKey } from '../../src/base/generated/internal
 import type {
   AcquireTerms,
   CoolDown,
+  Schedule,
   Semaphore,
   FinishedRequest,
   Lease,
@@ -23,6 +25,7 @@ import type {
 } from '../../src/lease/types.js';
 import type { Loaded } from '../../src/replica/types.js';
 import { BASE, contents } from './kit.js';
+import { afterAttempt, afterChange, afterStep, newSchedule, outcomeOf } from './schedule-model.js';
 
 type Reason = FinishedRequest['reason'];
 /** Anything that a quota counts. */
@@ -36,6 +39,7 @@ export class LeaseModel {
   waiters: Waiter[] = [];
   coolDowns: CoolDown[] = [];
   semaphore: Semaphore[] = [];
+  schedules: Schedule[] = [];
   finished: FinishedRequest[] = [];
   forgotten: Revision;
   grantsFrozen: boolean;
@@ -123,6 +127,11 @@ export class LeaseModel {
       }
       case 'changeSemaphore':
         return this.changeSemaphore(command);
+      case 'changeSchedule':
+        return this.changeSchedule(command);
+      case 'stepSchedules':
+        this.stepSchedules(command);
+        return DONE;
       case 'expire':
         this.expire(command);
         return DONE;
@@ -167,6 +176,8 @@ export class LeaseModel {
       if (difference !== undefined) return { type: 'reused', difference };
       const open = lease ?? waiter;
       if (open !== undefined && open.shared !== command.shared) return { type: 'reused', difference: 'shared' };
+      if (open?.schedule !== undefined && !isDeepStrictEqual(open.schedule, command.schedule))
+        return { type: 'reused', difference: 'schedule' };
     }
     if (lease !== undefined) return { type: 'granted', lease };
     if (over !== undefined) return { type: 'ended', ended: this.endedView(over) };
@@ -176,6 +187,7 @@ export class LeaseModel {
       return { type: 'granted', lease: this.grantWaiter(place, waiter, command.atUnixMs) };
     }
     if (command.seenRevision < this.forgotten) return { type: 'tooOld', forgotten: this.forgotten };
+    if (command.schedule === undefined && this.scheduleOf(name) !== undefined) return { type: 'scheduled' };
     if (this.slotsDiffer(name, slots)) return this.rejected(name, 'slots_differ');
     if (place === undefined) return this.join(command);
     const rejection =
@@ -203,6 +215,8 @@ export class LeaseModel {
       this.overPrefix('waiters', this.waiters, command);
     if (rejection !== undefined) return rejection;
     if (this.createsSemaphore(command)) this.createSemaphore(command);
+    if (command.schedule !== undefined && this.scheduleOf(name) === undefined)
+      this.store(newSchedule(command, command.schedule));
     const waiter: Waiter = {
       ...{ domain: name, requestId, holder, metadata, ttlMs, coolDownMs, slots, waitMs, owner, principal },
       ...{ queuedAt: this.revision, queuedAtUnixMs: command.atUnixMs },
@@ -237,6 +251,7 @@ export class LeaseModel {
     }
     if (lease !== undefined) {
       this.end(lease, 'released');
+      this.endAttempt(lease, command.succeeded ? undefined : (command.note ?? 'abandoned'), command.atUnixMs);
       const holdLeftMs = (lease.minHoldMs ?? 0) - (command.heldMs ?? 0);
       if (holdLeftMs > 0) this.close(lease, holdLeftMs);
       this.handOff([bare(lease.domain)], [command], command.atUnixMs);
@@ -251,6 +266,7 @@ export class LeaseModel {
     if (leases.length > 0) for (const lease of leases) this.end(lease, 'force_released', command.by, command.note);
     else if (closed !== undefined) this.coolDowns = this.coolDowns.filter((one) => one !== closed);
     else return { type: 'forceReleased', released: false, currentToken: this.current(domain) };
+    for (const lease of leases) this.endAttempt(lease, 'force-released', command.atUnixMs);
     this.handOff([bare(domain)], [command], command.atUnixMs);
     return { type: 'forceReleased', released: true, currentToken: ZERO_REVISION };
   }
@@ -262,11 +278,57 @@ export class LeaseModel {
       if (lease?.version !== key.version) continue;
       if (crashed) this.end(lease, 'expired', CRASH_END.by, CRASH_END.note);
       else this.end(lease, 'expired');
+      this.endAttempt(lease, 'expired', atUnixMs);
       const ms = Math.max(lease.coolDownMs, (lease.minHoldMs ?? 0) - (key.heldMs ?? 0));
       if (ms > 0) this.close(lease, ms);
       else freed.push(bare(lease.domain));
     }
     this.handOff(freed, leases, atUnixMs);
+  }
+
+  scheduleOf(name: Domain): Schedule | undefined {
+    return this.schedules.find(({ domain }) => domain === name);
+  }
+
+  private store(schedule: Omit<Schedule, 'version'>): void {
+    this.schedules = [
+      ...this.schedules.filter(({ domain }) => domain !== schedule.domain),
+      { ...schedule, version: this.revision },
+    ];
+  }
+
+  private isRunning(name: Domain): boolean {
+    return this.leases.some(({ domain, schedule }) => domain === name && schedule !== undefined);
+  }
+
+  /** `failure` is undefined after a success. */
+  private endAttempt(lease: Lease, failure: string | undefined, atUnixMs: number): void {
+    const schedule = lease.schedule && this.scheduleOf(lease.domain);
+    if (schedule !== undefined) this.store(afterAttempt(schedule, lease.holder, failure, atUnixMs));
+  }
+
+  private stepSchedules({ steps, atUnixMs }: CommandOf<'stepSchedules'>): void {
+    const opened: Domain[] = [];
+    for (const step of steps) {
+      const schedule = this.scheduleOf(step.domain);
+      if (schedule?.version !== step.version || (step.terms === undefined && this.isRunning(step.domain))) continue;
+      this.store(afterStep(schedule, step, atUnixMs));
+      if (step.terms === undefined) opened.push(step.domain);
+    }
+    this.handOff(opened, steps, atUnixMs);
+  }
+
+  private changeSchedule(command: CommandOf<'changeSchedule'>): Result {
+    const { domain, action, dueAtUnixMs } = command;
+    const schedule = this.scheduleOf(domain);
+    const isInUse = this.isRunning(domain) || (action === 'delete' && this.queue(domain).some((one) => one.schedule));
+    const outcome = outcomeOf(schedule, command, isInUse);
+    if (schedule !== undefined && outcome === 'done') {
+      if (action === 'delete') this.schedules = this.schedules.filter((one) => one !== schedule);
+      else this.store(afterChange(schedule, command));
+      if (action === 'trigger') this.handOff([domain], [command], command.atUnixMs);
+    }
+    return { type: 'scheduleChanged', outcome, dueAtUnixMs };
   }
 
   private close({ domain, principal }: Lease, ms: number): void {
@@ -492,7 +554,9 @@ export class LeaseModel {
     requestId,
     slots,
     shared,
-  }: Pick<Waiter, 'domain' | 'requestId' | 'slots' | 'shared'>): Domain | undefined {
+    schedule,
+  }: Pick<Waiter, 'domain' | 'requestId' | 'slots' | 'shared' | 'schedule'>): Domain | undefined {
+    if (schedule !== undefined && this.scheduleOf(name)?.isOpen !== true) return undefined;
     const [free] = this.free(name, slots);
     if (shared !== true) return free;
     const taken = this.shares(name).map(({ domain }) => domain);
@@ -631,8 +695,9 @@ function numbered(name: Domain, length: number): Domain[] {
   return Array.from({ length }, (_, number) => `${name}#${number}` as Domain);
 }
 
-function optionsOf({ minHoldMs, shared, crashGraceMs, lifelineId }: LeaseOptions): LeaseOptions {
+function optionsOf({ minHoldMs, shared, crashGraceMs, lifelineId, schedule }: LeaseOptions): LeaseOptions {
   return {
+    ...(schedule && { schedule }),
     ...(minHoldMs !== undefined && { minHoldMs }),
     ...(shared && { shared }),
     ...(lifelineId && { crashGraceMs, lifelineId }),

@@ -106,6 +106,14 @@ export const CALLS = {
   changeLimits: { type: 'changeLimits', change: { queueLimit: 0, prefixQuotas: [] } },
   changeSemaphore: { type: 'changeSemaphore', name: DOMAIN, action: 'shrink', slots: 2 },
   listSemaphores: { type: 'listSemaphores', prefix: 'orders/', after: 'orders/a' },
+  changeSchedule: {
+    type: 'changeSchedule',
+    domain: DOMAIN,
+    action: 'skip',
+    note: 'Feiertag',
+    dueAtUnixMs: 1_800_000_000_000,
+  },
+  listSchedules: { type: 'listSchedules', prefix: 'orders/', after: 'orders/a' },
   changeMembers: {
     type: 'changeMembers',
     change: { type: 'replace', node: 'n3' as NodeId, peerAddress: undefined },
@@ -176,6 +184,26 @@ export const ANSWERS: readonly Exclude<Answer, { type: 'lifeline' }>[] = [
   {
     type: 'listSemaphores',
     semaphores: [{ name: DOMAIN, slots: 4, minSlots: 2, taken: 3, queueLength: 1 }],
+    next: DOMAIN,
+  },
+  { type: 'changeSchedule', outcome: 'other_run', dueAtUnixMs: 1_800_000_000_000 },
+  {
+    type: 'listSchedules',
+    schedules: [
+      {
+        domain: DOMAIN,
+        spec: { cron: '0 0 * * *', timeZone: 'Europe/Berlin', everyMs: 0, latestOnly: true },
+        state: 'retrying',
+        explanation: 'Attempt 1 has not succeeded.',
+        run: { dueAtUnixMs: 1_800_000_000_000, attempt: 2 },
+        nextDueAtUnixMs: 1_800_086_400_000,
+        late: true,
+        replicas: 3,
+        lastSuccess: undefined,
+        lastError: { dueAtUnixMs: 1_800_000_000_000, atUnixMs: 1_800_000_001_000, by: 'worker-1', note: 'failed' },
+        lastSkip: undefined,
+      },
+    ],
     next: DOMAIN,
   },
   { type: 'changeLimits', before: SHARED_LIMITS, after: { ...SHARED_LIMITS, queueLimit: 0, prefixQuotas: [] } },

@@ -8,6 +8,7 @@ import type { PeerEffect, WatchEffect } from '../../src/replica/ports.js';
 import { createReplica, type SleepingReplica } from '../../src/replica/replica.js';
 import type { CallId, CallResult, Effect, Event, Genesis, ReplicaOptions } from '../../src/replica/types.js';
 import { createMemoryDisk, type MemoryDisk, type MemoryStore } from '../../src/testing/memory-store.js';
+import { createCalendar } from '../../src/node/calendar.js';
 import { entryCodec } from '../../src/wire/record/command.js';
 import { defaultOptions } from './replica-options.js';
 
@@ -64,6 +65,7 @@ export class ClusterNode {
     const replica = createReplica(
       { ...defaultOptions(this.member, loaded.genesis), ...options },
       entryCodec,
+      createCalendar(),
       loaded,
       meter,
     );

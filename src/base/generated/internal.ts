@@ -20,7 +20,9 @@ export type ForwardedMethod =
   | 'changeMembers'
   | 'changeSemaphore'
   | 'listSemaphores'
-  | 'lifeline';
+  | 'lifeline'
+  | 'changeSchedule'
+  | 'listSchedules';
 
 /** The calls that a node makes for one stream of LeaseService.Lifeline. */
 export type LifelineStep = 'opened' | 'witness' | 'closed';
@@ -30,6 +32,9 @@ export type FailureOutcome = 'not-done' | 'unknown';
 
 /** The type of a log entry's payload. */
 export type EntryKind = 'noop' | 'command' | 'configuration';
+
+/** What an operator does to a schedule; see ScheduleAction in the public API. */
+export type ScheduleChange = 'trigger' | 'skip' | 'skip_all' | 'delete';
 
 /** The reason why a request ended. */
 export type FinishReason = 'expired' | 'released' | 'withdrawn' | 'force_released' | 'earlier_history' | 'left_queue';
@@ -690,7 +695,66 @@ export interface Command {
     | AdvanceCommand
     | ChangeSemaphoreCommand
     | CheckpointHoldsCommand
-    | AdoptAccessCommand;
+    | AdoptAccessCommand
+    | StepSchedulesCommand
+    | ChangeScheduleCommand;
+}
+
+/**
+ * When a job is due; see ScheduleSpec in the public API. Only a leader interprets it, because time zone rules differ
+ * between members.
+ */
+export interface ScheduleTerms {
+  /** The cron expression, or empty. */
+  readonly cron: string;
+  /** Its time zone. */
+  readonly timeZone: string;
+  /** The interval in milliseconds, or 0. */
+  readonly everyMs: number;
+  /** Whether only the latest missed run is granted. */
+  readonly latestOnly: boolean;
+}
+
+/** The leader's decision about one schedule. Either `due_at_unix_ms` or `terms` is set. */
+export interface ScheduleStep {
+  /** The schedule's domain. */
+  readonly domain: ids.Domain;
+  /** The schedule's `version`, as the proposer saw it. */
+  readonly version: Revision;
+  /** The run to open. */
+  readonly dueAtUnixMs: number | undefined;
+  /** The terms for all later due times. */
+  readonly terms: ScheduleTerms | undefined;
+  /** The request ids of disconnected waiters, which the handoff skips. */
+  readonly skippedWaiters: readonly ids.RequestId[];
+}
+
+/** Takes each step whose schedule is unchanged. */
+export interface StepSchedulesCommand {
+  readonly type: 'stepSchedules';
+  /** The steps. */
+  readonly steps: readonly ScheduleStep[];
+  /** The leader's time for schedules, in milliseconds since 1970. */
+  readonly atUnixMs: number;
+}
+
+/** Changes a schedule at an operator's request. */
+export interface ChangeScheduleCommand {
+  readonly type: 'changeSchedule';
+  /** The schedule's domain. */
+  readonly domain: ids.Domain;
+  /** The kind of change. */
+  readonly action: ScheduleChange;
+  /** The oldest unfinished run, as the proposer saw it, or 0 if it saw none. */
+  readonly dueAtUnixMs: number;
+  /** The operator's principal. */
+  readonly by: string;
+  /** The operator's note. */
+  readonly note: string;
+  /** The request ids of disconnected waiters, which the handoff skips. */
+  readonly skippedWaiters: readonly ids.RequestId[];
+  /** The leader's time for schedules, in milliseconds since 1970. */
+  readonly atUnixMs: number;
 }
 
 /** Sets the cluster's access rules to those in the access files of a majority of the voters. */
@@ -814,7 +878,7 @@ export interface AcquireCommand {
   readonly metadata: readonly (readonly [key: string, value: string])[];
   /** The highest revision that was known when the request id was created. */
   readonly seenRevision: Revision;
-  /** The leader's wall clock, in milliseconds since 1970. It is informational only. */
+  /** The leader's wall clock, in milliseconds since 1970. A new schedule begins after this time. */
   readonly atUnixMs: number;
   /** The authenticated subject that may use the request id. Empty if the id is not bound to a subject. */
   readonly owner: string;
@@ -834,6 +898,8 @@ export interface AcquireCommand {
   readonly crashGraceMs?: number | undefined;
   /** The id of the lifeline whose close starts that grace. */
   readonly lifelineId?: ids.RequestId | undefined;
+  /** The schedule whose run the request is for. */
+  readonly schedule?: ScheduleTerms | undefined;
 }
 
 /** Removes the request's waiter or ends its lease. A later copy of the request then has no effect. */
@@ -866,8 +932,10 @@ export interface ReleaseCommand {
   readonly atUnixMs: number;
   /** For a lease with a minimum hold: the time since its grant, in milliseconds. */
   readonly heldMs?: number | undefined;
-  /** What went wrong with the holder's work. Only the history reads it. */
+  /** What went wrong with the holder's work. */
   readonly note?: string | undefined;
+  /** Whether the holder has completed its scheduled run. */
+  readonly succeeded?: boolean | undefined;
 }
 
 /** Ends the lease if it is live, regardless of its owner. */
@@ -1060,6 +1128,8 @@ export interface DomainRecord {
   readonly crashGraceMs?: number | undefined;
   /** The id of the lifeline whose close starts that grace. */
   readonly lifelineId?: ids.RequestId | undefined;
+  /** The schedule whose run the request is for. */
+  readonly schedule?: ScheduleTerms | undefined;
 }
 
 /** The state record of a waiter. Its key is the byte 0x77 followed by the revision that queued it (8 bytes, big-endian). */
@@ -1094,6 +1164,8 @@ export interface WaiterRecord {
   readonly crashGraceMs?: number | undefined;
   /** The id of the lifeline whose close starts that grace. */
   readonly lifelineId?: ids.RequestId | undefined;
+  /** The schedule whose run the request is for. */
+  readonly schedule?: ScheduleTerms | undefined;
 }
 
 /** The state record of a domain or slot that is cooling down. Its key is the byte 0x63 followed by the domain. */
@@ -1121,6 +1193,56 @@ export interface SemaphoreRecord {
    * forgotten: an operator has resized it, or may have done so before cluster version 8.
    */
   readonly usedAt?: Revision | undefined;
+}
+
+/** How an attempt at a run ended, or who skipped a run. */
+export interface RunRecord {
+  /** The run's due time, in milliseconds since 1970. */
+  readonly dueAtUnixMs: number;
+  /** The leader's wall clock at the end. */
+  readonly atUnixMs: number;
+  /** The holder, or the operator's principal. */
+  readonly by: string;
+  /** What went wrong, or the operator's note. */
+  readonly note: string;
+}
+
+/** The terms that a schedule had before its last change. Their due times up to that change still run. */
+export interface EarlierTerms {
+  /** The replaced terms. */
+  readonly terms: ScheduleTerms;
+  /** The time of the change, in milliseconds since 1970. */
+  readonly untilUnixMs: number;
+}
+
+/** The state record of a schedule. Its key is the byte 0x73 followed by the domain. Times are milliseconds since 1970. */
+export interface ScheduleRecord {
+  /** The terms in force. */
+  readonly terms: ScheduleTerms;
+  /** The principal whose quota this counts against. */
+  readonly principal: string;
+  /** The revision of the last change. A ScheduleStep compares it. */
+  readonly version: Revision;
+  /** All runs that were due up to this time have succeeded or were skipped. */
+  readonly doneUntilUnixMs: number;
+  /** The run that was opened and is not finished, or 0. */
+  readonly dueAtUnixMs: number;
+  /** Whether that run may be granted. A failure closes it until its delay has passed. */
+  readonly isOpen: boolean;
+  /** The failed attempts since a run last succeeded or was skipped. */
+  readonly failures: number;
+  /** The leader's time when it created the schedule or last opened a run. A later leader sees a wrong clock by it. */
+  readonly steppedAtUnixMs: number;
+  /** The time of the last trigger, or 0. Runs that were due by then open however old they are. */
+  readonly triggeredAtUnixMs: number;
+  /** The terms before the last change. */
+  readonly earlier: EarlierTerms | undefined;
+  /** The last run that succeeded. */
+  readonly lastSuccess: RunRecord | undefined;
+  /** The last attempt that failed. */
+  readonly lastError: RunRecord | undefined;
+  /** The last run that an operator skipped. */
+  readonly lastSkip: RunRecord | undefined;
 }
 
 /** The parameters of an Acquire that a retry must repeat, apart from the domain. */

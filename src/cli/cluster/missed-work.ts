@@ -1,5 +1,5 @@
 /** The missed work in `health` and `status`. It is no fault of the cluster, so it changes no exit code. */
-import { type LimitCheckView, missedWork, missedWorkText } from '../../base/missed-work.js';
+import { isOfSchedule, type LimitCheckView, missedWork, missedWorkText } from '../../base/missed-work.js';
 import { roughDuration } from '../../base/rough-duration.js';
 import type { Io } from '../io.js';
 import { toned } from '../output/table.js';
@@ -18,7 +18,8 @@ export function missedWorkField(status: ClusterStatus): { missedWork?: LimitChec
 export function printMissedWork(status: ClusterStatus, io: Io): void {
   for (const check of missedWorkField(status).missedWork ?? []) {
     const text = `${check.domain} ${missedWorkText(check, roughDuration)}`;
-    const command = check.limit === 'hold' ? 'get' : 'history';
+    const ofDomain = check.limit === 'hold' ? 'get' : 'history';
+    const command = isOfSchedule(check) ? 'schedule show' : ofDomain;
     const advice = check.verdict === 'pending' ? 'ask again in a few seconds' : "check the program's own log";
     if (check.verdict === 'exceeded')
       io.out(toned(`missed work: ${text}; see fencepost ${command} ${check.domain}`, 'bad', io.colour));

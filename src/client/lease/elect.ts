@@ -59,7 +59,7 @@ export async function elect<T>(ports: ElectPorts, options: ElectOptions, lead: L
 }
 
 /** Waits for the lease. Returns undefined after a retryable error, or if `quit` aborted. */
-async function campaign(
+export async function campaign(
   { runtime, acquire, warnOfWait }: ElectPorts,
   options: AcquireOptions,
   quit: AbortController,

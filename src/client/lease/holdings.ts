@@ -4,6 +4,7 @@ import { LinkedList } from '../../base/collections/linked-list.js';
 import { isDenial } from '../../base/errors.js';
 import { CRASH_END } from '../../base/lifeline.js';
 import { CLOSE_CLEANUP_MS, CLOSE_WORK_MS } from '../../base/protocol-times.js';
+import type { ScheduleSpec } from '../../base/schedules.js';
 import { follow } from '../abort.js';
 import type { Timeline } from '../clock.js';
 import { ClosedError, type FencepostError, LeaseLostError, NotGrantedError, throwIfRejected } from '../errors.js';
@@ -147,6 +148,14 @@ export class Holdings {
     });
   }
 
+  /** Works like {@link acquire}, but waits for a run of `schedule`. */
+  acquireRun(domain: string, schedule: ScheduleSpec, options: AcquireOptions, retrying?: Retrying): Promise<Lease> {
+    const rejected = (rejection: NotGranted): never => {
+      throw this.#notGranted(domain, rejection, options);
+    };
+    return this.#acquire(domain, options, retrying, rejected, false, schedule);
+  }
+
   /** Works like {@link acquire}, but returns undefined for a rejection that a later attempt may overcome. */
   tryAcquire(domain: string, options: AcquireOptions): Promise<Lease | undefined> {
     return this.#acquire(domain, options, undefined, (rejection) => {
@@ -169,8 +178,10 @@ export class Holdings {
     retrying: Retrying | undefined,
     rejected: (rejection: NotGranted) => T,
     yieldsToQuota = false,
+    schedule?: ScheduleSpec,
   ): Promise<Lease | T> {
-    const settings = acquireSettings(domain, options);
+    const checked = acquireSettings(domain, options);
+    const settings = schedule === undefined ? checked : { ...checked, schedule };
     if (this.#closing !== undefined) {
       await this.#closing;
       throw new ClosedError('The client was closed.', { outcome: 'not-done' });

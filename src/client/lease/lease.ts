@@ -1,7 +1,9 @@
 /** The holder's handle of a lease. */
 import type { EndedView } from '../../base/api.js';
+import { assert } from '../../base/assert.js';
 import { clusterIssuer } from '../../base/issuer.js';
 import { serializable } from '../../base/json.js';
+import type { RunView } from '../../base/schedules.js';
 import type { WorkEnd } from '../../base/work-outcome.js';
 import { ClosedError, type FencepostError, LeaseLostError } from '../errors.js';
 import { LazyAbort } from '../lazy-abort.js';
@@ -37,6 +39,7 @@ interface WithSources {
     readonly tracked: TrackedLease;
     readonly renewer: () => Renewer;
     readonly progressTimeoutMs: number;
+    readonly run: RunView | undefined;
   };
 }
 
@@ -105,6 +108,7 @@ export function holdLease(ports: LeasePorts, granted: Granted, settings: Acquire
     progress() {
       if (tracked.hungAtMs < Infinity) ports.renewer.progress(tracked, progressTimeoutMs);
     },
+    reportFailure,
     release() {
       releasing ??= ports.renewer.release(tracked)
         ? ports.sendRelease(tracked)
@@ -121,11 +125,24 @@ export function holdLease(ports: LeasePorts, granted: Granted, settings: Acquire
     tracked,
     renewer: () => ports.renewer,
     progressTimeoutMs,
+    run: lease.run,
   };
   Object.defineProperty(handle, SOURCES, { configurable: true, value: sources });
   Object.defineProperty(handle, 'signal', SIGNAL);
   Object.defineProperty(handle, 'state', STATE);
   return serializable(handle as Lease);
+}
+
+/** Returns the attempt that the lease of a scheduled acquire is for. */
+export function runOf(lease: Lease): RunView {
+  const { run } = sourcesOf(lease);
+  assert(run !== undefined, 'a lease without a run was granted for a schedule');
+  return run;
+}
+
+/** Whether the holder has reported a failure of the work under `lease`. */
+export function hasFailed(lease: Lease): boolean {
+  return sourcesOf(lease).tracked.workEnd !== undefined;
 }
 
 /** Returns the error with which a node denied a renewal of `lease`, if none has succeeded since. */
@@ -246,6 +263,10 @@ export function lossBeforeRelease(lease: Lease): LeaseLostError | undefined {
 
 function sourcesOf(lease: Lease): WithSources[typeof SOURCES] {
   return (lease as Lease & WithSources)[SOURCES];
+}
+
+function reportFailure(this: Lease, error: unknown): void {
+  setWorkFailure(this, { error });
 }
 
 function dispose(this: Lease): Promise<void> {

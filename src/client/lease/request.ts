@@ -5,7 +5,7 @@ import type { RequestId } from '../../base/ids.js';
 import { type LeaseOptions, withOptions } from '../../base/lease-options.js';
 import { MAX_WAIT_MS } from '../../base/limits.js';
 import type { Revision } from '../../base/revision.js';
-import { type FencepostError, rewrapError, UnexpectedAnswerError } from '../errors.js';
+import { ClusterError, type FencepostError, rewrapError, UnexpectedAnswerError } from '../errors.js';
 
 /** What the caller asks for. `waitMs` is the whole wait, and may be infinite. */
 type Terms = LeaseOptions & Pick<AcquireCall, 'domain' | 'ttlMs' | 'metadata' | 'coolDownMs' | 'slots' | 'waitMs'>;
@@ -38,11 +38,14 @@ export function unsentError(cause: FencepostError): FencepostError {
 /** Returns the error for a grant that was withdrawn because of its {@link ignoredOption}. */
 export function ignoredOptionError(option: string, lease: LeaseView): FencepostError {
   const text = `${nameOf(lease.domain)}: a node ignored the ${option}, so the grant was withdrawn. Upgrade all members first.`;
+  // A replica keeps asking, so that its job starts when the upgrade has ended.
+  if (option === 'schedule') return new ClusterError('NODE_BEHIND', text, { outcome: 'not-done' });
   return new UnexpectedAnswerError(text, { outcome: 'not-done' });
 }
 
 /** Names the requested option that a grant lacks, if any. A node ignores a field that it does not know. */
 export function ignoredOption(asked: LeaseOptions, lease: LeaseView): string | undefined {
+  if (asked.schedule !== undefined && lease.run === undefined) return 'schedule';
   if (asked.shared === true && lease.share === undefined) return 'shared mode';
   return (asked.minHoldMs ?? 0) > 0 && (lease.minHoldMs ?? 0) === 0 ? 'minimum hold' : undefined;
 }

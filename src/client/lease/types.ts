@@ -45,6 +45,12 @@ export interface Lease extends LeaseInfo, AsyncDisposable {
    */
   progress(): void;
   /**
+   * Marks the work as failed, so that the history does not show it as a success. Call it before the release, which cannot
+   * see an exception under `await using`. `withLease`, `elect`, `group` and `schedule` call it themselves. The listener
+   * gets `error`, and the cluster never does.
+   */
+  reportFailure(error: unknown): void;
+  /**
    * Ends the lease, so that the next waiter gets the domain at once. Call it only after the work has finished. It has
    * no effect on a lease that is already released or lost.
    *

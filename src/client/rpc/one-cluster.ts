@@ -18,6 +18,7 @@ const CHANGES: readonly Call['type'][] = [
   'changeMembers',
   'changeLimits',
   'changeSemaphore',
+  'changeSchedule',
 ];
 
 /** The cluster names behind the endpoints of one client. The first response decides its cluster. */

@@ -285,6 +285,7 @@ function isSafeToRetry(call: Call): boolean {
     case 'get':
     case 'list':
     case 'listSemaphores':
+    case 'listSchedules':
     case 'getStatus':
     case 'getHistory':
     case 'getStateHash':
@@ -295,6 +296,7 @@ function isSafeToRetry(call: Call): boolean {
     case 'transferLeadership':
     case 'changeLimits':
     case 'changeSemaphore':
+    case 'changeSchedule':
       return false;
   }
 }

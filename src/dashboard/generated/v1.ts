@@ -14,6 +14,20 @@ export type SemaphoreOutcome =
   | 'SEMAPHORE_OUTCOME_IN_USE'
   | 'SEMAPHORE_OUTCOME_WRONG_DIRECTION';
 
+export type ScheduleAction =
+  | 'SCHEDULE_ACTION_UNSPECIFIED'
+  | 'SCHEDULE_ACTION_TRIGGER'
+  | 'SCHEDULE_ACTION_SKIP'
+  | 'SCHEDULE_ACTION_SKIP_ALL'
+  | 'SCHEDULE_ACTION_DELETE';
+
+export type ScheduleOutcome =
+  | 'SCHEDULE_OUTCOME_UNSPECIFIED'
+  | 'SCHEDULE_OUTCOME_DONE'
+  | 'SCHEDULE_OUTCOME_NOT_FOUND'
+  | 'SCHEDULE_OUTCOME_IN_USE'
+  | 'SCHEDULE_OUTCOME_OTHER_RUN';
+
 export type LifelineState =
   | 'LIFELINE_STATE_UNSPECIFIED'
   | 'LIFELINE_STATE_OPEN'
@@ -46,11 +60,20 @@ export type WorkOutcome =
   | 'WORK_OUTCOME_FAILED'
   | 'WORK_OUTCOME_NO_PROGRESS'
   | 'WORK_OUTCOME_TIME_LIMIT'
-  | 'WORK_OUTCOME_ABANDONED';
+  | 'WORK_OUTCOME_ABANDONED'
+  | 'WORK_OUTCOME_SUCCEEDED';
 
 export type Freshness = 'FRESHNESS_UNSPECIFIED' | 'FRESHNESS_LINEARIZABLE' | 'FRESHNESS_LOCAL';
 
 export type ListSort = 'LIST_SORT_UNSPECIFIED' | 'LIST_SORT_AGE' | 'LIST_SORT_WAIT' | 'LIST_SORT_QUEUE';
+
+export type ScheduleState =
+  | 'SCHEDULE_STATE_UNSPECIFIED'
+  | 'SCHEDULE_STATE_IDLE'
+  | 'SCHEDULE_STATE_DUE'
+  | 'SCHEDULE_STATE_RUNNING'
+  | 'SCHEDULE_STATE_RETRYING'
+  | 'SCHEDULE_STATE_SUSPENDED';
 
 export interface SaveSnapshotRequest {
   readonly local?: boolean;
@@ -220,6 +243,18 @@ export interface ListSemaphoresResponse {
   readonly nextPageToken?: string;
 }
 
+export interface ChangeScheduleRequest {
+  readonly domain?: string;
+  readonly action?: ScheduleAction;
+  readonly note?: string;
+  readonly dueAtUnixMs?: string;
+}
+
+export interface ChangeScheduleResponse {
+  readonly outcome?: ScheduleOutcome;
+  readonly dueAtUnixMs?: string;
+}
+
 export interface ChangeMembersRequest {
   readonly add?: AddMember;
   readonly promote?: PromoteMember;
@@ -328,6 +363,7 @@ export interface Lease {
   readonly share?: LeaseRef;
   readonly crashGraceMs?: number;
   readonly lifeline?: LifelineStatus;
+  readonly run?: Run;
 }
 
 export interface LifelineStatus {
@@ -352,6 +388,19 @@ export interface AcquireRequest {
   readonly waitForever?: boolean;
   readonly crashGraceMs?: number;
   readonly lifelineId?: string;
+  readonly schedule?: ScheduleSpec;
+}
+
+export interface ScheduleSpec {
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly everyMs?: number;
+  readonly latestOnly?: boolean;
+}
+
+export interface Run {
+  readonly dueAtUnixMs?: string;
+  readonly attempt?: number;
 }
 
 export interface LifelineRequest {
@@ -504,6 +553,37 @@ export interface ListResponse {
   readonly domains?: readonly Domain[];
   readonly nextPageToken?: string;
   readonly scan?: ListScan;
+}
+
+export interface RunEnd {
+  readonly dueAtUnixMs?: string;
+  readonly atUnixMs?: string;
+  readonly by?: string;
+  readonly note?: string;
+}
+
+export interface Schedule {
+  readonly domain?: string;
+  readonly spec?: ScheduleSpec;
+  readonly state?: ScheduleState;
+  readonly explanation?: string;
+  readonly run?: Run;
+  readonly nextDueAtUnixMs?: string;
+  readonly late?: boolean;
+  readonly replicas?: number;
+  readonly lastSuccess?: RunEnd;
+  readonly lastError?: RunEnd;
+  readonly lastSkip?: RunEnd;
+}
+
+export interface ListSchedulesRequest {
+  readonly prefix?: string;
+  readonly pageToken?: string;
+}
+
+export interface ListSchedulesResponse {
+  readonly schedules?: readonly Schedule[];
+  readonly nextPageToken?: string;
 }
 
 export interface WatchRequest {

@@ -132,6 +132,7 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
       return roles.backup && action.domain === BACKUP_DOMAIN ? undefined : missingReader(roles, action.domain);
     case 'list':
     case 'listSemaphores':
+    case 'listSchedules':
       return missingReaderOfAll(roles, action.prefix);
     case 'watch':
       return missingReader(roles, action.prefix);
@@ -145,6 +146,7 @@ export function missingRole(roles: Roles, action: Action): MissingRole | undefin
     case 'transferLeadership':
     case 'changeLimits':
     case 'changeSemaphore':
+    case 'changeSchedule':
     case 'changeMembers':
     case 'getStateHash':
       return { role: 'operator' };

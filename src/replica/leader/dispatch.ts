@@ -3,13 +3,13 @@
  * requests return to the nodes that accepted them, so a deposed leader never responds from its outdated view. A request
  * gets the result of an entry only if both the index and the term match its proposal.
  */
-import type { ListCall } from '../../base/api.js';
+import type { ListCall, ReleaseCall } from '../../base/api.js';
 import { assert, violation } from '../../base/assert.js';
 import { nameOf } from '../../base/domain.js';
 import type { Domain, RequestId } from '../../base/ids.js';
 import { MAX_PREFIX_QUOTAS } from '../../base/limits.js';
 import { type LimitsChange, PREFIX_COUNT_RULE } from '../../base/shared-limits.js';
-import { outcomeNote } from '../../base/work-outcome.js';
+import { ABANDONED_NOTE, outcomeNote } from '../../base/work-outcome.js';
 import { conflictingField } from '../../lease/acquire.js';
 import type { Command, SkipList, Timestamped } from '../../lease/commands.js';
 import { findRequest, liveLease } from '../../lease/lookup.js';
@@ -41,9 +41,12 @@ import { getResponse, listResponse, semaphoresResponse } from '../reads/response
 import { startScan, TOO_MANY_SCANS } from '../reads/scans.js';
 import { runOrDeferRead } from '../reads/state.js';
 import { belongsToOther, grantView, renewedState, verifiedState } from '../reads/views.js';
+import { nextEntryVersion } from '../revisions/cluster-version.js';
 import { hasSeenMore, rejectAhead } from '../revisions/seen-revision.js';
 import { grantsBlocked } from '../revisions/state.js';
 import { queueResult } from '../routing/state.js';
+import { changeCommand, termsProblem, versionProblem } from '../schedules/calls.js';
+import { schedulesResponse } from '../schedules/views.js';
 import type { Context, Leadership } from '../state.js';
 import { startLongPoll } from '../waiters/queue.js';
 import { freedByChange, mayBeFreed, waitersToSkip } from '../waiters/skip.js';
@@ -138,6 +141,11 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
   const { call } = request;
   const owner = ownerOf(request);
   noteSignOfLife(context, leadership, request);
+  const tooEarly = versionProblem(call, nextEntryVersion(context));
+  if (tooEarly !== undefined) {
+    reject(context, request, 'NODE_BEHIND', tooEarly);
+    return;
+  }
   switch (call.type) {
     case 'lifeline':
       serveLifeline(context, leadership, request, call);
@@ -157,9 +165,10 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       const { domain, token } = call.lease;
       const { skippedWaiters, atUnixMs } = handoffFields(context, leadership, domain);
       const command = { type: 'release', domain, token, owner, skippedWaiters, atUnixMs } as const;
-      const held = heldFor(context, liveLease(context.lease, command));
-      const note = outcomeNote(call);
-      const noted = note === undefined ? command : { ...command, note };
+      const lease = liveLease(context.lease, command);
+      const held = heldFor(context, lease);
+      const outcome = outcomeFields(call, lease);
+      const noted = outcome === undefined ? command : { ...command, ...outcome };
       propose(context, leadership, held === undefined ? noted : { ...noted, ...held }, request);
       return;
     }
@@ -186,6 +195,12 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
     case 'listSemaphores':
       read(context, leadership, request, () => semaphoresResponse(context, call));
       return;
+    case 'changeSchedule':
+      propose(context, leadership, changeCommand(context, leadership, call, request.principal.name), request);
+      return;
+    case 'listSchedules':
+      read(context, leadership, request, () => schedulesResponse(context, leadership, call));
+      return;
     case 'verify':
       afterRound(context, leadership, () => {
         respond(context, request, { type: 'verify', outcome: verifiedState(context.lease, call.lease) });
@@ -207,6 +222,17 @@ function startNow(context: Context, leadership: Leadership, request: LeaderReque
       transferTo(context, leadership, request, call.to);
       return;
   }
+}
+
+/** A scheduled run is abandoned unless its holder reports success. A client that merely closes must not complete it. */
+function outcomeFields(
+  call: ReleaseCall,
+  lease: Lease | undefined,
+): { note: string } | { succeeded: true } | undefined {
+  const note = outcomeNote(call);
+  if (note !== undefined) return { note };
+  if (lease?.schedule === undefined) return undefined;
+  return call.outcome === 'succeeded' ? { succeeded: true } : { note: ABANDONED_NOTE };
 }
 
 function startLimitsChange(
@@ -234,9 +260,14 @@ function startAcquire(context: Context, leadership: Leadership, request: LeaderR
     return;
   }
   const known = findRequest(context.lease, call.requestId);
-  const command = acquireCommand(context, request, call);
+  const command = acquireCommand(context, leadership, request, call);
   switch (known?.type) {
     case undefined: {
+      const invalid = call.schedule && termsProblem(context, call.schedule);
+      if (invalid !== undefined) {
+        reject(context, request, 'INVALID_REQUEST', invalid);
+        return;
+      }
       const canWitness = call.lifelineId !== undefined;
       if (canWitness && delaySuccessor(context, leadership, request, call, restartOf(context, leadership, request)))
         return;
@@ -284,7 +315,8 @@ function repeatGrant(context: Context, leadership: Leadership, request: LeaderRe
   if (call.type !== 'acquire') throw violation`expected an acquire, got ${call.type}`;
   const known = findRequest(context.lease, call.requestId);
   if (known?.type !== 'live' || isEnding(leadership, known.lease, call.requestId)) return false;
-  if (conflictingField(context.lease, acquireCommand(context, request, call), known) !== undefined) return false;
+  if (conflictingField(context.lease, acquireCommand(context, leadership, request, call), known) !== undefined)
+    return false;
   afterRound(context, leadership, () => {
     if (!request.done && !deferForEndWait(context, leadership, request))
       respondGranted(context, leadership, request, known.lease);
@@ -377,7 +409,7 @@ export function respondToEntry(context: Context, leadership: Leadership, entry: 
   // The timer of a lease that this entry granted already counts from the call's arrival or later. No Checkpoint or Expire
   // of that lease can exist yet, so the response has nothing to renew or to wait for.
   if (result.type === 'granted' && result.lease === applied.granted[0])
-    respondToAcquire(context, request, { type: 'granted', lease: grantView(result.lease) });
+    respondToAcquire(context, request, { type: 'granted', lease: grantView(context.lease, result.lease) });
   else if (result.type === 'granted') respondGranted(context, leadership, request, result.lease);
   else if (result.type === 'queued') startLongPoll(context, leadership, request, result.waiter);
   else respondWithResult(context, request, result);

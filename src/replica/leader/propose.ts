@@ -10,6 +10,7 @@ import { requestFootprint } from '../../lease/footprint.js';
 import { step } from '../../raft/raft.js';
 import type { Effect as RaftEffect, Entry } from '../../raft/types.js';
 import { uncommittedBytes } from '../../raft/view.js';
+import { uncontradictedUnixMs } from '../revisions/clocks.js';
 import { grantsBlocked } from '../revisions/state.js';
 import type { Context, Leadership } from '../state.js';
 import { countFreeing, freedBy } from '../waiters/skip.js';
@@ -61,12 +62,17 @@ export function acquireBytes({ options }: Context): number {
 /** Proposes the Acquire of a waiter's long poll. Returns false if the proposal was rejected. */
 export function proposeAcquire(context: Context, leadership: Leadership, request: LeaderRequest): boolean {
   assert(request.call.type === 'acquire', () => `expected an acquire, got ${request.call.type}`);
-  const command = acquireCommand(context, request, request.call);
+  const command = acquireCommand(context, leadership, request, request.call);
   return tryPropose(context, leadership, command, request).type === 'proposed';
 }
 
 /** Builds the command for an acquire call, with the leader's current wall clock. */
-export function acquireCommand(context: Context, request: LeaderRequest, call: AcquireCall): AcquireCommand {
+export function acquireCommand(
+  context: Context,
+  leadership: Leadership,
+  request: LeaderRequest,
+  call: AcquireCall,
+): AcquireCommand {
   const { domain, requestId, holder, ttlMs, waitMs, metadata, coolDownMs, slots, seenRevision } = call;
   const { principal } = request;
   return withOptions(
@@ -81,7 +87,8 @@ export function acquireCommand(context: Context, request: LeaderRequest, call: A
       coolDownMs,
       slots,
       seenRevision,
-      atUnixMs: context.time.unixMs,
+      // A new schedule begins after this time.
+      atUnixMs: call.schedule === undefined ? context.time.unixMs : uncontradictedUnixMs(context, leadership),
       owner: ownerOf(request),
       principal: principal.name,
     },

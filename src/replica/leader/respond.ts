@@ -19,6 +19,9 @@ import type { CallId, CallResult } from '../types.js';
 import { removeLongPoll } from '../waiters/tracker.js';
 import type { LeaderRequest } from './state.js';
 
+const HAS_SCHEDULE =
+  'the domain has a schedule, and is granted only for its runs: name the schedule, or remove it with `fencepost schedule delete`';
+
 /** Completes a request with `result`, unless it is already done. */
 export function complete(context: Context, request: LeaderRequest, result: CallResult): void {
   if (request.done) return;
@@ -59,7 +62,7 @@ export function respondGranted(context: Context, leadership: Leadership, request
   renewConfirmed(context, leadership, lease, request.arrivedAt, () => {
     const now = leaseOf(context.lease, lease.domain);
     if (now?.token === lease.token) {
-      respondToAcquire(context, request, { type: 'granted', lease: grantView(now) });
+      respondToAcquire(context, request, { type: 'granted', lease: grantView(context.lease, now) });
       return;
     }
     const state = leaseState(context.lease, lease);
@@ -121,6 +124,12 @@ export function respondWithResult(
     }
     case 'semaphoreChanged':
       respond(context, request, { type: 'changeSemaphore', outcome: result.outcome, before: result.before });
+      return;
+    case 'scheduled':
+      rejectNotDone(context, request, 'INVALID_REQUEST', HAS_SCHEDULE);
+      return;
+    case 'scheduleChanged':
+      respond(context, request, { ...result, type: 'changeSchedule' });
       return;
     case 'done':
       assert(false, 'an internal command has no caller');
@@ -184,6 +193,11 @@ function rejectOverQuota(
     const message =
       `${problem}; semaphores that were resized, or created below cluster version 8, ` +
       'are never forgotten, so delete unused ones with `fencepost semaphore delete`';
+    complete(context, request, failed({ ...failure('QUOTA_EXCEEDED', message), permanent: true }));
+    return;
+  }
+  if (what === 'schedules') {
+    const message = `${problem}; delete unused ones with \`fencepost schedule delete\``;
     complete(context, request, failed({ ...failure('QUOTA_EXCEEDED', message), permanent: true }));
     return;
   }

@@ -73,7 +73,7 @@ function* waitGraph(state: State, unixMs: number): Steps<Vertex[]> {
       if (unixMs - waiter.queuedAtUnixMs < MIN_WAIT_MS) break;
       yield RECORD_COST + waiter.metadata.length / 50;
       const holder = holderOf(waiter);
-      if (takingTurns.has(holder) || isGroupWorker(waiter)) continue;
+      if (takingTurns.has(holder) || isGroupWorker(waiter) || waiter.schedule !== undefined) continue;
       const own = waits.get(holder) ?? [];
       const lastOlder = own.findLastIndex(({ queuedAt }) => queuedAt < waiter.queuedAt);
       own.splice(lastOlder + 1, 0, waiter);

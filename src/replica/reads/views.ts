@@ -5,6 +5,7 @@ import type { RequestId } from '../../base/ids.js';
 import { optionsShownTo, withOptions } from '../../base/lease-options.js';
 import { describeEnd, endedRequest, findRequest, leaseOf, liveLease } from '../../lease/lookup.js';
 import { hasOtherOwner } from '../../lease/reuse.js';
+import { runOf } from '../../lease/runs.js';
 import { asPresented, firstShare } from '../../lease/shares.js';
 import type { State } from '../../lease/state.js';
 import type { Lease, Waiter } from '../../lease/types.js';
@@ -19,8 +20,9 @@ export function leaseView(lease: Lease): LeaseView {
 }
 
 /** Returns a lease as its own holder gets it. */
-export function grantView(lease: Lease): LeaseView {
+export function grantView(state: State, lease: Lease): LeaseView {
   const view = withOptions(leaseView(asPresented(lease)), lease, HOLDER_OPTIONS);
+  if (lease.schedule !== undefined) return { ...view, run: runOf(state, lease) };
   return lease.shared ? { ...view, share: { domain: lease.domain, token: lease.token } } : view;
 }
 

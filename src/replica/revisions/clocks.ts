@@ -20,6 +20,9 @@ import { timeOfRevision } from './lead.js';
 /** Clocks this close together agree, so the leader need not wait for the remaining voters. */
 export const AGREEMENT_MS = 1_000;
 
+/** A follower's clock may have been set since a reading that is older than this many milliseconds. */
+const RECENT_READING_MS = 10_000;
+
 /** The time that a majority of the voters has reached. */
 export interface MajorityClock {
   /** Unix milliseconds; 0 if no majority has reported a plausible clock. */
@@ -53,6 +56,24 @@ export function majorityClock(context: Context, { revisions }: Leadership): Majo
   const settled = !readings.includes(undefined) || (unixMs > 0 && highest - unixMs <= AGREEMENT_MS);
   const heard = quorumValue(voterSets, (voter) => (clockOf(voter) === undefined ? 0 : 1));
   return { unixMs, reported: heard === 1, settled };
+}
+
+/**
+ * Returns this leader's wall clock, unless a majority of the voters contradicts it. It then returns their nearest time. A
+ * voter without a recent reading contradicts nothing.
+ */
+export function uncontradictedUnixMs(context: Context, { revisions }: Leadership): number {
+  const { unixMs, nowMs } = context.time;
+  const offsetOf = (voter: MemberKey): number => {
+    const reading = revisions.clocks.get(voter);
+    if (reading === undefined || nowMs - reading.at > RECENT_READING_MS) return 0;
+    return reading.unixMs + (nowMs - reading.at) - unixMs;
+  };
+  const voterSets = voterSetsOf(currentConfiguration(context));
+  const aheadMs = quorumValue(voterSets, offsetOf);
+  const behindMs = quorumValue(voterSets, (voter) => -offsetOf(voter));
+  if (aheadMs > AGREEMENT_MS) return Math.round(unixMs + aheadMs);
+  return Math.max(1, Math.round(behindMs > AGREEMENT_MS ? unixMs - behindMs : unixMs));
 }
 
 /** Returns how far a majority of the clocks was set forward since the last Advance; -Infinity before the first one. */

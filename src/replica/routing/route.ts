@@ -17,6 +17,8 @@ import { callFootprint, countCall, overCallLimit } from '../memory/quota.js';
 import { takeLocalRead } from '../reads/local.js';
 import { cancelRead } from '../reads/state.js';
 import { revisionOf } from '../revisions/mapping.js';
+import { peerView } from '../peers/state.js';
+import { versionProblem } from '../schedules/calls.js';
 import { type Context, failed, type Leadership, sendResult } from '../state.js';
 import { dropDue, setDue } from '../timer-wheel.js';
 import type { CallId, CallResult, Event } from '../types.js';
@@ -34,6 +36,7 @@ const OPERATOR_CALLS: ReadonlySet<Call['type']> = new Set([
   'transferLeadership',
   'changeLimits',
   'changeSemaphore',
+  'changeSchedule',
 ]);
 
 /** Accepts a client's call. Responds to it locally if possible, and otherwise routes it. */
@@ -166,6 +169,15 @@ function forwardOrPark(context: Context, clientRequest: ClientRequest): void {
   }
   const leader = leaderOf(context.raft);
   if (leader !== undefined && leader.node !== context.options.self.node && at.notBefore <= nowMs) {
+    // An older leader would drop a schedule and grant at once, or end the stream at a method that it does not know.
+    const tooEarly = versionProblem(
+      clientRequest.call,
+      peerView(context.peers, leader.node)?.maxClusterVersion ?? context.lease.clusterVersion,
+    );
+    if (tooEarly !== undefined) {
+      failOpen(context, clientRequest, 'NODE_BEHIND', tooEarly);
+      return;
+    }
     context.routing.parked--;
     clientRequest.at = { type: 'forwarded', to: leader.node };
     const { id, principal, call } = clientRequest;

@@ -68,6 +68,7 @@ export function freedByChange({ action, slots }: SemaphoreChange): number {
 export function freedBy(command: Command): readonly Domain[] {
   const { type } = command;
   if (type === 'changeSemaphore') return new Array<Domain>(freedByChange(command)).fill(command.name);
+  if (type === 'changeSchedule') return [command.domain];
   return type === 'release' || type === 'withdraw' || type === 'forceRelease' ? [nameOf(command.domain)] : NO_ITEMS;
 }
 

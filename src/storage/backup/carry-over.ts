@@ -26,6 +26,7 @@ export interface BackupCounts {
   waiters: number;
   coolDowns: number;
   semaphores: number;
+  schedules: number;
   finishedRequests: number;
 }
 
@@ -54,7 +55,14 @@ interface Batch {
 export class CarryOver {
   readonly #header: BackupHeader;
   readonly #summary: StateSummary;
-  readonly #counts: BackupCounts = { leases: 0, waiters: 0, coolDowns: 0, semaphores: 0, finishedRequests: 0 };
+  readonly #counts: BackupCounts = {
+    leases: 0,
+    waiters: 0,
+    coolDowns: 0,
+    semaphores: 0,
+    schedules: 0,
+    finishedRequests: 0,
+  };
   readonly #kept: StateRecord[] = [];
   readonly #slots = new Map<Domain, number>();
   /** The backup's own finished requests. */
@@ -94,6 +102,10 @@ export class CarryOver {
       case 'semaphore':
         this.#counts.semaphores++;
         this.#slots.set(record.domain, record.semaphore.slots);
+        this.#kept.push(record);
+        return;
+      case 'schedule':
+        this.#counts.schedules++;
         this.#kept.push(record);
         return;
       case 'finished': {

@@ -23,6 +23,8 @@ export const ForwardedMethod = [
   'changeSemaphore',
   'listSemaphores',
   'lifeline',
+  'changeSchedule',
+  'listSchedules',
 ] as const;
 
 export const LifelineStep = [undefined, 'opened', 'witness', 'closed'] as const;
@@ -30,6 +32,8 @@ export const LifelineStep = [undefined, 'opened', 'witness', 'closed'] as const;
 export const FailureOutcome = [undefined, 'not-done', 'unknown'] as const;
 
 export const EntryKind = [undefined, 'noop', 'command', 'configuration'] as const;
+
+export const ScheduleChange = [undefined, 'trigger', 'skip', 'skip_all', 'delete'] as const;
 
 export const FinishReason = [
   undefined,
@@ -2945,6 +2949,14 @@ function readCommand(from: FieldReader, outer: number): types.Command {
         rules.wireType(tag, 2, 'adoptAccess');
         $command = readAdoptAccessCommand(from, from.enter());
         break;
+      case 18:
+        rules.wireType(tag, 2, 'stepSchedules');
+        $command = readStepSchedulesCommand(from, from.enter());
+        break;
+      case 19:
+        rules.wireType(tag, 2, 'changeSchedule');
+        $command = readChangeScheduleCommand(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -3042,6 +3054,16 @@ function writeCommand(to: FieldWriter, message: types.Command): void {
     writeAdoptAccessCommand(to, message.command);
     to.end(begun);
   }
+  if (message.command.type === 'stepSchedules') {
+    const begun = to.begin(18);
+    writeStepSchedulesCommand(to, message.command);
+    to.end(begun);
+  }
+  if (message.command.type === 'changeSchedule') {
+    const begun = to.begin(19);
+    writeChangeScheduleCommand(to, message.command);
+    to.end(begun);
+  }
 }
 
 /** Returns the lowest format that has all the fields that are set. */
@@ -3056,7 +3078,235 @@ export function formatOfCommand(message: Omit<types.Command, 'format'>): number 
   if (message.command.type === 'changeSemaphore') format = Math.max(format, 3);
   if (message.command.type === 'checkpointHolds') format = Math.max(format, 4);
   if (message.command.type === 'adoptAccess') format = Math.max(format, 9);
+  if (message.command.type === 'stepSchedules') format = Math.max(format, 10);
+  if (message.command.type === 'changeSchedule') format = Math.max(format, 10);
   return format;
+}
+
+export const ScheduleTerms: runtime.Codec<types.ScheduleTerms> = { read: readScheduleTerms, write: writeScheduleTerms };
+
+function readScheduleTerms(from: FieldReader, outer: number): types.ScheduleTerms {
+  let $cron = '';
+  let $timeZone = '';
+  let $everyMs = 0;
+  let $latestOnly = false;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'cron');
+        $cron = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'timeZone');
+        $timeZone = from.string();
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'everyMs');
+        $everyMs = from.uint32();
+        break;
+      case 4:
+        rules.wireType(tag, 0, 'latestOnly');
+        $latestOnly = from.bool();
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.ScheduleTerms> = {
+    cron: rules.text($cron, 'cron'),
+    timeZone: rules.text($timeZone, 'timeZone'),
+    everyMs: $everyMs,
+    latestOnly: $latestOnly,
+  };
+  return message;
+}
+
+function writeScheduleTerms(to: FieldWriter, message: types.ScheduleTerms): void {
+  to.cleanString(1, message.cron, 'cron');
+  to.cleanString(2, message.timeZone, 'timeZone');
+  to.uint32(3, message.everyMs, 'everyMs');
+  to.bool(4, message.latestOnly);
+}
+
+export const ScheduleStep: runtime.Codec<types.ScheduleStep> = { read: readScheduleStep, write: writeScheduleStep };
+
+function readScheduleStep(from: FieldReader, outer: number): types.ScheduleStep {
+  let $domain = '';
+  let $version = 0;
+  let $dueAtUnixMs: number | undefined;
+  let $terms: types.ScheduleStep['terms'] | undefined;
+  let $skippedWaiters: types.ScheduleStep['skippedWaiters'][number][] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'domain');
+        $domain = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'version');
+        $version = from.safeInteger('version');
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'dueAtUnixMs');
+        $dueAtUnixMs = from.safeInteger('dueAtUnixMs');
+        break;
+      case 4:
+        rules.wireType(tag, 2, 'terms');
+        $terms = readScheduleTerms(from, from.enter());
+        break;
+      case 5:
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.ScheduleStep> = {
+    domain: rules.domain($domain, 'domain'),
+    version: rules.token($version, 'version'),
+    dueAtUnixMs: $dueAtUnixMs,
+    terms: $terms,
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
+  };
+  return message;
+}
+
+function writeScheduleStep(to: FieldWriter, message: types.ScheduleStep): void {
+  to.cleanString(1, message.domain, 'domain');
+  to.uint64(2, message.version, 'version');
+  if (message.dueAtUnixMs !== undefined) to.uint64(3, message.dueAtUnixMs, 'dueAtUnixMs');
+  if (message.terms !== undefined) {
+    const begun = to.begin(4);
+    writeScheduleTerms(to, message.terms);
+    to.end(begun);
+  }
+  for (const value of message.skippedWaiters) to.cleanString(5, value, 'skippedWaiters');
+}
+
+export const StepSchedulesCommand: runtime.Codec<types.StepSchedulesCommand> = {
+  read: readStepSchedulesCommand,
+  write: writeStepSchedulesCommand,
+};
+
+function readStepSchedulesCommand(from: FieldReader, outer: number): types.StepSchedulesCommand {
+  let $steps: types.StepSchedulesCommand['steps'][number][] | undefined;
+  let $atUnixMs = 0;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'steps');
+        ($steps ??= []).push(readScheduleStep(from, from.enter()));
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'atUnixMs');
+        $atUnixMs = from.safeInteger('atUnixMs');
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.StepSchedulesCommand> = {
+    type: 'stepSchedules',
+    steps: $steps ?? runtime.EMPTY,
+    atUnixMs: $atUnixMs,
+  };
+  return message;
+}
+
+function writeStepSchedulesCommand(to: FieldWriter, message: types.StepSchedulesCommand): void {
+  for (const value of message.steps) {
+    const begun = to.begin(1);
+    writeScheduleStep(to, value);
+    to.end(begun);
+  }
+  to.uint64(2, message.atUnixMs, 'atUnixMs');
+}
+
+export const ChangeScheduleCommand: runtime.Codec<types.ChangeScheduleCommand> = {
+  read: readChangeScheduleCommand,
+  write: writeChangeScheduleCommand,
+};
+
+function readChangeScheduleCommand(from: FieldReader, outer: number): types.ChangeScheduleCommand {
+  let $domain = '';
+  let $action = 0;
+  let $dueAtUnixMs = 0;
+  let $by = '';
+  let $note = '';
+  let $skippedWaiters: types.ChangeScheduleCommand['skippedWaiters'][number][] | undefined;
+  let $atUnixMs = 0;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'domain');
+        $domain = from.string();
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'action');
+        $action = from.int32();
+        break;
+      case 3:
+        rules.wireType(tag, 0, 'dueAtUnixMs');
+        $dueAtUnixMs = from.safeInteger('dueAtUnixMs');
+        break;
+      case 4:
+        rules.wireType(tag, 2, 'by');
+        $by = from.string();
+        break;
+      case 5:
+        rules.wireType(tag, 2, 'note');
+        $note = from.string();
+        break;
+      case 6:
+        rules.wireType(tag, 2, 'skippedWaiters');
+        ($skippedWaiters ??= []).push(rules.requestId(from.string(), 'skippedWaiters'));
+        break;
+      case 7:
+        rules.wireType(tag, 0, 'atUnixMs');
+        $atUnixMs = from.safeInteger('atUnixMs');
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.ChangeScheduleCommand> = {
+    type: 'changeSchedule',
+    domain: rules.domain($domain, 'domain'),
+    action: rules.label(ScheduleChange, $action, 'action'),
+    dueAtUnixMs: $dueAtUnixMs,
+    by: rules.text($by, 'by'),
+    note: rules.text($note, 'note'),
+    skippedWaiters: $skippedWaiters ?? runtime.EMPTY,
+    atUnixMs: $atUnixMs,
+  };
+  return message;
+}
+
+function writeChangeScheduleCommand(to: FieldWriter, message: types.ChangeScheduleCommand): void {
+  to.cleanString(1, message.domain, 'domain');
+  to.label(2, message.action, ScheduleChange);
+  to.uint64(3, message.dueAtUnixMs, 'dueAtUnixMs');
+  to.cleanString(4, message.by, 'by');
+  to.cleanString(5, message.note, 'note');
+  for (const value of message.skippedWaiters) to.cleanString(6, value, 'skippedWaiters');
+  to.uint64(7, message.atUnixMs, 'atUnixMs');
 }
 
 export const AdoptAccessCommand: runtime.Codec<types.AdoptAccessCommand> = {
@@ -3534,6 +3784,7 @@ function readAcquireCommand(from: FieldReader, outer: number): types.AcquireComm
   let $shared: boolean | undefined;
   let $crashGraceMs: number | undefined;
   let $lifelineId: string | undefined;
+  let $schedule: types.AcquireCommand['schedule'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -3601,6 +3852,10 @@ function readAcquireCommand(from: FieldReader, outer: number): types.AcquireComm
         rules.wireType(tag, 2, 'lifelineId');
         $lifelineId = from.string();
         break;
+      case 17:
+        rules.wireType(tag, 2, 'schedule');
+        $schedule = readScheduleTerms(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -3627,6 +3882,7 @@ function readAcquireCommand(from: FieldReader, outer: number): types.AcquireComm
   if ($shared !== undefined) message.shared = $shared;
   if ($crashGraceMs !== undefined) message.crashGraceMs = rules.positive($crashGraceMs, 'crashGraceMs');
   if ($lifelineId !== undefined) message.lifelineId = rules.requestId($lifelineId, 'lifelineId');
+  if ($schedule !== undefined) message.schedule = $schedule;
   return message;
 }
 
@@ -3652,6 +3908,11 @@ function writeAcquireCommand(to: FieldWriter, message: types.AcquireCommand): vo
   if (message.shared !== undefined) to.bool(14, message.shared);
   if (message.crashGraceMs !== undefined) to.uint32(15, message.crashGraceMs, 'crashGraceMs');
   if (message.lifelineId !== undefined) to.cleanString(16, message.lifelineId, 'lifelineId');
+  if (message.schedule !== undefined) {
+    const begun = to.begin(17);
+    writeScheduleTerms(to, message.schedule);
+    to.end(begun);
+  }
 }
 
 /** Returns the lowest format that has all the fields that are set. */
@@ -3661,6 +3922,7 @@ export function formatOfAcquireCommand(message: Omit<types.AcquireCommand, 'form
   if (message.shared !== undefined) format = Math.max(format, 5);
   if (message.crashGraceMs !== undefined) format = Math.max(format, 7);
   if (message.lifelineId !== undefined) format = Math.max(format, 7);
+  if (message.schedule !== undefined) format = Math.max(format, 10);
   return format;
 }
 
@@ -3737,6 +3999,7 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
   let $atUnixMs = 0;
   let $heldMs: number | undefined;
   let $note: string | undefined;
+  let $succeeded: boolean | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -3768,6 +4031,10 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
         rules.wireType(tag, 2, 'note');
         $note = from.string();
         break;
+      case 8:
+        rules.wireType(tag, 0, 'succeeded');
+        $succeeded = from.bool();
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -3785,6 +4052,7 @@ function readReleaseCommand(from: FieldReader, outer: number): types.ReleaseComm
   };
   if ($heldMs !== undefined) message.heldMs = $heldMs;
   if ($note !== undefined) message.note = rules.text($note, 'note');
+  if ($succeeded !== undefined) message.succeeded = $succeeded;
   return message;
 }
 
@@ -3796,6 +4064,7 @@ function writeReleaseCommand(to: FieldWriter, message: types.ReleaseCommand): vo
   to.uint64(5, message.atUnixMs, 'atUnixMs');
   if (message.heldMs !== undefined) to.uint32(6, message.heldMs, 'heldMs');
   if (message.note !== undefined) to.cleanString(7, message.note, 'note');
+  if (message.succeeded !== undefined) to.bool(8, message.succeeded);
 }
 
 /** Returns the lowest format that has all the fields that are set. */
@@ -3803,6 +4072,7 @@ export function formatOfReleaseCommand(message: Omit<types.ReleaseCommand, 'form
   let format = 1;
   if (message.heldMs !== undefined) format = Math.max(format, 3);
   if (message.note !== undefined) format = Math.max(format, 8);
+  if (message.succeeded !== undefined) format = Math.max(format, 10);
   return format;
 }
 
@@ -4506,13 +4776,14 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
   let $sharedToken: number | undefined;
   let $crashGraceMs: number | undefined;
   let $lifelineId: string | undefined;
+  let $schedule: types.DomainRecord['schedule'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         rules.wireType(tag, 0, 'format');
         $format = from.uint32();
-        checkFormatVersion(from.what, $format, 7);
+        checkFormatVersion(from.what, $format, 10);
         break;
       case 2:
         rules.wireType(tag, 0, 'token');
@@ -4582,6 +4853,10 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
         rules.wireType(tag, 2, 'lifelineId');
         $lifelineId = from.string();
         break;
+      case 19:
+        rules.wireType(tag, 2, 'schedule');
+        $schedule = readScheduleTerms(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -4589,7 +4864,7 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
     }
   }
   from.leave(outer);
-  checkFormatVersion(from.what, $format, 7);
+  checkFormatVersion(from.what, $format, 10);
   const message: runtime.Mutable<types.DomainRecord> = {
     token: rules.token($token, 'token'),
     requestId: rules.requestId($requestId, 'requestId'),
@@ -4609,6 +4884,7 @@ function readDomainRecord(from: FieldReader, outer: number): types.DomainRecord 
   if ($sharedToken !== undefined) message.sharedToken = rules.token($sharedToken, 'sharedToken');
   if ($crashGraceMs !== undefined) message.crashGraceMs = rules.positive($crashGraceMs, 'crashGraceMs');
   if ($lifelineId !== undefined) message.lifelineId = rules.requestId($lifelineId, 'lifelineId');
+  if ($schedule !== undefined) message.schedule = $schedule;
   return message;
 }
 
@@ -4636,6 +4912,11 @@ function writeDomainRecord(to: FieldWriter, message: types.DomainRecord): void {
   if (message.sharedToken !== undefined) to.uint64(16, message.sharedToken, 'sharedToken');
   if (message.crashGraceMs !== undefined) to.uint32(17, message.crashGraceMs, 'crashGraceMs');
   if (message.lifelineId !== undefined) to.cleanString(18, message.lifelineId, 'lifelineId');
+  if (message.schedule !== undefined) {
+    const begun = to.begin(19);
+    writeScheduleTerms(to, message.schedule);
+    to.end(begun);
+  }
 }
 
 /** Returns the lowest format that has all the fields that are set. */
@@ -4647,6 +4928,7 @@ export function formatOfDomainRecord(message: Omit<types.DomainRecord, 'format'>
   if (message.sharedToken !== undefined) format = Math.max(format, 5);
   if (message.crashGraceMs !== undefined) format = Math.max(format, 7);
   if (message.lifelineId !== undefined) format = Math.max(format, 7);
+  if (message.schedule !== undefined) format = Math.max(format, 10);
   return format;
 }
 
@@ -4669,13 +4951,14 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
   let $shared: boolean | undefined;
   let $crashGraceMs: number | undefined;
   let $lifelineId: string | undefined;
+  let $schedule: types.WaiterRecord['schedule'] | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
       case 1:
         rules.wireType(tag, 0, 'format');
         $format = from.uint32();
-        checkFormatVersion(from.what, $format, 7);
+        checkFormatVersion(from.what, $format, 10);
         break;
       case 2:
         rules.wireType(tag, 2, 'domain');
@@ -4737,6 +5020,10 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
         rules.wireType(tag, 2, 'lifelineId');
         $lifelineId = from.string();
         break;
+      case 17:
+        rules.wireType(tag, 2, 'schedule');
+        $schedule = readScheduleTerms(from, from.enter());
+        break;
       case 0:
         throw new RangeError('a field has the number 0');
       default:
@@ -4744,7 +5031,7 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
     }
   }
   from.leave(outer);
-  checkFormatVersion(from.what, $format, 7);
+  checkFormatVersion(from.what, $format, 10);
   const message: runtime.Mutable<types.WaiterRecord> = {
     domain: rules.domain($domain, 'domain'),
     requestId: rules.requestId($requestId, 'requestId'),
@@ -4762,6 +5049,7 @@ function readWaiterRecord(from: FieldReader, outer: number): types.WaiterRecord 
   if ($shared !== undefined) message.shared = $shared;
   if ($crashGraceMs !== undefined) message.crashGraceMs = rules.positive($crashGraceMs, 'crashGraceMs');
   if ($lifelineId !== undefined) message.lifelineId = rules.requestId($lifelineId, 'lifelineId');
+  if ($schedule !== undefined) message.schedule = $schedule;
   return message;
 }
 
@@ -4787,6 +5075,11 @@ function writeWaiterRecord(to: FieldWriter, message: types.WaiterRecord): void {
   if (message.shared !== undefined) to.bool(14, message.shared);
   if (message.crashGraceMs !== undefined) to.uint32(15, message.crashGraceMs, 'crashGraceMs');
   if (message.lifelineId !== undefined) to.cleanString(16, message.lifelineId, 'lifelineId');
+  if (message.schedule !== undefined) {
+    const begun = to.begin(17);
+    writeScheduleTerms(to, message.schedule);
+    to.end(begun);
+  }
 }
 
 /** Returns the lowest format that has all the fields that are set. */
@@ -4796,6 +5089,7 @@ export function formatOfWaiterRecord(message: Omit<types.WaiterRecord, 'format'>
   if (message.shared !== undefined) format = Math.max(format, 5);
   if (message.crashGraceMs !== undefined) format = Math.max(format, 7);
   if (message.lifelineId !== undefined) format = Math.max(format, 7);
+  if (message.schedule !== undefined) format = Math.max(format, 10);
   return format;
 }
 
@@ -4932,6 +5226,244 @@ export function formatOfSemaphoreRecord(message: Omit<types.SemaphoreRecord, 'fo
   let format = 1;
   if (message.minSlots !== undefined) format = Math.max(format, 3);
   if (message.usedAt !== undefined) format = Math.max(format, 8);
+  return format;
+}
+
+export const RunRecord: runtime.Codec<types.RunRecord> = { read: readRunRecord, write: writeRunRecord };
+
+function readRunRecord(from: FieldReader, outer: number): types.RunRecord {
+  let $dueAtUnixMs = 0;
+  let $atUnixMs = 0;
+  let $by = '';
+  let $note = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 0, 'dueAtUnixMs');
+        $dueAtUnixMs = from.safeInteger('dueAtUnixMs');
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'atUnixMs');
+        $atUnixMs = from.safeInteger('atUnixMs');
+        break;
+      case 3:
+        rules.wireType(tag, 2, 'by');
+        $by = from.string();
+        break;
+      case 4:
+        rules.wireType(tag, 2, 'note');
+        $note = from.string();
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.RunRecord> = {
+    dueAtUnixMs: $dueAtUnixMs,
+    atUnixMs: $atUnixMs,
+    by: rules.text($by, 'by'),
+    note: rules.text($note, 'note'),
+  };
+  return message;
+}
+
+function writeRunRecord(to: FieldWriter, message: types.RunRecord): void {
+  to.uint64(1, message.dueAtUnixMs, 'dueAtUnixMs');
+  to.uint64(2, message.atUnixMs, 'atUnixMs');
+  to.cleanString(3, message.by, 'by');
+  to.cleanString(4, message.note, 'note');
+}
+
+export const EarlierTerms: runtime.Codec<types.EarlierTerms> = { read: readEarlierTerms, write: writeEarlierTerms };
+
+function readEarlierTerms(from: FieldReader, outer: number): types.EarlierTerms {
+  let $terms: types.EarlierTerms['terms'] | undefined;
+  let $untilUnixMs = 0;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 2, 'terms');
+        $terms = readScheduleTerms(from, from.enter());
+        break;
+      case 2:
+        rules.wireType(tag, 0, 'untilUnixMs');
+        $untilUnixMs = from.safeInteger('untilUnixMs');
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  const message: runtime.Mutable<types.EarlierTerms> = {
+    terms: $terms ?? rules.missing('terms'),
+    untilUnixMs: $untilUnixMs,
+  };
+  return message;
+}
+
+function writeEarlierTerms(to: FieldWriter, message: types.EarlierTerms): void {
+  {
+    const begun = to.begin(1);
+    writeScheduleTerms(to, message.terms);
+    to.end(begun);
+  }
+  to.uint64(2, message.untilUnixMs, 'untilUnixMs');
+}
+
+export const ScheduleRecord: runtime.Codec<types.ScheduleRecord> = {
+  read: readScheduleRecord,
+  write: writeScheduleRecord,
+};
+
+function readScheduleRecord(from: FieldReader, outer: number): types.ScheduleRecord {
+  let $format = 0;
+  let $terms: types.ScheduleRecord['terms'] | undefined;
+  let $principal = '';
+  let $version = 0;
+  let $doneUntilUnixMs = 0;
+  let $dueAtUnixMs = 0;
+  let $isOpen = false;
+  let $failures = 0;
+  let $steppedAtUnixMs = 0;
+  let $triggeredAtUnixMs = 0;
+  let $earlier: types.ScheduleRecord['earlier'] | undefined;
+  let $lastSuccess: types.ScheduleRecord['lastSuccess'] | undefined;
+  let $lastError: types.ScheduleRecord['lastError'] | undefined;
+  let $lastSkip: types.ScheduleRecord['lastSkip'] | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        rules.wireType(tag, 0, 'format');
+        $format = from.uint32();
+        checkFormatVersion(from.what, $format, 10);
+        break;
+      case 2:
+        rules.wireType(tag, 2, 'terms');
+        $terms = readScheduleTerms(from, from.enter());
+        break;
+      case 3:
+        rules.wireType(tag, 2, 'principal');
+        $principal = from.string();
+        break;
+      case 4:
+        rules.wireType(tag, 0, 'version');
+        $version = from.safeInteger('version');
+        break;
+      case 5:
+        rules.wireType(tag, 0, 'doneUntilUnixMs');
+        $doneUntilUnixMs = from.safeInteger('doneUntilUnixMs');
+        break;
+      case 6:
+        rules.wireType(tag, 0, 'dueAtUnixMs');
+        $dueAtUnixMs = from.safeInteger('dueAtUnixMs');
+        break;
+      case 7:
+        rules.wireType(tag, 0, 'isOpen');
+        $isOpen = from.bool();
+        break;
+      case 8:
+        rules.wireType(tag, 0, 'failures');
+        $failures = from.uint32();
+        break;
+      case 9:
+        rules.wireType(tag, 0, 'steppedAtUnixMs');
+        $steppedAtUnixMs = from.safeInteger('steppedAtUnixMs');
+        break;
+      case 10:
+        rules.wireType(tag, 0, 'triggeredAtUnixMs');
+        $triggeredAtUnixMs = from.safeInteger('triggeredAtUnixMs');
+        break;
+      case 11:
+        rules.wireType(tag, 2, 'earlier');
+        $earlier = readEarlierTerms(from, from.enter());
+        break;
+      case 12:
+        rules.wireType(tag, 2, 'lastSuccess');
+        $lastSuccess = readRunRecord(from, from.enter());
+        break;
+      case 13:
+        rules.wireType(tag, 2, 'lastError');
+        $lastError = readRunRecord(from, from.enter());
+        break;
+      case 14:
+        rules.wireType(tag, 2, 'lastSkip');
+        $lastSkip = readRunRecord(from, from.enter());
+        break;
+      case 0:
+        throw new RangeError('a field has the number 0');
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  checkFormatVersion(from.what, $format, 10);
+  const message: runtime.Mutable<types.ScheduleRecord> = {
+    terms: $terms ?? rules.missing('terms'),
+    principal: rules.name($principal, 'principal'),
+    version: rules.token($version, 'version'),
+    doneUntilUnixMs: $doneUntilUnixMs,
+    dueAtUnixMs: $dueAtUnixMs,
+    isOpen: $isOpen,
+    failures: $failures,
+    steppedAtUnixMs: $steppedAtUnixMs,
+    triggeredAtUnixMs: $triggeredAtUnixMs,
+    earlier: $earlier,
+    lastSuccess: $lastSuccess,
+    lastError: $lastError,
+    lastSkip: $lastSkip,
+  };
+  return message;
+}
+
+function writeScheduleRecord(to: FieldWriter, message: types.ScheduleRecord): void {
+  to.uint32(1, formatOfScheduleRecord(message), 'format');
+  {
+    const begun = to.begin(2);
+    writeScheduleTerms(to, message.terms);
+    to.end(begun);
+  }
+  to.cleanString(3, message.principal, 'principal');
+  to.uint64(4, message.version, 'version');
+  to.uint64(5, message.doneUntilUnixMs, 'doneUntilUnixMs');
+  to.uint64(6, message.dueAtUnixMs, 'dueAtUnixMs');
+  to.bool(7, message.isOpen);
+  to.uint32(8, message.failures, 'failures');
+  to.uint64(9, message.steppedAtUnixMs, 'steppedAtUnixMs');
+  to.uint64(10, message.triggeredAtUnixMs, 'triggeredAtUnixMs');
+  if (message.earlier !== undefined) {
+    const begun = to.begin(11);
+    writeEarlierTerms(to, message.earlier);
+    to.end(begun);
+  }
+  if (message.lastSuccess !== undefined) {
+    const begun = to.begin(12);
+    writeRunRecord(to, message.lastSuccess);
+    to.end(begun);
+  }
+  if (message.lastError !== undefined) {
+    const begun = to.begin(13);
+    writeRunRecord(to, message.lastError);
+    to.end(begun);
+  }
+  if (message.lastSkip !== undefined) {
+    const begun = to.begin(14);
+    writeRunRecord(to, message.lastSkip);
+    to.end(begun);
+  }
+}
+
+/** Returns the lowest format that has all the fields that are set. */
+export function formatOfScheduleRecord(_message: Omit<types.ScheduleRecord, 'format'>): number {
+  let format = 1;
+  format = Math.max(format, 10);
   return format;
 }
 

@@ -145,6 +145,27 @@ export const OPENAPI: object = {
         },
       },
     },
+    '/fencepost.v1.ClusterService/ChangeSchedule': {
+      post: {
+        operationId: 'ChangeSchedule',
+        tags: ['ClusterService'],
+        description:
+          'Starts or skips a run, or deletes a schedule. After an unknown outcome, look at the schedule before you repeat the call.',
+        parameters: [{ $ref: '#/components/parameters/Timeout' }],
+        requestBody: {
+          required: true,
+          content: { 'application/json': { schema: { $ref: '#/components/schemas/ChangeScheduleRequest' } } },
+        },
+        responses: {
+          '200': {
+            description: 'The call succeeded.',
+            content: { 'application/json': { schema: { $ref: '#/components/schemas/ChangeScheduleResponse' } } },
+          },
+          '4XX': { $ref: '#/components/responses/Error' },
+          '5XX': { $ref: '#/components/responses/Error' },
+        },
+      },
+    },
     '/fencepost.v1.ClusterService/ChangeMembers': {
       post: {
         operationId: 'ChangeMembers',
@@ -349,6 +370,27 @@ export const OPENAPI: object = {
           '200': {
             description: 'The call succeeded.',
             content: { 'application/json': { schema: { $ref: '#/components/schemas/ListResponse' } } },
+          },
+          '4XX': { $ref: '#/components/responses/Error' },
+          '5XX': { $ref: '#/components/responses/Error' },
+        },
+      },
+    },
+    '/fencepost.v1.LeaseService/ListSchedules': {
+      post: {
+        operationId: 'ListSchedules',
+        tags: ['LeaseService'],
+        description:
+          'Lists the schedules with the state of their runs, in the byte order of their domains. It needs the same role as List.',
+        parameters: [{ $ref: '#/components/parameters/Timeout' }],
+        requestBody: {
+          required: true,
+          content: { 'application/json': { schema: { $ref: '#/components/schemas/ListSchedulesRequest' } } },
+        },
+        responses: {
+          '200': {
+            description: 'The call succeeded.',
+            content: { 'application/json': { schema: { $ref: '#/components/schemas/ListSchedulesResponse' } } },
           },
           '4XX': { $ref: '#/components/responses/Error' },
           '5XX': { $ref: '#/components/responses/Error' },
@@ -710,6 +752,37 @@ export const OPENAPI: object = {
           nextPageToken: { description: 'The page_token for the next page. Empty on the last page.', type: 'string' },
         },
       },
+      ChangeScheduleRequest: {
+        description: 'The request of ChangeSchedule.',
+        type: 'object',
+        properties: {
+          domain: { description: "The schedule's domain.", type: 'string' },
+          action: { description: 'The kind of change.', allOf: [{ $ref: '#/components/schemas/ScheduleAction' }] },
+          note: { description: 'The reason, for the audit log: 1 to 500 bytes. TRIGGER needs none.', type: 'string' },
+          dueAtUnixMs: {
+            description:
+              'For TRIGGER and SKIP: the due time of the run that the caller means, or 0 for whichever is the oldest.',
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+        },
+        additionalProperties: false,
+      },
+      ChangeScheduleResponse: {
+        description: 'The response of ChangeSchedule.',
+        type: 'object',
+        properties: {
+          outcome: {
+            description: 'Whether the change was made.',
+            allOf: [{ $ref: '#/components/schemas/ScheduleOutcome' }],
+          },
+          dueAtUnixMs: {
+            description: 'For TRIGGER and SKIP: the due time of the run, in Unix milliseconds.',
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+        },
+      },
       ChangeMembersRequest: {
         description: 'The request of ChangeMembers.',
         type: 'object',
@@ -927,6 +1000,11 @@ export const OPENAPI: object = {
           lifelineId: {
             description: "The id of the client's Lifeline. It is set exactly if crash_grace_ms is.",
             type: 'string',
+          },
+          schedule: {
+            description:
+              'Waits for the next run of this schedule. It needs wait_ms; slots, shared and min_hold_ms must be unset. Withdraw a\ngrant that has no `run`. A domain with a schedule rejects every Acquire without one (INVALID_REQUEST).',
+            allOf: [{ $ref: '#/components/schemas/ScheduleSpec' }],
           },
         },
         additionalProperties: false,
@@ -1153,6 +1231,27 @@ export const OPENAPI: object = {
           },
         },
       },
+      ListSchedulesRequest: {
+        description: 'The request of ListSchedules.',
+        type: 'object',
+        properties: {
+          prefix: { description: 'A prefix, compared as bytes. Empty matches all schedules.', type: 'string' },
+          pageToken: { description: "The previous page's next_page_token. Empty for the first page.", type: 'string' },
+        },
+        additionalProperties: false,
+      },
+      ListSchedulesResponse: {
+        description: 'The response of ListSchedules.',
+        type: 'object',
+        properties: {
+          schedules: {
+            description: 'At most 200 schedules.',
+            type: 'array',
+            items: { $ref: '#/components/schemas/Schedule' },
+          },
+          nextPageToken: { description: 'The page_token for the next page. Empty on the last page.', type: 'string' },
+        },
+      },
       WatchRequest: {
         description: 'The request of Watch.',
         type: 'object',
@@ -1364,7 +1463,11 @@ export const OPENAPI: object = {
         type: 'object',
         properties: {
           domain: { description: 'The domain or semaphore.', type: 'string' },
-          limit: { description: '"every", "hold" or "vacancy".', type: 'string' },
+          limit: {
+            description:
+              '"every", "hold" or "vacancy". The leader also reports up to 100 schedules that are "late", "failing" or "suspended".',
+            type: 'string',
+          },
           limitMs: { description: 'The configured limit.', type: 'string', pattern: '^-?[0-9]+$' },
           ageMs: {
             description:
@@ -1482,6 +1585,42 @@ export const OPENAPI: object = {
           },
         },
       },
+      ScheduleAction: {
+        description: 'What ChangeSchedule does.',
+        type: 'string',
+        enum: [
+          'SCHEDULE_ACTION_UNSPECIFIED',
+          'SCHEDULE_ACTION_TRIGGER',
+          'SCHEDULE_ACTION_SKIP',
+          'SCHEDULE_ACTION_SKIP_ALL',
+          'SCHEDULE_ACTION_DELETE',
+        ],
+        'x-enum-descriptions': [
+          'Invalid.',
+          'Opens the oldest unfinished run now, even before its due time, which it keeps. It also ends a delay or a suspension.',
+          'Gives up the oldest unfinished run, or the next one if none is due.',
+          'Gives up all runs that are due. The schedule continues with the next due time after now.',
+          'Deletes a schedule that has no replica, with its unfinished runs.',
+        ],
+      },
+      ScheduleOutcome: {
+        description: 'The outcome of ChangeSchedule. Only DONE has changed the schedule.',
+        type: 'string',
+        enum: [
+          'SCHEDULE_OUTCOME_UNSPECIFIED',
+          'SCHEDULE_OUTCOME_DONE',
+          'SCHEDULE_OUTCOME_NOT_FOUND',
+          'SCHEDULE_OUTCOME_IN_USE',
+          'SCHEDULE_OUTCOME_OTHER_RUN',
+        ],
+        'x-enum-descriptions': [
+          'Never sent.',
+          'The change is made.',
+          'The domain has no schedule.',
+          'A replica holds the run. For DELETE, a replica may also be waiting.',
+          'The run is not the oldest unfinished one.',
+        ],
+      },
       AddMember: {
         description: 'Adds a learner. Its node must be running with an empty data directory and without --form.',
         type: 'object',
@@ -1590,6 +1729,31 @@ export const OPENAPI: object = {
           },
         },
       },
+      ScheduleSpec: {
+        description:
+          'When a job is due. The first Acquire that names a schedule creates it, and the first run is the next due time.\n\nThe domain is granted only while a run is due, and until a Release with WORK_OUTCOME_SUCCEEDED completes that run.\nAfter any other end of the lease, the same run is granted again, after a delay that doubles from 1 s to 5 min.\nMissed runs follow in order. A different schedule takes effect once no holder or waiter names the old one.',
+        type: 'object',
+        properties: {
+          cron: {
+            description:
+              'A cron expression with five fields, or with six if the first is the seconds. Set either this or every_ms.',
+            type: 'string',
+          },
+          timeZone: {
+            description:
+              'The IANA time zone of `cron`, such as "Europe/Berlin" or "UTC". It is set exactly if `cron` is.',
+            type: 'string',
+          },
+          everyMs: {
+            description: 'An interval of at least 100 ms. Runs are due at its multiples, counted from the Unix epoch.',
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
+          latestOnly: { description: 'Of several missed runs, only the latest is granted.', type: 'boolean' },
+        },
+      },
       ResponseHeader: {
         description: 'Identifies the source of a response.',
         type: 'object',
@@ -1682,6 +1846,10 @@ export const OPENAPI: object = {
           lifeline: {
             description: 'Set in Get, List, Queued and NotGranted for a lease with a crash grace.',
             allOf: [{ $ref: '#/components/schemas/LifelineStatus' }],
+          },
+          run: {
+            description: 'Set only in the grant of an Acquire with a schedule.',
+            allOf: [{ $ref: '#/components/schemas/Run' }],
           },
         },
       },
@@ -1796,7 +1964,7 @@ export const OPENAPI: object = {
       },
       WorkOutcome: {
         description:
-          "What went wrong with the work under a lease. Each comment starts with the note that the lease's Tenure gets.",
+          "How the work under a lease ended. Each comment starts with the note that the lease's Tenure gets.",
         type: 'string',
         enum: [
           'WORK_OUTCOME_UNSPECIFIED',
@@ -1804,13 +1972,15 @@ export const OPENAPI: object = {
           'WORK_OUTCOME_NO_PROGRESS',
           'WORK_OUTCOME_TIME_LIMIT',
           'WORK_OUTCOME_ABANDONED',
+          'WORK_OUTCOME_SUCCEEDED',
         ],
         'x-enum-descriptions': [
-          'No note: the holder knows of no failure.',
+          'No note: the holder knows of no failure. For a scheduled run, it counts as ABANDONED.',
           '"failed", "failed with exit code 3" or "failed with signal SIGKILL": the work ended with an error.',
           '"progress timeout": the work did not report progress in time.',
           '"time limit": the work was stopped because it took too long.',
           '"abandoned": the holder gave the lease up before the work had finished, for example after failed renewals.',
+          'No note: the work has succeeded. Only this outcome completes a scheduled run. Send it only for a grant with a `run`.',
         ],
       },
       Freshness: {
@@ -1913,6 +2083,53 @@ export const OPENAPI: object = {
           },
         },
       },
+      Schedule: {
+        description: 'A schedule and its runs.',
+        type: 'object',
+        properties: {
+          domain: { description: 'The domain that the runs hold.', type: 'string' },
+          spec: { description: 'The schedule in force.', allOf: [{ $ref: '#/components/schemas/ScheduleSpec' }] },
+          state: { description: 'What it is doing.', allOf: [{ $ref: '#/components/schemas/ScheduleState' }] },
+          explanation: {
+            description:
+              'The state in English sentences, with the next step if there is a problem. The wording may change.',
+            type: 'string',
+          },
+          run: {
+            description: 'The oldest unfinished run, with its current or next attempt. Unset if no run is due.',
+            allOf: [{ $ref: '#/components/schemas/Run' }],
+          },
+          nextDueAtUnixMs: {
+            description: 'The due time of the run after that, in Unix milliseconds, or 0 if it is unknown.',
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+          late: {
+            description:
+              'Whether a run has waited for over a minute, or is still running a minute after the next one was due.',
+            type: 'boolean',
+          },
+          replicas: {
+            description: 'The number of waiting replicas, and the one that holds the run.',
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
+          },
+          lastSuccess: {
+            description: 'The last run that succeeded.',
+            allOf: [{ $ref: '#/components/schemas/RunEnd' }],
+          },
+          lastError: {
+            description: 'The last attempt that failed. It stays after a success.',
+            allOf: [{ $ref: '#/components/schemas/RunEnd' }],
+          },
+          lastSkip: {
+            description: 'The last run that an operator skipped.',
+            allOf: [{ $ref: '#/components/schemas/RunEnd' }],
+          },
+        },
+      },
       WatchEvents: {
         description: 'A batch of changes.',
         type: 'object',
@@ -1960,6 +2177,25 @@ export const OPENAPI: object = {
           explanation: {
             description: 'The same in English sentences, with what the cluster is waiting for. The wording may change.',
             type: 'string',
+          },
+        },
+      },
+      Run: {
+        description: 'One attempt at a scheduled run.',
+        type: 'object',
+        properties: {
+          dueAtUnixMs: {
+            description:
+              'The time at which the run was due, in Unix milliseconds. It is the same in all attempts, so use it as a unique key.',
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+          attempt: {
+            description: 'The number of this attempt, from 1.',
+            type: 'integer',
+            format: 'int64',
+            minimum: 0,
+            maximum: 4294967295,
           },
         },
       },
@@ -2060,6 +2296,48 @@ export const OPENAPI: object = {
           'The longest wait first. It implies `waiting`.',
           'The longest queue first. It implies `waiting`.',
         ],
+      },
+      ScheduleState: {
+        description: 'What a schedule is doing.',
+        type: 'string',
+        enum: [
+          'SCHEDULE_STATE_UNSPECIFIED',
+          'SCHEDULE_STATE_IDLE',
+          'SCHEDULE_STATE_DUE',
+          'SCHEDULE_STATE_RUNNING',
+          'SCHEDULE_STATE_RETRYING',
+          'SCHEDULE_STATE_SUSPENDED',
+        ],
+        'x-enum-descriptions': [
+          'A state that only a newer server knows.',
+          'No run is due.',
+          'A run is due, and no replica has been granted it.',
+          'A replica holds the run.',
+          'An attempt has failed, and the next one waits for its delay.',
+          'The schedule and the clock are more than 30 days apart, or the leader cannot compute a due time.',
+        ],
+      },
+      RunEnd: {
+        description: 'How an attempt at a run ended, or who skipped a run.',
+        type: 'object',
+        properties: {
+          dueAtUnixMs: {
+            description: "The run's due time, in Unix milliseconds.",
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+          atUnixMs: {
+            description: "The leader's wall clock time at the end, in Unix milliseconds.",
+            type: 'string',
+            pattern: '^-?[0-9]+$',
+          },
+          by: { description: 'The holder of the attempt, or the principal that skipped the run.', type: 'string' },
+          note: {
+            description:
+              'The note of a WorkOutcome, "expired", "force-released", or the operator\'s note. Empty for a success.',
+            type: 'string',
+          },
+        },
       },
       Event: {
         description: 'One change.',

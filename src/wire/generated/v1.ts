@@ -32,6 +32,30 @@ export const SemaphoreOutcome = {
 } as const;
 export type SemaphoreOutcome = (typeof SemaphoreOutcome.labels)[number];
 
+export const ScheduleAction = {
+  labels: ['unspecified', 'trigger', 'skip', 'skip_all', 'delete'],
+  names: [
+    'SCHEDULE_ACTION_UNSPECIFIED',
+    'SCHEDULE_ACTION_TRIGGER',
+    'SCHEDULE_ACTION_SKIP',
+    'SCHEDULE_ACTION_SKIP_ALL',
+    'SCHEDULE_ACTION_DELETE',
+  ],
+} as const;
+export type ScheduleAction = (typeof ScheduleAction.labels)[number];
+
+export const ScheduleOutcome = {
+  labels: ['unspecified', 'done', 'not_found', 'in_use', 'other_run'],
+  names: [
+    'SCHEDULE_OUTCOME_UNSPECIFIED',
+    'SCHEDULE_OUTCOME_DONE',
+    'SCHEDULE_OUTCOME_NOT_FOUND',
+    'SCHEDULE_OUTCOME_IN_USE',
+    'SCHEDULE_OUTCOME_OTHER_RUN',
+  ],
+} as const;
+export type ScheduleOutcome = (typeof ScheduleOutcome.labels)[number];
+
 export const LifelineState = {
   labels: ['unspecified', 'open', 'missing', 'pardoned', 'unwitnessed', 'expiring'],
   names: [
@@ -84,13 +108,14 @@ export const EndReason = {
 export type EndReason = (typeof EndReason.labels)[number];
 
 export const WorkOutcome = {
-  labels: ['unspecified', 'failed', 'no_progress', 'time_limit', 'abandoned'],
+  labels: ['unspecified', 'failed', 'no_progress', 'time_limit', 'abandoned', 'succeeded'],
   names: [
     'WORK_OUTCOME_UNSPECIFIED',
     'WORK_OUTCOME_FAILED',
     'WORK_OUTCOME_NO_PROGRESS',
     'WORK_OUTCOME_TIME_LIMIT',
     'WORK_OUTCOME_ABANDONED',
+    'WORK_OUTCOME_SUCCEEDED',
   ],
 } as const;
 export type WorkOutcome = (typeof WorkOutcome.labels)[number];
@@ -106,6 +131,19 @@ export const ListSort = {
   names: ['LIST_SORT_UNSPECIFIED', 'LIST_SORT_AGE', 'LIST_SORT_WAIT', 'LIST_SORT_QUEUE'],
 } as const;
 export type ListSort = (typeof ListSort.labels)[number];
+
+export const ScheduleState = {
+  labels: ['unspecified', 'idle', 'due', 'running', 'retrying', 'suspended'],
+  names: [
+    'SCHEDULE_STATE_UNSPECIFIED',
+    'SCHEDULE_STATE_IDLE',
+    'SCHEDULE_STATE_DUE',
+    'SCHEDULE_STATE_RUNNING',
+    'SCHEDULE_STATE_RETRYING',
+    'SCHEDULE_STATE_SUSPENDED',
+  ],
+} as const;
+export type ScheduleState = (typeof ScheduleState.labels)[number];
 
 export interface SaveSnapshotRequest {
   readonly local: boolean;
@@ -1528,6 +1566,102 @@ function writeListSemaphoresResponse(to: FieldWriter, message: runtime.Init<List
   if (message.nextPageToken !== undefined && message.nextPageToken !== '') to.string(2, message.nextPageToken);
 }
 
+export interface ChangeScheduleRequest {
+  readonly domain: string;
+  readonly action: ScheduleAction | number;
+  readonly note: string;
+  readonly dueAtUnixMs: runtime.Int64;
+}
+
+export const ChangeScheduleRequest: runtime.MessageType<ChangeScheduleRequest> = {
+  name: 'fencepost.v1.ChangeScheduleRequest',
+  fields: [
+    { id: 1, name: 'domain', protoName: 'domain', kind: 'string' },
+    { id: 2, name: 'action', protoName: 'action', kind: 'enum', type: ScheduleAction },
+    { id: 3, name: 'note', protoName: 'note', kind: 'string' },
+    { id: 4, name: 'dueAtUnixMs', protoName: 'due_at_unix_ms', kind: 'int64' },
+  ],
+  read: readChangeScheduleRequest,
+  write: writeChangeScheduleRequest,
+};
+
+function readChangeScheduleRequest(from: FieldReader, outer: number): ChangeScheduleRequest {
+  let $domain: string = '';
+  let $action: ScheduleAction | number = 'unspecified';
+  let $note: string = '';
+  let $dueAtUnixMs: runtime.Int64 = 0;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $domain = from.string();
+        break;
+      case 2:
+        $action = from.label(ScheduleAction.labels);
+        break;
+      case 3:
+        $note = from.string();
+        break;
+      case 4:
+        $dueAtUnixMs = from.exactInteger();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { domain: $domain, action: $action, note: $note, dueAtUnixMs: $dueAtUnixMs };
+}
+
+function writeChangeScheduleRequest(to: FieldWriter, message: runtime.Init<ChangeScheduleRequest>): void {
+  if (message.domain !== undefined && message.domain !== '') to.string(1, message.domain);
+  if (message.action !== undefined && message.action !== 'unspecified')
+    to.label(2, message.action, ScheduleAction.labels);
+  if (message.note !== undefined && message.note !== '') to.string(3, message.note);
+  if (message.dueAtUnixMs !== undefined && message.dueAtUnixMs !== 0) to.int64(4, message.dueAtUnixMs, 'dueAtUnixMs');
+}
+
+export interface ChangeScheduleResponse {
+  readonly outcome: ScheduleOutcome | number;
+  readonly dueAtUnixMs: runtime.Int64;
+}
+
+export const ChangeScheduleResponse: runtime.MessageType<ChangeScheduleResponse> = {
+  name: 'fencepost.v1.ChangeScheduleResponse',
+  fields: [
+    { id: 1, name: 'outcome', protoName: 'outcome', kind: 'enum', type: ScheduleOutcome },
+    { id: 2, name: 'dueAtUnixMs', protoName: 'due_at_unix_ms', kind: 'int64' },
+  ],
+  read: readChangeScheduleResponse,
+  write: writeChangeScheduleResponse,
+};
+
+function readChangeScheduleResponse(from: FieldReader, outer: number): ChangeScheduleResponse {
+  let $outcome: ScheduleOutcome | number = 'unspecified';
+  let $dueAtUnixMs: runtime.Int64 = 0;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $outcome = from.label(ScheduleOutcome.labels);
+        break;
+      case 2:
+        $dueAtUnixMs = from.exactInteger();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { outcome: $outcome, dueAtUnixMs: $dueAtUnixMs };
+}
+
+function writeChangeScheduleResponse(to: FieldWriter, message: runtime.Init<ChangeScheduleResponse>): void {
+  if (message.outcome !== undefined && message.outcome !== 'unspecified')
+    to.label(1, message.outcome, ScheduleOutcome.labels);
+  if (message.dueAtUnixMs !== undefined && message.dueAtUnixMs !== 0) to.int64(2, message.dueAtUnixMs, 'dueAtUnixMs');
+}
+
 export interface ChangeMembersRequest {
   readonly add: AddMember | undefined;
   readonly promote: PromoteMember | undefined;
@@ -2356,6 +2490,7 @@ export interface Lease {
   readonly share: LeaseRef | undefined;
   readonly crashGraceMs: number;
   readonly lifeline: LifelineStatus | undefined;
+  readonly run: Run | undefined;
 }
 
 export const Lease: runtime.MessageType<Lease> = {
@@ -2372,6 +2507,7 @@ export const Lease: runtime.MessageType<Lease> = {
     { id: 9, name: 'share', protoName: 'share', kind: 'message', type: () => LeaseRef },
     { id: 10, name: 'crashGraceMs', protoName: 'crash_grace_ms', kind: 'uint32' },
     { id: 11, name: 'lifeline', protoName: 'lifeline', kind: 'message', type: () => LifelineStatus },
+    { id: 12, name: 'run', protoName: 'run', kind: 'message', type: () => Run },
   ],
   read: readLease,
   write: writeLease,
@@ -2389,6 +2525,7 @@ function readLease(from: FieldReader, outer: number): Lease {
   let $share: LeaseRef | undefined;
   let $crashGraceMs: number = 0;
   let $lifeline: LifelineStatus | undefined;
+  let $run: Run | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2425,6 +2562,9 @@ function readLease(from: FieldReader, outer: number): Lease {
       case 11:
         $lifeline = readLifelineStatus(from, from.enter());
         break;
+      case 12:
+        $run = readRun(from, from.enter());
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -2442,6 +2582,7 @@ function readLease(from: FieldReader, outer: number): Lease {
     share: $share,
     crashGraceMs: $crashGraceMs,
     lifeline: $lifeline,
+    run: $run,
   };
 }
 
@@ -2470,6 +2611,11 @@ function writeLease(to: FieldWriter, message: runtime.Init<Lease>): void {
   if (message.lifeline !== undefined) {
     const begun = to.begin(11);
     writeLifelineStatus(to, message.lifeline);
+    to.end(begun);
+  }
+  if (message.run !== undefined) {
+    const begun = to.begin(12);
+    writeRun(to, message.run);
     to.end(begun);
   }
 }
@@ -2545,6 +2691,7 @@ export interface AcquireRequest {
   readonly waitForever: boolean;
   readonly crashGraceMs: number;
   readonly lifelineId: string;
+  readonly schedule: ScheduleSpec | undefined;
 }
 
 export const AcquireRequest: runtime.MessageType<AcquireRequest> = {
@@ -2564,6 +2711,7 @@ export const AcquireRequest: runtime.MessageType<AcquireRequest> = {
     { id: 12, name: 'waitForever', protoName: 'wait_forever', kind: 'bool' },
     { id: 13, name: 'crashGraceMs', protoName: 'crash_grace_ms', kind: 'uint32' },
     { id: 14, name: 'lifelineId', protoName: 'lifeline_id', kind: 'string' },
+    { id: 15, name: 'schedule', protoName: 'schedule', kind: 'message', type: () => ScheduleSpec },
   ],
   read: readAcquireRequest,
   write: writeAcquireRequest,
@@ -2584,6 +2732,7 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
   let $waitForever: boolean = false;
   let $crashGraceMs: number = 0;
   let $lifelineId: string = '';
+  let $schedule: ScheduleSpec | undefined;
   while (from.pos < from.len) {
     const tag = from.uint32();
     switch (tag >>> 3) {
@@ -2629,6 +2778,9 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
       case 14:
         $lifelineId = from.string();
         break;
+      case 15:
+        $schedule = readScheduleSpec(from, from.enter());
+        break;
       default:
         from.skipType(tag & 7);
     }
@@ -2649,6 +2801,7 @@ function readAcquireRequest(from: FieldReader, outer: number): AcquireRequest {
     waitForever: $waitForever,
     crashGraceMs: $crashGraceMs,
     lifelineId: $lifelineId,
+    schedule: $schedule,
   };
 }
 
@@ -2674,6 +2827,105 @@ function writeAcquireRequest(to: FieldWriter, message: runtime.Init<AcquireReque
   if (message.crashGraceMs !== undefined && message.crashGraceMs !== 0)
     to.uint32(13, message.crashGraceMs, 'crashGraceMs');
   if (message.lifelineId !== undefined && message.lifelineId !== '') to.string(14, message.lifelineId);
+  if (message.schedule !== undefined) {
+    const begun = to.begin(15);
+    writeScheduleSpec(to, message.schedule);
+    to.end(begun);
+  }
+}
+
+export interface ScheduleSpec {
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly everyMs: number;
+  readonly latestOnly: boolean;
+}
+
+export const ScheduleSpec: runtime.MessageType<ScheduleSpec> = {
+  name: 'fencepost.v1.ScheduleSpec',
+  fields: [
+    { id: 1, name: 'cron', protoName: 'cron', kind: 'string' },
+    { id: 2, name: 'timeZone', protoName: 'time_zone', kind: 'string' },
+    { id: 3, name: 'everyMs', protoName: 'every_ms', kind: 'uint32' },
+    { id: 4, name: 'latestOnly', protoName: 'latest_only', kind: 'bool' },
+  ],
+  read: readScheduleSpec,
+  write: writeScheduleSpec,
+};
+
+function readScheduleSpec(from: FieldReader, outer: number): ScheduleSpec {
+  let $cron: string = '';
+  let $timeZone: string = '';
+  let $everyMs: number = 0;
+  let $latestOnly: boolean = false;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $cron = from.string();
+        break;
+      case 2:
+        $timeZone = from.string();
+        break;
+      case 3:
+        $everyMs = from.uint32();
+        break;
+      case 4:
+        $latestOnly = from.bool();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { cron: $cron, timeZone: $timeZone, everyMs: $everyMs, latestOnly: $latestOnly };
+}
+
+function writeScheduleSpec(to: FieldWriter, message: runtime.Init<ScheduleSpec>): void {
+  if (message.cron !== undefined && message.cron !== '') to.string(1, message.cron);
+  if (message.timeZone !== undefined && message.timeZone !== '') to.string(2, message.timeZone);
+  if (message.everyMs !== undefined && message.everyMs !== 0) to.uint32(3, message.everyMs, 'everyMs');
+  if (message.latestOnly !== undefined && message.latestOnly !== false) to.bool(4, message.latestOnly);
+}
+
+export interface Run {
+  readonly dueAtUnixMs: runtime.Int64;
+  readonly attempt: number;
+}
+
+export const Run: runtime.MessageType<Run> = {
+  name: 'fencepost.v1.Run',
+  fields: [
+    { id: 1, name: 'dueAtUnixMs', protoName: 'due_at_unix_ms', kind: 'int64' },
+    { id: 2, name: 'attempt', protoName: 'attempt', kind: 'uint32' },
+  ],
+  read: readRun,
+  write: writeRun,
+};
+
+function readRun(from: FieldReader, outer: number): Run {
+  let $dueAtUnixMs: runtime.Int64 = 0;
+  let $attempt: number = 0;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $dueAtUnixMs = from.exactInteger();
+        break;
+      case 2:
+        $attempt = from.uint32();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { dueAtUnixMs: $dueAtUnixMs, attempt: $attempt };
+}
+
+function writeRun(to: FieldWriter, message: runtime.Init<Run>): void {
+  if (message.dueAtUnixMs !== undefined && message.dueAtUnixMs !== 0) to.int64(1, message.dueAtUnixMs, 'dueAtUnixMs');
+  if (message.attempt !== undefined && message.attempt !== 0) to.uint32(2, message.attempt, 'attempt');
 }
 
 export interface LifelineRequest {
@@ -4018,6 +4270,280 @@ function writeListResponse(to: FieldWriter, message: runtime.Init<ListResponse>)
   }
 }
 
+export interface RunEnd {
+  readonly dueAtUnixMs: runtime.Int64;
+  readonly atUnixMs: runtime.Int64;
+  readonly by: string;
+  readonly note: string;
+}
+
+export const RunEnd: runtime.MessageType<RunEnd> = {
+  name: 'fencepost.v1.RunEnd',
+  fields: [
+    { id: 1, name: 'dueAtUnixMs', protoName: 'due_at_unix_ms', kind: 'int64' },
+    { id: 2, name: 'atUnixMs', protoName: 'at_unix_ms', kind: 'int64' },
+    { id: 3, name: 'by', protoName: 'by', kind: 'string' },
+    { id: 4, name: 'note', protoName: 'note', kind: 'string' },
+  ],
+  read: readRunEnd,
+  write: writeRunEnd,
+};
+
+function readRunEnd(from: FieldReader, outer: number): RunEnd {
+  let $dueAtUnixMs: runtime.Int64 = 0;
+  let $atUnixMs: runtime.Int64 = 0;
+  let $by: string = '';
+  let $note: string = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $dueAtUnixMs = from.exactInteger();
+        break;
+      case 2:
+        $atUnixMs = from.exactInteger();
+        break;
+      case 3:
+        $by = from.string();
+        break;
+      case 4:
+        $note = from.string();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { dueAtUnixMs: $dueAtUnixMs, atUnixMs: $atUnixMs, by: $by, note: $note };
+}
+
+function writeRunEnd(to: FieldWriter, message: runtime.Init<RunEnd>): void {
+  if (message.dueAtUnixMs !== undefined && message.dueAtUnixMs !== 0) to.int64(1, message.dueAtUnixMs, 'dueAtUnixMs');
+  if (message.atUnixMs !== undefined && message.atUnixMs !== 0) to.int64(2, message.atUnixMs, 'atUnixMs');
+  if (message.by !== undefined && message.by !== '') to.string(3, message.by);
+  if (message.note !== undefined && message.note !== '') to.string(4, message.note);
+}
+
+export interface Schedule {
+  readonly domain: string;
+  readonly spec: ScheduleSpec | undefined;
+  readonly state: ScheduleState | number;
+  readonly explanation: string;
+  readonly run: Run | undefined;
+  readonly nextDueAtUnixMs: runtime.Int64;
+  readonly late: boolean;
+  readonly replicas: number;
+  readonly lastSuccess: RunEnd | undefined;
+  readonly lastError: RunEnd | undefined;
+  readonly lastSkip: RunEnd | undefined;
+}
+
+export const Schedule: runtime.MessageType<Schedule> = {
+  name: 'fencepost.v1.Schedule',
+  fields: [
+    { id: 1, name: 'domain', protoName: 'domain', kind: 'string' },
+    { id: 2, name: 'spec', protoName: 'spec', kind: 'message', type: () => ScheduleSpec },
+    { id: 3, name: 'state', protoName: 'state', kind: 'enum', type: ScheduleState },
+    { id: 4, name: 'explanation', protoName: 'explanation', kind: 'string' },
+    { id: 5, name: 'run', protoName: 'run', kind: 'message', type: () => Run },
+    { id: 6, name: 'nextDueAtUnixMs', protoName: 'next_due_at_unix_ms', kind: 'int64' },
+    { id: 7, name: 'late', protoName: 'late', kind: 'bool' },
+    { id: 8, name: 'replicas', protoName: 'replicas', kind: 'uint32' },
+    { id: 9, name: 'lastSuccess', protoName: 'last_success', kind: 'message', type: () => RunEnd },
+    { id: 10, name: 'lastError', protoName: 'last_error', kind: 'message', type: () => RunEnd },
+    { id: 11, name: 'lastSkip', protoName: 'last_skip', kind: 'message', type: () => RunEnd },
+  ],
+  read: readSchedule,
+  write: writeSchedule,
+};
+
+function readSchedule(from: FieldReader, outer: number): Schedule {
+  let $domain: string = '';
+  let $spec: ScheduleSpec | undefined;
+  let $state: ScheduleState | number = 'unspecified';
+  let $explanation: string = '';
+  let $run: Run | undefined;
+  let $nextDueAtUnixMs: runtime.Int64 = 0;
+  let $late: boolean = false;
+  let $replicas: number = 0;
+  let $lastSuccess: RunEnd | undefined;
+  let $lastError: RunEnd | undefined;
+  let $lastSkip: RunEnd | undefined;
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $domain = from.string();
+        break;
+      case 2:
+        $spec = readScheduleSpec(from, from.enter());
+        break;
+      case 3:
+        $state = from.label(ScheduleState.labels);
+        break;
+      case 4:
+        $explanation = from.string();
+        break;
+      case 5:
+        $run = readRun(from, from.enter());
+        break;
+      case 6:
+        $nextDueAtUnixMs = from.exactInteger();
+        break;
+      case 7:
+        $late = from.bool();
+        break;
+      case 8:
+        $replicas = from.uint32();
+        break;
+      case 9:
+        $lastSuccess = readRunEnd(from, from.enter());
+        break;
+      case 10:
+        $lastError = readRunEnd(from, from.enter());
+        break;
+      case 11:
+        $lastSkip = readRunEnd(from, from.enter());
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return {
+    domain: $domain,
+    spec: $spec,
+    state: $state,
+    explanation: $explanation,
+    run: $run,
+    nextDueAtUnixMs: $nextDueAtUnixMs,
+    late: $late,
+    replicas: $replicas,
+    lastSuccess: $lastSuccess,
+    lastError: $lastError,
+    lastSkip: $lastSkip,
+  };
+}
+
+function writeSchedule(to: FieldWriter, message: runtime.Init<Schedule>): void {
+  if (message.domain !== undefined && message.domain !== '') to.string(1, message.domain);
+  if (message.spec !== undefined) {
+    const begun = to.begin(2);
+    writeScheduleSpec(to, message.spec);
+    to.end(begun);
+  }
+  if (message.state !== undefined && message.state !== 'unspecified') to.label(3, message.state, ScheduleState.labels);
+  if (message.explanation !== undefined && message.explanation !== '') to.string(4, message.explanation);
+  if (message.run !== undefined) {
+    const begun = to.begin(5);
+    writeRun(to, message.run);
+    to.end(begun);
+  }
+  if (message.nextDueAtUnixMs !== undefined && message.nextDueAtUnixMs !== 0)
+    to.int64(6, message.nextDueAtUnixMs, 'nextDueAtUnixMs');
+  if (message.late !== undefined && message.late !== false) to.bool(7, message.late);
+  if (message.replicas !== undefined && message.replicas !== 0) to.uint32(8, message.replicas, 'replicas');
+  if (message.lastSuccess !== undefined) {
+    const begun = to.begin(9);
+    writeRunEnd(to, message.lastSuccess);
+    to.end(begun);
+  }
+  if (message.lastError !== undefined) {
+    const begun = to.begin(10);
+    writeRunEnd(to, message.lastError);
+    to.end(begun);
+  }
+  if (message.lastSkip !== undefined) {
+    const begun = to.begin(11);
+    writeRunEnd(to, message.lastSkip);
+    to.end(begun);
+  }
+}
+
+export interface ListSchedulesRequest {
+  readonly prefix: string;
+  readonly pageToken: string;
+}
+
+export const ListSchedulesRequest: runtime.MessageType<ListSchedulesRequest> = {
+  name: 'fencepost.v1.ListSchedulesRequest',
+  fields: [
+    { id: 1, name: 'prefix', protoName: 'prefix', kind: 'string' },
+    { id: 2, name: 'pageToken', protoName: 'page_token', kind: 'string' },
+  ],
+  read: readListSchedulesRequest,
+  write: writeListSchedulesRequest,
+};
+
+function readListSchedulesRequest(from: FieldReader, outer: number): ListSchedulesRequest {
+  let $prefix: string = '';
+  let $pageToken: string = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        $prefix = from.string();
+        break;
+      case 2:
+        $pageToken = from.string();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { prefix: $prefix, pageToken: $pageToken };
+}
+
+function writeListSchedulesRequest(to: FieldWriter, message: runtime.Init<ListSchedulesRequest>): void {
+  if (message.prefix !== undefined && message.prefix !== '') to.string(1, message.prefix);
+  if (message.pageToken !== undefined && message.pageToken !== '') to.string(2, message.pageToken);
+}
+
+export interface ListSchedulesResponse {
+  readonly schedules: readonly Schedule[];
+  readonly nextPageToken: string;
+}
+
+export const ListSchedulesResponse: runtime.MessageType<ListSchedulesResponse> = {
+  name: 'fencepost.v1.ListSchedulesResponse',
+  fields: [
+    { id: 1, name: 'schedules', protoName: 'schedules', kind: 'message', type: () => Schedule, many: 'list' },
+    { id: 2, name: 'nextPageToken', protoName: 'next_page_token', kind: 'string' },
+  ],
+  read: readListSchedulesResponse,
+  write: writeListSchedulesResponse,
+};
+
+function readListSchedulesResponse(from: FieldReader, outer: number): ListSchedulesResponse {
+  let $schedules: Schedule[] | undefined;
+  let $nextPageToken: string = '';
+  while (from.pos < from.len) {
+    const tag = from.uint32();
+    switch (tag >>> 3) {
+      case 1:
+        ($schedules ??= []).push(readSchedule(from, from.enter()));
+        break;
+      case 2:
+        $nextPageToken = from.string();
+        break;
+      default:
+        from.skipType(tag & 7);
+    }
+  }
+  from.leave(outer);
+  return { schedules: $schedules ?? runtime.EMPTY, nextPageToken: $nextPageToken };
+}
+
+function writeListSchedulesResponse(to: FieldWriter, message: runtime.Init<ListSchedulesResponse>): void {
+  for (const value of message.schedules ?? runtime.EMPTY) {
+    const begun = to.begin(1);
+    writeSchedule(to, value);
+    to.end(begun);
+  }
+  if (message.nextPageToken !== undefined && message.nextPageToken !== '') to.string(2, message.nextPageToken);
+}
+
 export interface WatchRequest {
   readonly prefix: string;
   readonly startRevision: runtime.Int64;
@@ -4762,6 +5288,13 @@ export const ClusterService = {
     response: ListSemaphoresResponse,
     responseStream: false,
   },
+  changeSchedule: {
+    path: '/fencepost.v1.ClusterService/ChangeSchedule',
+    request: ChangeScheduleRequest,
+    requestStream: false,
+    response: ChangeScheduleResponse,
+    responseStream: false,
+  },
   changeMembers: {
     path: '/fencepost.v1.ClusterService/ChangeMembers',
     request: ChangeMembersRequest,
@@ -4833,6 +5366,13 @@ export const LeaseService = {
     request: ListRequest,
     requestStream: false,
     response: ListResponse,
+    responseStream: false,
+  },
+  listSchedules: {
+    path: '/fencepost.v1.LeaseService/ListSchedules',
+    request: ListSchedulesRequest,
+    requestStream: false,
+    response: ListSchedulesResponse,
     responseStream: false,
   },
   watch: {

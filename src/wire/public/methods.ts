@@ -79,7 +79,8 @@ const WHOLE_STATUS = {
 function requestOf(call: Call): Init<RequestMessages[Exclude<CallType, 'getStateHash'>]> {
   if (call.type === 'getStateHash') return {};
   if (call.type === 'getStatus') return { ...call, ...WHOLE_STATUS };
-  if (call.type === 'list' || call.type === 'listSemaphores') return { ...call, pageToken: call.after };
+  if (call.type === 'list' || call.type === 'listSemaphores' || call.type === 'listSchedules')
+    return { ...call, pageToken: call.after };
   if (call.type === 'transferLeadership') return { toNodeId: call.to };
   if (call.type === 'changeMembers') {
     const { change, force } = call;

@@ -30,6 +30,7 @@ import { sharingProblems, withOptions } from '../../base/lease-options.js';
 import { MAX_CRASH_GRACE_MS, MAX_ROUTE_BYTES, MIN_CRASH_GRACE_MS } from '../../base/lifeline.js';
 import type { ListQuery } from '../../base/list-query.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
+import { scheduleProblems } from '../../base/schedules.js';
 import { MIN_SLOTS } from '../../base/semaphores.js';
 import {
   editedPrefix,
@@ -114,6 +115,9 @@ function callOf(request: ReadableRequest, limits: TtlLimits, problems: string[])
       return { type: request.type, change: limitsChange(request.message, problems) };
     case 'changeSemaphore':
       return changeSemaphore(request.message, problems);
+    case 'changeSchedule':
+      return changeSchedule(request.message, problems);
+    case 'listSchedules':
     case 'listSemaphores':
       return { type: request.type, ...page(request.message, problems) };
     case 'changeMembers': {
@@ -159,6 +163,7 @@ function acquire(message: v1.AcquireRequest, limits: TtlLimits, problems: string
     );
   }
   if (message.shared) problems.push(...sharingProblems({ ...call, minHoldMs: message.minHoldMs }));
+  if (message.schedule !== undefined) problems.push(...scheduleProblems(message.schedule, message));
   const options = { ...message, lifelineId: lifelineId(message, problems) };
   if (!message.waitForever) return withOptions(call, options);
   if (waitMs === 0) problems.push(`wait_forever needs wait_ms; set that to ${MAX_WAIT_MS}`);
@@ -290,6 +295,23 @@ function changeSemaphore(message: v1.ChangeSemaphoreRequest, problems: string[])
   } else if (action !== 'delete') checkRange('slots', slots, MIN_SLOTS, MAX_SLOTS, problems);
   else if (slots !== 0) problems.push(`slots is ${slots}; it must be 0 to delete a semaphore`);
   return { type: 'changeSemaphore', name, action: known ? action : 'grow', slots };
+}
+
+function changeSchedule(message: v1.ChangeScheduleRequest, problems: string[]): ParsedCall {
+  const { action, note } = message;
+  const dueAtUnixMs = Number(message.dueAtUnixMs);
+  const known = typeof action === 'string' && action !== 'unspecified';
+  if (!known) problems.push(`action must be one of ${v1.ScheduleAction.names.slice(1).join(', ')}`);
+  if (action !== 'trigger' || note !== '') sized('note', note, MAX_NOTE_BYTES, problems);
+  const namesRun = action === 'trigger' || action === 'skip';
+  checkRange('due_at_unix_ms', dueAtUnixMs, 0, namesRun ? Number.MAX_SAFE_INTEGER : 0, problems);
+  return {
+    type: 'changeSchedule',
+    domain: domain('domain', message.domain, problems),
+    action: known ? action : 'trigger',
+    note,
+    dueAtUnixMs,
+  };
 }
 
 function checkRange(field: string, value: number, least: number, most: number, problems: string[]): void {

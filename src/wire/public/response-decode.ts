@@ -34,6 +34,7 @@ import {
 } from '../../base/ids.js';
 import { withOptions } from '../../base/lease-options.js';
 import { type Revision, ZERO_REVISION } from '../../base/revision.js';
+import type { RunEnd, RunView, ScheduleView } from '../../base/schedules.js';
 import type { SemaphoreView } from '../../base/semaphores.js';
 import { decode, type Int64, type MessageType } from '../codec/message.js';
 import type * as v1 from '../generated/v1.js';
@@ -120,6 +121,16 @@ export function readAnswer(response: Exclude<WireResponse, { readonly type: 'get
       const { semaphores, nextPageToken } = response.message;
       return { type: response.type, semaphores: semaphores.map(readSemaphore), next: nextPageToken };
     }
+    case 'changeSchedule': {
+      const { outcome: sent, dueAtUnixMs } = response.message;
+      const outcome = known(sent);
+      if (outcome === undefined) throw new UnexpectedResponse('outcome', `is ${sent}, which is not known`);
+      return { type: response.type, outcome, dueAtUnixMs: integer('dueAtUnixMs', dueAtUnixMs) };
+    }
+    case 'listSchedules': {
+      const { schedules, nextPageToken } = response.message;
+      return { type: response.type, schedules: schedules.map(readSchedule), next: nextPageToken };
+    }
     case 'changeMembers': {
       const { done, progress, members } = response.message;
       return { type: response.type, done, progress, members: members.map(readMember) };
@@ -202,6 +213,7 @@ export function readLease(lease: v1.Lease): LeaseView {
   const { holder, metadata, ttlMs } = lease;
   const grantedAtUnixMs = integer('grantedAtUnixMs', lease.grantedAtUnixMs);
   const view = withOptions({ domain: of, token, holder, metadata, ttlMs, grantedAtUnixMs }, lease);
+  if (lease.run !== undefined) return { ...view, run: readRun(lease.run) };
   if (lease.share !== undefined) return { ...view, share: readRef(lease.share) };
   return lease.lifeline === undefined ? view : { ...view, lifeline: readLifeline(lease.lifeline) };
 }
@@ -316,6 +328,29 @@ function readPeer({ nodeId, status, error }: v1.PeerStatus): PeerStatus {
 
 function readSemaphore(semaphore: v1.Semaphore): SemaphoreView {
   return { ...semaphore, name: domain('name', semaphore.name, domainProblem) };
+}
+
+function readSchedule(schedule: v1.Schedule): ScheduleView {
+  const { run, lastSuccess, lastError, lastSkip } = schedule;
+  return {
+    ...schedule,
+    domain: domain('domain', schedule.domain, domainProblem),
+    spec: required('spec', schedule.spec),
+    state: known(schedule.state) ?? 'unspecified',
+    run: run && readRun(run),
+    nextDueAtUnixMs: integer('nextDueAtUnixMs', schedule.nextDueAtUnixMs),
+    lastSuccess: lastSuccess && readRunEnd(lastSuccess),
+    lastError: lastError && readRunEnd(lastError),
+    lastSkip: lastSkip && readRunEnd(lastSkip),
+  };
+}
+
+function readRun({ dueAtUnixMs, attempt }: v1.Run): RunView {
+  return { dueAtUnixMs: integer('dueAtUnixMs', dueAtUnixMs), attempt };
+}
+
+function readRunEnd(end: v1.RunEnd): RunEnd {
+  return { ...end, dueAtUnixMs: integer('dueAtUnixMs', end.dueAtUnixMs), atUnixMs: integer('atUnixMs', end.atUnixMs) };
 }
 
 function readMember(member: v1.Member): MemberView {

@@ -38,8 +38,10 @@ export function responseOf({ header: of, answer, version }: PublicResponse): Ini
     case 'forceRelease':
     case 'changeLimits':
     case 'changeSemaphore':
+    case 'changeSchedule':
       return answer;
     case 'listSemaphores':
+    case 'listSchedules':
       return { ...answer, nextPageToken: answer.next };
     case 'changeMembers':
       return { ...answer, members: answer.members.map(wireMember) };

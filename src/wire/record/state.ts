@@ -10,10 +10,17 @@ import { encodeUtf8 } from '../../base/utf8.js';
 import type { RecordKey, StateRecord } from '../../lease/types.js';
 import { CorruptBytes } from '../codec/corrupt.js';
 import { decodeInternal, pooledEncoder } from '../codec/message.js';
-import { CoolDownRecord, DomainRecord, FinishedRecord, SemaphoreRecord, WaiterRecord } from '../generated/internal.js';
+import {
+  CoolDownRecord,
+  DomainRecord,
+  FinishedRecord,
+  ScheduleRecord,
+  SemaphoreRecord,
+  WaiterRecord,
+} from '../generated/internal.js';
 
-/** First bytes of the keys: 'd', 'w', 'c', 'n' and 'f'. */
-const TAGS = { domain: 0x64, waiter: 0x77, coolDown: 0x63, semaphore: 0x6e, finished: 0x66 } as const;
+/** First bytes of the keys: 'd', 'w', 'c', 'n', 's' and 'f'. */
+const TAGS = { domain: 0x64, waiter: 0x77, coolDown: 0x63, semaphore: 0x6e, schedule: 0x73, finished: 0x66 } as const;
 
 const encode = pooledEncoder();
 
@@ -23,6 +30,7 @@ export function recordKey(key: RecordKey): Uint8Array {
     case 'domain':
     case 'coolDown':
     case 'semaphore':
+    case 'schedule':
       // A tag is an ASCII character.
       return encodeUtf8(String.fromCharCode(TAGS[key.type]) + key.domain);
     case 'waiter':
@@ -64,6 +72,11 @@ function encodeValue(record: StateRecord): Uint8Array {
       assert(key === semaphore.name, () => `record key ${key} does not match semaphore ${semaphore.name}`);
       return encode(SemaphoreRecord, semaphore);
     }
+    case 'schedule': {
+      const { domain: key, schedule } = record;
+      assert(key === schedule.domain, () => `record key ${key} does not match schedule ${schedule.domain}`);
+      return encode(ScheduleRecord, schedule);
+    }
     case 'finished': {
       const last = record.requests.at(-1)?.finishedAt;
       assert(
@@ -101,6 +114,11 @@ export function decodeStateRecord(key: Uint8Array, value: Uint8Array): StateReco
       const stored = decodeInternal(SemaphoreRecord, value, `record of semaphore ${domain}`);
       return { type, domain, semaphore: { name: domain, ...stored } };
     }
+    case 'schedule': {
+      const { domain } = named;
+      const stored = decodeInternal(ScheduleRecord, value, `record of schedule ${domain}`);
+      return { type, domain, schedule: { domain, ...stored } };
+    }
     case 'finished':
       return decodeFinished(named.lastRevision, value);
   }
@@ -128,6 +146,8 @@ function readKey(key: Uint8Array): RecordKey {
       return { type: 'coolDown', domain: domainKey(key, leasedDomainProblem) };
     case TAGS.semaphore:
       return { type: 'semaphore', domain: domainKey(key, domainProblem) };
+    case TAGS.schedule:
+      return { type: 'schedule', domain: domainKey(key, domainProblem) };
     case TAGS.waiter:
       return { type: 'waiter', queuedAt: readRevisionKey(key) };
     case TAGS.finished:

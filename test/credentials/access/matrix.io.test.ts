@@ -59,6 +59,8 @@ const MATRIX: {
   changeSemaphore: [{ type: 'changeSemaphore', name: domain, action: 'grow', slots: 3 }, OPERATORS],
   getHistory: [CALLS.getHistory, READERS],
   listSemaphores: [{ type: 'listSemaphores', prefix: 'orders/', after: '' }, READERS],
+  changeSchedule: [CALLS.changeSchedule, OPERATORS],
+  listSchedules: [{ type: 'listSchedules', prefix: 'orders/', after: '' }, READERS],
   changeMembers: [
     { type: 'changeMembers', change: { type: 'promote', node: 'n9' as NodeId }, force: false },
     OPERATORS,

@@ -10,6 +10,7 @@ import { createExecutor } from '../../../src/node/executor.js';
 import { isCommittedMember } from '../../../src/raft/replacement.js';
 import type { Member, MemberAddress } from '../../../src/raft/types.js';
 import type { EntryCodec, Store } from '../../../src/replica/ports.js';
+import { createCalendar } from '../../../src/node/calendar.js';
 import { createReplica, type Replica } from '../../../src/replica/replica.js';
 import type { Event, Genesis, Time } from '../../../src/replica/types.js';
 import type { RestoredState } from '../../../src/storage/format/restore.js';
@@ -422,7 +423,7 @@ export class SimMember implements Server {
       limits: parameters.limits,
       seed: nextUint32(this.streams('replica')),
     };
-    const replica = createReplica(options, codec, store.loaded, {
+    const replica = createReplica(options, codec, createCalendar(), store.loaded, {
       ...lifelineMeter(this.#ports.coverage),
       applied: (...entry) => observer.entryApplied?.(process, ...entry),
     });

@@ -53,6 +53,8 @@ function responseText(answer: Answer): string {
     case 'changeLimits':
     case 'changeSemaphore':
     case 'listSemaphores':
+    case 'changeSchedule':
+    case 'listSchedules':
     case 'lifeline':
     case 'changeMembers':
     case 'transferLeadership':

@@ -135,6 +135,8 @@ function read(call: CheckedCall, answer: Answer): ResponseFacts {
     case 'changeLimits':
     case 'changeSemaphore':
     case 'listSemaphores':
+    case 'changeSchedule':
+    case 'listSchedules':
     case 'lifeline':
     case 'changeMembers':
     case 'transferLeadership':

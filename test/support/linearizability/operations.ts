@@ -18,6 +18,7 @@ import type {
 import type { NodeId, RequestId } from '../../../src/base/ids.js';
 import type { Revision } from '../../../src/base/revision.js';
 import type { LifelineCall } from '../../../src/base/lifeline.js';
+import type { ChangeScheduleCall, ListSchedulesCall } from '../../../src/base/schedules.js';
 import type { ChangeSemaphoreCall, ListSemaphoresCall } from '../../../src/base/semaphores.js';
 
 /** The calls that the checker understands. */
@@ -29,6 +30,8 @@ export type CheckedCall = Exclude<
   | ChangeMembersCall
   | ChangeSemaphoreCall
   | ListSemaphoresCall
+  | ChangeScheduleCall
+  | ListSchedulesCall
   | LifelineCall
 >;
 

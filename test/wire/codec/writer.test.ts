@@ -43,6 +43,7 @@ describe('the field writer', () => {
       waiter: 'WaiterRecord',
       coolDown: 'CoolDownRecord',
       semaphore: 'SemaphoreRecord',
+      schedule: 'ScheduleRecord',
       finished: 'FinishedRecord',
     } as const;
     await fc.assert(

@@ -41,6 +41,7 @@ var namesOfWorkOutcome = []protobuf.Enum{
 	"WORK_OUTCOME_NO_PROGRESS",
 	"WORK_OUTCOME_TIME_LIMIT",
 	"WORK_OUTCOME_ABANDONED",
+	"WORK_OUTCOME_SUCCEEDED",
 }
 
 type ResponseHeader struct {
@@ -117,6 +118,7 @@ type Lease struct {
 	Share           LeaseRef          `json:"share,omitempty"`
 	CrashGraceMs    uint32            `json:"crashGraceMs,omitempty"`
 	Lifeline        LifelineStatus    `json:"lifeline,omitempty"`
+	Run             Run               `json:"run,omitempty"`
 }
 
 func (m *Lease) Encode(to *protobuf.Writer) {
@@ -131,6 +133,7 @@ func (m *Lease) Encode(to *protobuf.Writer) {
 	to.Message(9, m.Share.Encode)
 	to.Uint32(10, m.CrashGraceMs)
 	to.Message(11, m.Lifeline.Encode)
+	to.Message(12, m.Run.Encode)
 }
 
 func (m *Lease) Decode(from *protobuf.Reader, end int) {
@@ -158,6 +161,8 @@ func (m *Lease) Decode(from *protobuf.Reader, end int) {
 			m.CrashGraceMs = from.Uint32()
 		case 11<<3 | protobuf.Delimited:
 			m.Lifeline.Decode(from, from.End())
+		case 12<<3 | protobuf.Delimited:
+			m.Run.Decode(from, from.End())
 		default:
 			from.Skip(tag)
 		}
@@ -210,6 +215,7 @@ type AcquireRequest struct {
 	WaitForever  bool              `json:"waitForever,omitempty"`
 	CrashGraceMs uint32            `json:"crashGraceMs,omitempty"`
 	LifelineID   string            `json:"lifelineId,omitempty"`
+	Schedule     *ScheduleSpec     `json:"schedule,omitempty"`
 }
 
 func (m *AcquireRequest) Encode(to *protobuf.Writer) {
@@ -227,6 +233,9 @@ func (m *AcquireRequest) Encode(to *protobuf.Writer) {
 	to.Bool(12, m.WaitForever)
 	to.Uint32(13, m.CrashGraceMs)
 	to.String(14, m.LifelineID)
+	if m.Schedule != nil {
+		to.Message(15, m.Schedule.Encode)
+	}
 }
 
 func (m *AcquireRequest) Decode(from *protobuf.Reader, end int) {
@@ -260,6 +269,65 @@ func (m *AcquireRequest) Decode(from *protobuf.Reader, end int) {
 			m.CrashGraceMs = from.Uint32()
 		case 14<<3 | protobuf.Delimited:
 			m.LifelineID = from.String()
+		case 15<<3 | protobuf.Delimited:
+			if m.Schedule == nil {
+				m.Schedule = new(ScheduleSpec)
+			}
+			m.Schedule.Decode(from, from.End())
+		default:
+			from.Skip(tag)
+		}
+	}
+}
+
+type ScheduleSpec struct {
+	Cron       string `json:"cron,omitempty"`
+	TimeZone   string `json:"timeZone,omitempty"`
+	EveryMs    uint32 `json:"everyMs,omitempty"`
+	LatestOnly bool   `json:"latestOnly,omitempty"`
+}
+
+func (m *ScheduleSpec) Encode(to *protobuf.Writer) {
+	to.String(1, m.Cron)
+	to.String(2, m.TimeZone)
+	to.Uint32(3, m.EveryMs)
+	to.Bool(4, m.LatestOnly)
+}
+
+func (m *ScheduleSpec) Decode(from *protobuf.Reader, end int) {
+	for from.Before(end) {
+		switch tag := from.Tag(); tag {
+		case 1<<3 | protobuf.Delimited:
+			m.Cron = from.String()
+		case 2<<3 | protobuf.Delimited:
+			m.TimeZone = from.String()
+		case 3<<3 | protobuf.Varint:
+			m.EveryMs = from.Uint32()
+		case 4<<3 | protobuf.Varint:
+			m.LatestOnly = from.Bool()
+		default:
+			from.Skip(tag)
+		}
+	}
+}
+
+type Run struct {
+	DueAtUnixMs int64  `json:"dueAtUnixMs,omitempty,string"`
+	Attempt     uint32 `json:"attempt,omitempty"`
+}
+
+func (m *Run) Encode(to *protobuf.Writer) {
+	to.Int64(1, m.DueAtUnixMs)
+	to.Uint32(2, m.Attempt)
+}
+
+func (m *Run) Decode(from *protobuf.Reader, end int) {
+	for from.Before(end) {
+		switch tag := from.Tag(); tag {
+		case 1<<3 | protobuf.Varint:
+			m.DueAtUnixMs = from.Int64()
+		case 2<<3 | protobuf.Varint:
+			m.Attempt = from.Uint32()
 		default:
 			from.Skip(tag)
 		}
@@ -735,6 +803,37 @@ type ListResponse struct {
 
 func (m ListResponse) GetHeader() ResponseHeader {
 	return m.Header
+}
+
+type RunEnd struct {
+	DueAtUnixMs int64  `json:"dueAtUnixMs,omitempty,string"`
+	AtUnixMs    int64  `json:"atUnixMs,omitempty,string"`
+	By          string `json:"by,omitempty"`
+	Note        string `json:"note,omitempty"`
+}
+
+type Schedule struct {
+	Domain          string        `json:"domain,omitempty"`
+	Spec            ScheduleSpec  `json:"spec,omitempty"`
+	State           protobuf.Enum `json:"state,omitempty"`
+	Explanation     string        `json:"explanation,omitempty"`
+	Run             Run           `json:"run,omitempty"`
+	NextDueAtUnixMs int64         `json:"nextDueAtUnixMs,omitempty,string"`
+	Late            bool          `json:"late,omitempty"`
+	Replicas        uint32        `json:"replicas,omitempty"`
+	LastSuccess     RunEnd        `json:"lastSuccess,omitempty"`
+	LastError       RunEnd        `json:"lastError,omitempty"`
+	LastSkip        RunEnd        `json:"lastSkip,omitempty"`
+}
+
+type ListSchedulesRequest struct {
+	Prefix    string `json:"prefix,omitempty"`
+	PageToken string `json:"pageToken,omitempty"`
+}
+
+type ListSchedulesResponse struct {
+	Schedules     []Schedule `json:"schedules,omitempty"`
+	NextPageToken string     `json:"nextPageToken,omitempty"`
 }
 
 type WatchRequest struct {

@@ -39,6 +39,7 @@ const RenewBackoff = 50 * time.Millisecond
 const MaxRenewBackoff = 1000 * time.Millisecond
 const ClockCheck = 1000 * time.Millisecond
 const CloseWork = 2000 * time.Millisecond
+const CloseJob = 60000 * time.Millisecond
 const CloseCleanup = 2000 * time.Millisecond
 const LifelineBeat = 10000 * time.Millisecond
 const LifelineSilence = 25000 * time.Millisecond

@@ -36,6 +36,7 @@ RENEW_BACKOFF: float = 0.05
 MAX_RENEW_BACKOFF: float = 1
 CLOCK_CHECK: float = 1
 CLOSE_WORK: float = 2
+CLOSE_JOB: float = 60
 CLOSE_CLEANUP: float = 2
 LIFELINE_BEAT: float = 10
 LIFELINE_SILENCE: float = 25

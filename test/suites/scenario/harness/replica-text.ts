@@ -54,6 +54,8 @@ export function outcomeText(result: CallResult, base: number): string {
     case 'changeLimits':
     case 'changeSemaphore':
     case 'listSemaphores':
+    case 'changeSchedule':
+    case 'listSchedules':
     case 'lifeline':
     case 'changeMembers':
     case 'getStatus':

@@ -161,6 +161,8 @@ function callToCheck(
     case 'changeLimits':
     case 'changeSemaphore':
     case 'listSemaphores':
+    case 'changeSchedule':
+    case 'listSchedules':
     case 'lifeline':
     case 'changeMembers':
     case 'getStatus':

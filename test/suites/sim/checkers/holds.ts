@@ -119,6 +119,8 @@ export class HolderChecker implements AttemptObserver {
       case 'changeLimits':
       case 'changeSemaphore':
       case 'listSemaphores':
+      case 'changeSchedule':
+      case 'listSchedules':
       case 'lifeline':
       case 'changeMembers':
       case 'getStatus':

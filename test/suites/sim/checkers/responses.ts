@@ -24,6 +24,7 @@ export function reportsResult(answer: Answer, result: Result | undefined): boole
   if (answer.type === 'release') return isDeepStrictEqual({ ...answer, type: 'released' }, result);
   if (answer.type === 'forceRelease') return isDeepStrictEqual({ ...answer, type: 'forceReleased' }, result);
   if (answer.type === 'changeSemaphore') return isDeepStrictEqual({ ...answer, type: 'semaphoreChanged' }, result);
+  if (answer.type === 'changeSchedule') return isDeepStrictEqual({ ...answer, type: 'scheduleChanged' }, result);
   if (answer.type !== 'changeLimits') return true;
   return (
     result?.type === 'limitsChanged' &&

@@ -7,7 +7,7 @@ import { LeaseModel } from '../../../lease/model.js';
 import type { Report, Step } from '../observation.js';
 
 const SUMMARY = ['revision', 'grantsFrozen', 'limits', 'clusterVersion'] as const;
-const LISTS = ['leases', 'waiters', 'coolDowns', 'semaphore'] as const;
+const LISTS = ['leases', 'waiters', 'coolDowns', 'semaphore', 'schedules'] as const;
 
 /**
  * Reports STATE if the first member to apply an entry reaches another state than the model. SMS compares the other

@@ -58,6 +58,8 @@ export class ClientPaths implements AttemptObserver {
       case 'list':
       case 'changeSemaphore':
       case 'listSemaphores':
+      case 'changeSchedule':
+      case 'listSchedules':
       case 'lifeline':
       case 'getStatus':
       case 'getHistory':

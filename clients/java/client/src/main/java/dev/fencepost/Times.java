@@ -36,6 +36,7 @@ final class Times {
   static final long MAX_RENEW_BACKOFF_MS = 1000;
   static final long CLOCK_CHECK_MS = 1000;
   static final long CLOSE_WORK_MS = 2000;
+  static final long CLOSE_JOB_MS = 60000;
   static final long CLOSE_CLEANUP_MS = 3000;
   static final long LIFELINE_BEAT_MS = 10000;
   static final long LIFELINE_SILENCE_MS = 25000;
