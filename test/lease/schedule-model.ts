@@ -1,4 +1,4 @@
-/** The reference model's rules for the record of one schedule. `runs.test.ts` covers the quota. */
+/** The reference model's rules for the record of one schedule. */
 import type { ScheduleStep } from '../../src/base/generated/internal.js';
 import type { ScheduleOutcome, ScheduleSpec } from '../../src/base/schedules.js';
 import type { CommandOf } from '../../src/lease/commands.js';

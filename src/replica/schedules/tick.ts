@@ -1,4 +1,5 @@
 /** Keeps a timer for each schedule, and proposes the steps that are due. */
+import { NO_ITEMS } from '../../base/collections/short-list.js';
 import type { Domain } from '../../base/ids.js';
 import { sameSpec } from '../../base/schedules.js';
 import type { Command } from '../../lease/commands.js';
@@ -9,6 +10,7 @@ import { proposeInternal } from '../leader/propose.js';
 import { uncontradictedUnixMs } from '../revisions/clocks.js';
 import { type Context, EVERY_TICK, type Leadership } from '../state.js';
 import { dropDue, nextDueAt, setDue, takeDue } from '../timer-wheel.js';
+import { offer } from '../waiters/queue.js';
 import { freeingBatches } from '../waiters/skip.js';
 import { type Plan, planStep } from './plan.js';
 import type { ScheduleTimer } from './state.js';
@@ -46,16 +48,21 @@ export function tick(context: Context, leadership: Leadership): void {
   propose(context, leadership, steps, unixMs);
 }
 
-export function dueAt({ lease }: Context, { schedules }: Leadership, horizon: number): number {
-  if (lease.schedules.size === 0) return Infinity;
-  return schedules.unscanned === undefined ? nextDueAt(schedules.due, horizon) : EVERY_TICK;
+export function dueAt(context: Context, leadership: Leadership, horizon: number): number {
+  if (context.lease.schedules.size === 0) return Infinity;
+  const { due, unscanned } = leadership.schedules;
+  const offsetMs = uncontradictedUnixMs(context, leadership) - context.time.nowMs;
+  return unscanned !== undefined || hasShifted(leadership, offsetMs) ? EVERY_TICK : nextDueAt(due, horizon);
+}
+
+function hasShifted({ schedules }: Leadership, offsetMs: number): boolean {
+  return Math.abs(offsetMs - (schedules.offsetMs ?? Infinity)) > MAX_CLOCK_SHIFT_MS;
 }
 
 /** Returns the next timers to set after an election or a step of the wall clock. */
 function scan({ lease }: Context, leadership: Leadership, offsetMs: number, limit: number): ScheduleTimer[] {
   const { schedules } = leadership;
-  const hasShifted = Math.abs(offsetMs - (schedules.offsetMs ?? Infinity)) > MAX_CLOCK_SHIFT_MS;
-  if (hasShifted && schedules.unscanned === undefined) {
+  if (hasShifted(leadership, offsetMs) && schedules.unscanned === undefined) {
     schedules.offsetMs = offsetMs;
     schedules.unscanned = lease.schedules.keys();
   }
@@ -95,8 +102,11 @@ export function settleSchedules(
 ): void {
   const { lease: state, time } = context;
   if (state.schedules.size === 0 && leadership.schedules.timers.size === 0) return;
-  if (command?.type === 'stepSchedules') for (const { domain } of command.steps) planSoon(context, leadership, domain);
-  if (command?.type === 'changeSchedule') planSoon(context, leadership, command.domain);
+  for (const { domain } of changedBy(command)) {
+    planSoon(context, leadership, domain);
+    // The entry may have skipped a waiter that has called again since.
+    offer(context, leadership, domain);
+  }
   if (applied.queued?.schedule !== undefined) planSoon(context, leadership, applied.queued.domain);
   for (const waiter of applied.left) if (waiter.schedule !== undefined) planSoon(context, leadership, waiter.domain);
   for (const { lease } of applied.ended) {
@@ -105,6 +115,11 @@ export function settleSchedules(
       timerOf(leadership, lease.domain).keepsTermsUntil = time.nowMs + REQUEUE_MS;
     planSoon(context, leadership, lease.domain);
   }
+}
+
+function changedBy(command: Command | undefined): readonly { readonly domain: Domain }[] {
+  if (command?.type === 'stepSchedules') return command.steps;
+  return command?.type === 'changeSchedule' ? [command] : NO_ITEMS;
 }
 
 function planSoon({ lease, time }: Context, leadership: Leadership, domain: Domain): void {

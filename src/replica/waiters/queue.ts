@@ -142,10 +142,10 @@ function whenConfirmed(
 
 /**
  * If `name` or one of its slots is free, proposes the long poll of its first connected waiter as an Acquire. This
- * happens when a handoff skipped the waiter, after a grant freeze, or when the writer ahead of a reader has left.
+ * happens when a handoff skipped the waiter, after a grant freeze, when a run opens, or when the writer ahead of a reader has left.
  * Applying that entry triggers the next offer.
  */
-function offer(context: Context, leadership: Leadership, name: Domain): void {
+export function offer(context: Context, leadership: Leadership, name: Domain): void {
   const { tracked, unoffered } = leadership.waiters;
   if (unoffered.size > 0) unoffered.delete(name);
   const queue = queueOf(context.lease, name);

@@ -176,7 +176,8 @@ export class QueueChecker implements Observer {
     const names = new Set<Domain>();
     for (const waiter of busy ? [] : waitersOf(lease)) {
       const { requestId, domain } = waiter;
-      if (!isFreeFor(lease, waiter) || isEnding(leadership, requestId)) continue;
+      const awaitsRun = waiter.schedule !== undefined && lease.schedules.get(domain)?.isOpen !== true;
+      if (awaitsRun || !isFreeFor(lease, waiter) || isEnding(leadership, requestId)) continue;
       if (hasHeldCall(seen, requestId, seen.step)) names.add(domain);
     }
     for (const { command } of leadership?.pending.values() ?? []) {

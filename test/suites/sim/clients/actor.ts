@@ -3,6 +3,7 @@ import type { Domain, NodeId } from '../../../../src/base/ids.js';
 import { type Client, createClient } from '../../../../src/client/client.js';
 import { FencepostError } from '../../../../src/client/errors.js';
 import type { Lease } from '../../../../src/client/lease/lease.js';
+import type { Run, ScheduleOptions } from '../../../../src/client/lease/schedule.js';
 import type { Reply } from '../../../../src/client/rpc/channel.js';
 import type { Claim } from '../checkers/holds.js';
 import { openChannel, simChannels } from '../rpc/channel.js';
@@ -14,6 +15,8 @@ import { simWatches } from './watching.js';
 
 /** The timeout of a single call, in milliseconds. No scripted scenario delays a call for longer. */
 const CALL_MS = 8_000;
+
+type Pause = (ms: number) => Promise<void>;
 
 /**
  * A client machine that acts only on the orders of a run or its scripted scenario. It sends single calls, or holds leases
@@ -78,6 +81,19 @@ export class Actor implements SimClient {
       await Promise.all(this.#leases.splice(0).map((lease) => lease.release()));
       await pause();
     }
+  }
+
+  /** Runs `job` through the production client until the actor is stopped. `pause` waits on the actor's own clock. */
+  schedule(
+    domain: Domain,
+    options: ScheduleOptions,
+    job: (lease: Lease, run: Run, pause: Pause) => Promise<void>,
+  ): Promise<void> {
+    const pause: Pause = (ms) => new Promise((resolve) => this.#channelPorts.process.after(ms, resolve));
+    return this.#client.schedule(domain, options, (lease, run) => {
+      this.#leases.push(lease);
+      return job(lease, run, pause);
+    });
   }
 
   start(): void {

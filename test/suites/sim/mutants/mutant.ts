@@ -37,6 +37,7 @@ export interface Mutant extends Patch {
     | 'FORGET'
     | 'COOL'
     | 'MINHOLD'
+    | 'RUN'
     | 'REPLAY'
     | 'ORPHAN'
     | 'OVERTAKE'

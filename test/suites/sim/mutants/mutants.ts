@@ -16,6 +16,7 @@ import { RAFT_MUTANTS } from './raft.js';
 import { REPAIR_MUTANTS } from './repairs.js';
 import { RESTORE_MUTANTS } from './restore.js';
 import { REVISION_MUTANTS } from './revisions.js';
+import { SCHEDULE_MUTANTS } from './schedules.js';
 import { SEMAPHORE_MUTANTS } from './semaphores.js';
 import { SHARE_MUTANTS } from './shares.js';
 import { STORAGE_MUTANTS } from './storage.js';
@@ -34,6 +35,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REVISION_MUTANTS,
   ...WAITING_MUTANTS,
   ...MIN_HOLD_MUTANTS,
+  ...SCHEDULE_MUTANTS,
   ...LIFELINE_MUTANTS,
   ...LIMITS_MUTANTS,
   ...ACCESS_MUTANTS,

@@ -20,6 +20,7 @@ import { OPERATOR_SCENARIOS } from './operator.js';
 import { OVERLOAD_SCENARIO } from './overload.js';
 import { REBUILD_SCENARIOS } from './rebuilds.js';
 import { REPAIR_SCENARIOS } from './repairs.js';
+import { SCHEDULE_SCENARIOS } from './schedules.js';
 import { type Scenario, Stage, type StageFaults } from './stage.js';
 
 /** All scripted scenarios. The name of each determines its seeds. */
@@ -38,6 +39,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...REBUILD_SCENARIOS,
   ...ACCESS_SCENARIOS,
   ...REPAIR_SCENARIOS,
+  ...SCHEDULE_SCENARIOS,
   ...FLEET_SCENARIOS,
   OVERLOAD_SCENARIO,
   DIVERGENCE_SCENARIO,
