@@ -20,6 +20,8 @@ import { timeOfRevision } from './lead.js';
 /** Clocks this close together agree, so the leader need not wait for the remaining voters. */
 export const AGREEMENT_MS = 1_000;
 
+/** A reply that was delayed makes its clock look slow, so only a difference of this many milliseconds contradicts the leader. */
+const CONTRADICTION_MS = 60_000;
 /** A follower's clock may have been set since a reading that is older than this many milliseconds. */
 const RECENT_READING_MS = 10_000;
 
@@ -72,8 +74,8 @@ export function uncontradictedUnixMs(context: Context, { revisions }: Leadership
   const voterSets = voterSetsOf(currentConfiguration(context));
   const aheadMs = quorumValue(voterSets, offsetOf);
   const behindMs = quorumValue(voterSets, (voter) => -offsetOf(voter));
-  if (aheadMs > AGREEMENT_MS) return Math.round(unixMs + aheadMs);
-  return Math.max(1, Math.round(behindMs > AGREEMENT_MS ? unixMs - behindMs : unixMs));
+  if (aheadMs > CONTRADICTION_MS) return Math.round(unixMs + aheadMs);
+  return Math.max(1, Math.round(behindMs > CONTRADICTION_MS ? unixMs - behindMs : unixMs));
 }
 
 /** Returns how far a majority of the clocks was set forward since the last Advance; -Infinity before the first one. */

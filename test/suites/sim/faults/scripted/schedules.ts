@@ -9,8 +9,8 @@ import { DOMAIN, type Scenario, type Stage, TTL_MS } from './stage.js';
 
 const PERIOD_MS = 1_000;
 const YEAR_MS = 365 * 86_400_000;
-/** The leader follows its own clock while that is this close to the others. */
-const TOLERANCE_MS = 1_100;
+/** The leader follows a small step of its own clock. */
+const SMALL_STEP_MS = 700;
 /** The time in which a schedule must have caught up after its faults. It covers a TTL and the longest delay that they cause. */
 const CATCH_UP_MS = 60_000;
 const POWER_LOSS = { lose: 'unsynced', inFlight: 'lost' } as const;
@@ -63,7 +63,7 @@ class Job {
         startedAt: world.scheduler.now,
       };
       this.calls.push(call);
-      this.check(call.dueAtUnixMs <= this.unixMs + TOLERANCE_MS, `run ${call.dueAtUnixMs} began before it was due`);
+      this.check(call.dueAtUnixMs <= this.unixMs + SMALL_STEP_MS, `run ${call.dueAtUnixMs} began before it was due`);
       await pause(between(random, 10, 300));
       // The third attempt fails only through a fault, which bounds the delays.
       call.end = { at: world.scheduler.now, hasSucceeded: attempt > 2 || !chance(random, this.failsPerMille) };
@@ -125,7 +125,7 @@ async function outvoteLeaderClock(stage: Stage, leader: SimMember): Promise<void
     job.start();
     await job.expectCatchUp();
   }
-  leader.machine.jumpWall(pick(random, [-1, 1]) * pick(random, [700, 3_600_000, YEAR_MS]));
+  leader.machine.jumpWall(pick(random, [-1, 1]) * pick(random, [SMALL_STEP_MS, 3_600_000, YEAR_MS]));
   job.start();
   await stage.wait(3 * PERIOD_MS);
   await job.expectCatchUp();
