@@ -34,7 +34,7 @@ import { handleHello, heardFrom, probed, streamEnded } from './peers/failure-det
 import type { EntryCodec } from './ports.js';
 import { resumeReads } from './reads/tick.js';
 import { damageFound, rewriteEnded, rewriteIfDue } from './repair/own-disk.js';
-import { continueRepair } from './repair/peers.js';
+import { continueRepair, updateRepairTurns } from './repair/peers.js';
 import { scrubEnded, scrubSoon } from './repair/scrub.js';
 import { stopIfSpared, withSpared } from './repair/step-aside.js';
 import { noteClock, withClock } from './revisions/clocks.js';
@@ -276,7 +276,10 @@ function finishStep(context: Context): void {
   rewriteIfDue(context);
   saveSnapshotIfDue(context);
   if (isSaving(context)) writeStarted(context, 'saveSnapshot');
-  if (reportMembers(context)) updateMemoryLimits(context);
+  if (reportMembers(context)) {
+    updateMemoryLimits(context);
+    updateRepairTurns(context);
+  }
   reportServing(context);
   stopWhenIdle(context);
 }

@@ -23,26 +23,38 @@ export function lookForRepairs(context: Context, { repair }: Leadership): void {
   const { options, time, raft } = context;
   if (options.autoRepair !== true || time.nowMs < repair.lookAt) return;
   repair.lookAt = time.nowMs + options.electionMaxMs;
-  for (const { node, peerAddress } of suspects(context, repair)) {
+  // A repair may have begun earlier in this step.
+  updateRepairTurns(context);
+  for (const { node, peerAddress } of suspects(context)) {
     if (repair.asked.has(node) || peerAddress === '') continue;
     repair.asked.set(node, { peerAddress, since: membershipOf(raft).index });
     context.out.push({ type: 'identify', node, peerAddress });
   }
 }
 
-/** Returns the nodes that are being replaced. Unless one of them has its turn, also returns the silent nodes. */
-function suspects(context: Context, { turnEnds }: Leadership['repair']): readonly ListedMember[] {
-  const { options, time, raft } = context;
-  const listed = listedMembers(context);
-  const others = otherNodes(context);
-  const isUnfinished = (node: NodeId): boolean => listed.filter((member) => member.node === node).length > 1;
-  const unfinished = others.filter(({ node }) => isUnfinished(node));
-  for (const node of turnEnds.keys()) if (!isUnfinished(node)) turnEnds.delete(node);
-  for (const { node } of unfinished)
+/**
+ * Begins and ends the turns after a change of the members. Followers count them too, because frequent elections would
+ * otherwise give a stuck repair one turn after another.
+ */
+export function updateRepairTurns(context: Context): void {
+  const { options, time, repair } = context;
+  const { turnEnds } = repair;
+  const nodes = listedMembers(context).map(({ node }) => node);
+  const unfinished = nodes.filter((node, at) => nodes.indexOf(node) !== at);
+  for (const node of turnEnds.keys()) if (!unfinished.includes(node)) turnEnds.delete(node);
+  for (const node of unfinished)
     if (!turnEnds.has(node)) turnEnds.set(node, time.nowMs + REPAIR_TURN_TIMEOUTS * options.electionMaxMs);
+}
+
+/** Returns the nodes that are being replaced. Unless one of them has its turn, also returns the silent nodes. */
+function suspects(context: Context): readonly ListedMember[] {
+  const { time, raft, repair } = context;
+  const { turnEnds } = repair;
+  const others = otherNodes(context);
+  const unfinished = others.filter(({ node }) => turnEnds.has(node));
   if (turnEnds.values().some((endsAt) => time.nowMs < endsAt)) return unfinished;
   const silent = followers(raft).filter(({ active }) => !active);
-  return others.filter(({ node }) => isUnfinished(node) || silent.some(({ member }) => member.node === node));
+  return others.filter(({ node }) => turnEnds.has(node) || silent.some(({ member }) => member.node === node));
 }
 
 /** Takes the next step of a repair, if the process that has responded needs one. */

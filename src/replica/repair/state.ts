@@ -21,6 +21,8 @@ export interface RepairState {
   failing: string | undefined;
   /** This directory's repairs, oldest first. */
   repairs: readonly Repair[];
+  /** For each node that is being replaced, the time until which no other repair begins. */
+  readonly turnEnds: Map<NodeId, number>;
 }
 
 export function createState(repairs: readonly Repair[]): RepairState {
@@ -33,6 +35,7 @@ export function createState(repairs: readonly Repair[]): RepairState {
     rewriting: undefined,
     failing: undefined,
     repairs,
+    turnEnds: new Map(),
   };
 }
 
@@ -50,8 +53,6 @@ export function repairView(state: RepairState): Readonly<Pick<RepairState, 'repa
 export interface RepairLeaderState {
   /** When the leader next looks for peers that need a repair. */
   lookAt: number;
-  /** For each node that is being replaced, the time until which no other repair begins. */
-  readonly turnEnds: Map<NodeId, number>;
   /** The open requests for an identity, with the index of the configuration at that time. */
   readonly asked: Map<NodeId, { readonly peerAddress: string; readonly since: number }>;
   /** The reason that was last logged for not repairing a peer. */
@@ -63,5 +64,5 @@ export interface RepairLeaderState {
 }
 
 export function createLeaderState(): RepairLeaderState {
-  return { lookAt: -Infinity, turnEnds: new Map(), asked: new Map(), obstacle: undefined, resignAt: -Infinity };
+  return { lookAt: -Infinity, asked: new Map(), obstacle: undefined, resignAt: -Infinity };
 }

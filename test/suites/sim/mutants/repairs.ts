@@ -250,6 +250,16 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   },
   {
     ...REPAIR,
+    name: 'election-renews-the-turn',
+    file: PEERS,
+    text: 'repair.lookAt = time.nowMs + options.electionMaxMs;',
+    replacement:
+      'if (repair.lookAt === -Infinity) context.repair.turnEnds.clear(); repair.lookAt = time.nowMs + options.electionMaxMs;',
+    rule: 'A change of the leader gives a stuck repair no further turn.',
+    code: 'REPAIR',
+  },
+  {
+    ...REPAIR,
     name: 'outage-is-damage',
     file: 'src/storage/scrub.ts',
     text: 'if (!isUnreadable(error)) throw error;',

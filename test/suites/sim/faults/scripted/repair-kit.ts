@@ -17,7 +17,7 @@ export const WATCH_MS = 5_000;
 export const REPAIR_MS = 20_000;
 
 /** Returns a scenario that begins once every node is a voter. */
-export function scenario(name: string, run: Scenario['run'], { nodes = 3, weight = 3 } = {}): Scenario {
+export function scenario(name: string, run: Scenario['run'], { nodes = 3, weight = 5 } = {}): Scenario {
   const overrides = ({ replica, clients }: Parameters): Partial<Parameters> => ({
     ...sameMachines(nodes),
     codecs: true,
