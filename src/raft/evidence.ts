@@ -18,8 +18,25 @@ export const KEPT_GAPS = 3;
 /** A new leader waits for the first write of a slow voter for this many maximum election timeouts. */
 const SLOW_VOTER_TIMEOUTS = 10;
 
-/** Records a reply of any kind. */
-export function noteReply(raft: Raft, peer: Peer): void {
+/** Replies to appends count as contact for this many maximum election timeouts after the last reply to a heartbeat. */
+const WITHOUT_HEARTBEATS_TIMEOUTS = 2;
+
+/** Records the reply to a heartbeat. */
+export function noteHeartbeatReply(raft: Raft, peer: Peer): void {
+  peer.heartbeatRepliedAt = raft.ticks;
+  noteReply(raft, peer);
+}
+
+/**
+ * Records the reply to an append. Heartbeats have a connection of their own, and every renewal needs one. A leader whose
+ * heartbeats are lost must therefore step down, although its entries commit.
+ */
+export function noteAppendReply(raft: Raft, peer: Peer): void {
+  const withoutHeartbeatsTicks = raft.ticks - peer.heartbeatRepliedAt;
+  if (withoutHeartbeatsTicks < WITHOUT_HEARTBEATS_TIMEOUTS * raft.options.electionMaxTicks) noteReply(raft, peer);
+}
+
+function noteReply(raft: Raft, peer: Peer): void {
   const { ticks } = raft;
   if (!isInContact(raft, peer)) {
     peer.gaps = [...peer.gaps, { from: peer.repliedAt, to: ticks }].slice(-KEPT_GAPS);

@@ -57,6 +57,8 @@ export interface Peer {
   deferred: boolean;
   /** The tick of the latest reply in this term. It starts as the tick at which this record was created. */
   repliedAt: number;
+  /** Like `repliedAt`, but only for the replies to heartbeats. */
+  heartbeatRepliedAt: number;
   /** The tick since which the replies have come without a gap; see `evidence.ts`. */
   contactSince: number;
   /** The latest gaps between its periods of contact, oldest first. */
@@ -86,6 +88,7 @@ export function createPeer(listed: ConfiguredMember, next: number, tick: number)
     sentAt: tick,
     deferred: false,
     repliedAt: tick,
+    heartbeatRepliedAt: tick,
     contactSince: tick,
     gaps: [],
     progressedAt: tick,

@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.js';
 import { advanceCommit } from './commit.js';
-import { noteReply } from './evidence.js';
+import { noteAppendReply, noteHeartbeatReply } from './evidence.js';
 import { entriesWithin, entryAt, lastAtOrBelow, lastIndexOf, payloadBytes, termAt } from './log.js';
 import { keyOf } from './member.js';
 import { becomeProbe, becomeReplicate, becomeSnapshot, type Peer, raiseMatch, windowLeft } from './progress.js';
@@ -97,7 +97,7 @@ function sendSnapshot(raft: Raft, peer: Peer): void {
 export function onAppendReply(raft: Raft, leader: LeaderState, message: AppendReply): void {
   const peer = leader.peers.get(keyOf(message.from));
   if (peer === undefined || message.request > peer.request) return;
-  noteReply(raft, peer);
+  noteAppendReply(raft, peer);
   peer.diskLow = message.diskLow;
   detectRollback(raft, peer, message);
   if (message.result.type === 'conflict') onConflict(raft, peer, message.request, message.result.hint);
@@ -149,7 +149,7 @@ function onConflict(raft: Raft, peer: Peer, request: number, hint: Position): vo
 export function onHeartbeatReply(raft: Raft, leader: LeaderState, message: HeartbeatReply): void {
   const peer = leader.peers.get(keyOf(message.from));
   if (peer === undefined) return;
-  noteReply(raft, peer);
+  noteHeartbeatReply(raft, peer);
   peer.diskLow = message.diskLow;
   countRound(raft, leader, peer, message);
   const { flow } = peer;

@@ -397,4 +397,14 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     source: FITNESS_DOC,
     code: 'VERDICT',
   },
+  {
+    name: 'appends-replace-heartbeats',
+    area: 'raft',
+    file: 'src/raft/evidence.ts',
+    text: 'withoutHeartbeatsTicks < WITHOUT_HEARTBEATS_TIMEOUTS',
+    replacement: 'withoutHeartbeatsTicks < 1_000 * WITHOUT_HEARTBEATS_TIMEOUTS',
+    rule: 'A leader steps down if its heartbeats get no replies, even while its entries commit.',
+    source: FITNESS_DOC,
+    code: 'KEEP',
+  },
 ];

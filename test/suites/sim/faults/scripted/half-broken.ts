@@ -115,6 +115,14 @@ export const HALF_BROKEN_SCENARIOS: readonly Scenario[] = [
       }),
   },
   {
+    name: 'no heartbeat reaches a follower',
+    overrides,
+    run: (stage, { node: leader }) =>
+      keepGranting(stage, ({ members, network: { wire } }) => {
+        for (const { node } of members) wire.impairments.setLink(leader, node, { type: 'stream', kind: 'control' });
+      }),
+  },
+  {
     name: 'no call reaches the leader',
     overrides,
     run: (stage, { node: leader }) =>
