@@ -19,6 +19,7 @@ import { halfway } from './workloads/halfway.js';
 import { growth } from './workloads/growth.js';
 import { million } from './workloads/million.js';
 import { lostDisk, scrub } from './workloads/repair.js';
+import { schedules } from './workloads/schedules.js';
 import { steady } from './workloads/steady.js';
 import { watchers } from './workloads/watchers.js';
 
@@ -38,6 +39,7 @@ const WORKLOADS = {
   'lost-disk': lostDisk,
   scrub,
   'dead-holder': deadHolder,
+  schedules,
   group,
   expiry,
   million,

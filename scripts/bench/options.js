@@ -24,6 +24,7 @@ const WORKLOADS = [
   'million-memory',
   ...FLEETS,
   'dead-holder',
+  'schedules',
   'halfway',
   'lost-disk',
   'scrub',
@@ -49,6 +50,7 @@ const USAGE = `Usage: npm run bench -- [WORKLOAD …] [FLAG …]
 Workloads: ${DEFAULT_WORKLOADS.join(', ')}.
 All of these run by default, and growth includes watchers. These run only when they are named: million-memory, guards,
 dead-holder (with a crash grace), halfway (one node half broken; needs root), lost-disk (the repair of a wiped node),
+schedules (idle ones beside as many waiters),
 scrub (latency while the nodes reread their data), and the fleets of idle clients: fleet (holders and waiters),
 fleet-watch (watchers) and fleet-lifelines (TypeScript or Go with a crash grace, also behind nginx).
 

@@ -25,6 +25,7 @@ const FULL = {
   /** A fault outlasts the default TTL. `health` and `can-stop` are asked after half of it. */
   halfway: { faultMs: 25_000, afterStopMs: 20_000 },
   lostDisk: { leases: 100_000 },
+  schedules: { count: 10_000, idleMs: 20_000 },
   /** A larger storm has a longer TTL, because its holder must renew the leases until all are granted. */
   storms: [
     { leases: 50_000, ttlMs: 15_000 },
@@ -67,6 +68,7 @@ export const SIZES = {
     fleet: { clients: 12, ttlMs: 12_000, idleMs: 500, recoveryMs: 1_000, restartGapMs: 100 },
     halfway: { faultMs: 3_000, afterStopMs: 500 },
     lostDisk: { leases: 500 },
+    schedules: { count: 5, idleMs: 1_500 },
     storms: [{ leases: 500, ttlMs: 3_000 }],
     liveLeases: { few: 10, many: 500 },
     watchers: [0, 2],

@@ -654,6 +654,32 @@ tests:
             exp_annotations:
               summary: 'The outbox pay has no sender that reaches its database.'
               description: 'Start `fencepost outbox run`. If it is already running, read its log.'
+  # The leader changes from a to b. One failure of `once` is repaired by the next attempt.
+  - interval: 1m
+    input_series:
+      - series: 'fencepost_schedule_problem{domain="late", problem="late", instance="a"}'
+        values: 1 1 stale
+      - series: 'fencepost_schedule_problem{domain="late", problem="suspended", instance="b"}'
+        values: _ _ 1x4
+      - series: 'fencepost_schedule_problem{domain="broken", problem="failing"}'
+        values: 1x6
+      - series: 'fencepost_schedule_problem{domain="once", problem="failing"}'
+        values: _ _ _ 1 stale
+    alert_rule_test:
+      - alertname: FencepostJobLate
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, domain: late }
+            exp_annotations:
+              summary: 'The scheduled job late is late.'
+              description: 'Run `fencepost schedule show late`, and start a replica if none waits.'
+      - alertname: FencepostJobFailing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, domain: broken }
+            exp_annotations:
+              summary: 'The scheduled job broken keeps failing.'
+              description: 'Run `fencepost schedule show broken`, and read the log of the replica that it names.'
   # Node a restarts without its history, and only b knows the whole time.
   - interval: 1m
     input_series:
