@@ -16,7 +16,7 @@ describe('a lease handle', () => {
     const { lease } = await setUp();
     expect(Object.getPrototypeOf(lease)).toBe(Object.prototype);
     expect(Object.keys(lease).sort().join(' ')).toBe(
-      'check cluster domain grantedAt holder incarnation isHeld issuer leftMs metadata progress release signal state token ttlMs',
+      'check cluster domain grantedAt holder incarnation isHeld issuer leftMs metadata progress release reportFailure signal state token ttlMs',
     );
   });
 

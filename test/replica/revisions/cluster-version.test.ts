@@ -84,6 +84,6 @@ describe('the cluster version', () => {
     cluster.start('n4', { maxClusterVersion: 8 });
     const { reason, message } = failureOf(await addN4(cluster, leader));
     expect(reason).toBe('MEMBER_REFUSED');
-    expect(message).toContain('supports cluster version 8, but the cluster is at 9: upgrade it first');
+    expect(message).toContain('supports cluster version 8, but the cluster is at 10: upgrade it first');
   });
 });

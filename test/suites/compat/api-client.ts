@@ -41,6 +41,7 @@ export interface AcquireRequest {
   readonly metadata?: Readonly<Record<string, string>>;
   readonly crashGraceMs?: number;
   readonly lifelineId?: string;
+  readonly schedule?: { readonly cron?: string; readonly timeZone?: string; readonly everyMs?: number };
 }
 
 /** `fencepost.v1.Ended`. */
@@ -92,6 +93,8 @@ interface Responses {
   ChangeLimits: object;
   ChangeSemaphore: { readonly outcome: string };
   ListSemaphores: { readonly semaphores: readonly object[] };
+  ChangeSchedule: { readonly outcome: string };
+  ListSchedules: { readonly schedules: readonly Readonly<Record<string, unknown>>[] };
   ChangeMembers: { readonly done: boolean };
 }
 

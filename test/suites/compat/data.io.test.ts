@@ -65,6 +65,10 @@ for (const fixture of FIXTURES) {
         const { semaphores } = await cluster.available(() => cluster.api('n1').call('ListSemaphores'));
         expect(semaphores).toMatchObject(stored.semaphores);
       }
+      if (stored.schedules !== undefined) {
+        const { schedules } = await cluster.available(() => cluster.api('n1').call('ListSchedules'));
+        expect(schedules).toMatchObject(stored.schedules);
+      }
       await checkCoolDownsAndSemaphore(cluster, stored);
 
       let highest = BigInt(stored.tail.revision);

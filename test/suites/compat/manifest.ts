@@ -37,6 +37,8 @@ export interface ClusterManifest {
   readonly ended: readonly { readonly request: AcquireRequest; readonly ended: Ended }[];
   /** The domains that are in a cool-down. */
   readonly coolingDown: readonly string[];
+  /** From format 20 on: the schedules, without the fields that depend on the time. */
+  readonly schedules?: readonly object[];
   /** A semaphore with exactly one free slot. */
   readonly semaphore: { readonly name: string; readonly slots: number; readonly freeSlot: string };
   /** From format 4 on: all semaphores after the tail. Some were resized, and others deleted. */

@@ -14,6 +14,7 @@ const DAY_MS = 86_400_000;
 const COOL_DOWN_MS = 600_000;
 const QUEUE = 'orders/eu';
 const CRASH_GRACE = { crashGraceMs: 1_000, lifelineId: '6f1c2a54-0b7e-4d39-8a61-3c9e5d7f2b10' };
+const OFTEN = { waitMs: DAY_MS, schedule: { everyMs: 100 } };
 const ORDERS_QUOTA = { prefix: 'orders/', leases: 40, waiters: 30 };
 const SEMAPHORE = { name: 'gpu', slots: 3, freeSlot: 'gpu#2' };
 
@@ -102,6 +103,44 @@ class Requests {
     return () => Promise.all([...changes.map(change), use(`${prefix}/forgettable`)]);
   }
 
+  /**
+   * Gives a schedule a failure, a success, a skipped run and a change of its terms. A run of the new terms then stays held, so
+   * that the schedule never changes by itself.
+   */
+  async useSchedule(domain: string): Promise<void> {
+    const api = this.#cluster.api('n1');
+    const change = async (action: string): Promise<boolean> => {
+      const request = { domain, action: `SCHEDULE_ACTION_${action}`, note: 'a holiday' };
+      return (await api.call('ChangeSchedule', request)).outcome === 'SCHEDULE_OUTCOME_DONE';
+    };
+    for (const outcome of ['WORK_OUTCOME_FAILED', 'WORK_OUTCOME_SUCCEEDED']) {
+      const granted = this.#acquire({
+        domain,
+        waitMs: DAY_MS,
+        schedule: { cron: '0 0 * * *', timeZone: 'Europe/Berlin' },
+      });
+      await until(`a run of ${domain} to open`, () => change('TRIGGER'));
+      await api.call('Release', { lease: (await granted).lease, outcome });
+    }
+    assert.ok(await change('SKIP'));
+    const granted = this.hold({ domain, ...OFTEN });
+    await until(`${domain} to change its terms`, async () => {
+      const { schedules } = await api.call('ListSchedules', { prefix: domain });
+      return JSON.stringify(schedules[0]?.['spec']).includes('"everyMs":100');
+    });
+    assert.ok(await change('TRIGGER'));
+    await granted;
+  }
+
+  /** Takes a run. The returned function completes it, and holds the next one, which the leader opens. */
+  async takeRun(domain: string): Promise<() => Promise<unknown>> {
+    const { lease } = await this.#acquire({ domain, ...OFTEN });
+    return async () => {
+      await this.#cluster.api('n1').call('Release', { lease, outcome: 'WORK_OUTCOME_SUCCEEDED' });
+      await this.hold({ domain, ...OFTEN });
+    };
+  }
+
   /** Lets a lease expire into a cool-down. */
   async expire(domain: string, ttlMs: number): Promise<void> {
     const { request } = await this.#acquire({ domain, ttlMs, coolDownMs: COOL_DOWN_MS });
@@ -146,6 +185,9 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
     }),
   );
   const { semaphores } = await api.call('ListSemaphores');
+  const schedules = (await api.call('ListSchedules')).schedules.map(
+    ({ explanation: _, late: __, ...lasting }) => lasting,
+  );
   const { tenures } = await api.call('GetHistory', { domain: 'tail/released' });
   const [failedTenure] = tenures;
   assert.ok(failedTenure?.note === 'failed with exit code 3', 'the release in the tail has lost its outcome');
@@ -155,7 +197,7 @@ export async function writeDirectories(build: Build, folder: string): Promise<Cl
   const { granted, waiting } = requests;
   const coolingDown = ['snapshot/expired', 'tail/expired', 'snapshot/min-hold', 'tail/min-hold'];
   const tail = { revision: lastRevision, state, failedTenure };
-  return { snapshot, tail, term, granted, waiting, ended, coolingDown, semaphore: SEMAPHORE, semaphores };
+  return { snapshot, tail, term, granted, waiting, ended, coolingDown, semaphore: SEMAPHORE, semaphores, schedules };
 }
 
 async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): Promise<void> {
@@ -178,6 +220,7 @@ async function writeSnapshotPart(cluster: FixtureCluster, requests: Requests): P
   await release();
   const changeSemaphores = await requests.createSemaphores('snapshot');
   await changeSemaphores();
+  await requests.useSchedule('snapshot/job');
   await requests.expire('snapshot/expired', 3_000);
 
   // A leader checkpoints the holds before a transfer. One of these two changes the leader.
@@ -196,6 +239,7 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
   const releaseOpened = await requests.takeWithMinHold('tail/opened');
   await releaseOpened();
   const changeSemaphores = await requests.createSemaphores('tail');
+  const completeRun = await requests.takeRun('tail/job');
   // The cool-down of `tail/expired` would fill this quota below cluster version 6, so the replay depends on the version.
   const quotas = [ORDERS_QUOTA, { prefix: 'tail/expired', leases: 1, waiters: 1 }];
   await cluster.api('n1').call('ChangeLimits', { prefixQuotas: { quotas } });
@@ -214,6 +258,10 @@ async function writeTail(cluster: FixtureCluster, requests: Requests): Promise<v
     release(),
     cluster.api('n1').call('ForceRelease', { domain: 'tail/opened', token, note: 'run again', coolDown: true }),
     changeSemaphores(),
+    completeRun(),
+    cluster
+      .api('n1')
+      .call('ChangeSchedule', { domain: 'snapshot/job', action: 'SCHEDULE_ACTION_DELETE', note: 'in use' }),
     cluster.api('n1').call('ChangeLimits', { queueLimit: 9, waitersPerPrincipal: 60 }),
     changeMembers(cluster, { remove: { nodeId: 'n4' } }),
   ]);
