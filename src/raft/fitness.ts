@@ -33,6 +33,16 @@ export function isShunned(raft: Raft, node: NodeId): boolean {
   return isUnfit && canWait && hasQuorumWithout(raft, node);
 }
 
+/**
+ * Whether this leader's quorum needs a late path. It may still commit, but ever later. The followers at the end of those
+ * paths doubt it, and may need the support of one whose own path is good.
+ */
+export function needsLatePath(raft: Raft): boolean {
+  const { members, voterSets } = currentConfiguration(raft.configurations);
+  const late = members.filter(({ member }) => raft.paths.get(member.node) === 'late').map(({ key }) => key);
+  return late.length > 0 && quorumValue(voterSets, (voter) => (late.includes(voter) ? 0 : 1)) === 0;
+}
+
 /** A follower that has just stored entries may itself be what the leader waits for. The test writes of probes do not count. */
 function isDiskIdle({ persistence, log, ticks, options }: Raft): boolean {
   return persistence.stable === lastIndexOf(log) && ticks - persistence.storedAt >= options.electionMinTicks;

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import { currentConfiguration } from './configuration.js';
+import { needsLatePath } from './fitness.js';
 import type { Peer } from './progress.js';
 import { quorumValue } from './quorum.js';
 import { emit, type LeaderState, type Raft, send } from './state.js';
@@ -65,6 +66,7 @@ export function confirmRounds(raft: Raft, leader: LeaderState): void {
 export function sendHeartbeats(raft: Raft, leader: LeaderState): void {
   leader.heartbeatElapsed = 0;
   const { self: from } = raft.options;
+  const isStuck = leader.commits.isStuck || needsLatePath(raft);
   for (const { member: to, match } of leader.peers.values()) {
     const commit = Math.min(match, raft.commit);
     const heartbeat = {
@@ -75,6 +77,6 @@ export function sendHeartbeats(raft: Raft, leader: LeaderState): void {
       commit,
       round: leader.rounds.issued,
     } as const;
-    send(raft, leader.commits.isStuck ? { ...heartbeat, stuck: true } : heartbeat);
+    send(raft, isStuck ? { ...heartbeat, stuck: true } : heartbeat);
   }
 }

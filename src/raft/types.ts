@@ -144,7 +144,7 @@ export interface Heartbeat extends Envelope {
   readonly commit: number;
   /** The leader's latest ReadIndex round, a counter within its term. */
   readonly round: number;
-  /** Set while the leader cannot commit; see `evidence.ts`. Releases before 0.8.0 neither send nor read it. */
+  /** Set while the leader cannot commit in time; see `evidence.ts` and `fitness.ts`. Releases before 0.8.0 neither send nor read it. */
   readonly stuck?: boolean | undefined;
   /** Set if the receiver has a bad disk, and the cluster can do without it. The core neither sets nor reads it. */
   readonly spared?: boolean | undefined;

@@ -364,7 +364,7 @@ export interface Heartbeat {
   readonly commit: number;
   /** The leader's latest ReadIndex round. */
   readonly round: number;
-  /** Set while the leader has entries that it cannot commit. */
+  /** Set while the leader has entries that it cannot commit, or its quorum needs a late path. */
   readonly stuck?: boolean | undefined;
   /** Set if the receiver has reported a damaged disk, and a majority works without it. */
   readonly spared?: boolean | undefined;

@@ -407,4 +407,14 @@ export const HALF_BROKEN_MUTANTS: readonly Mutant[] = [
     source: FITNESS_DOC,
     code: 'KEEP',
   },
+  {
+    name: 'late-quorum-is-not-stuck',
+    area: 'raft',
+    file: 'src/raft/fitness.ts',
+    text: 'late.length > 0 &&',
+    replacement: 'late.length < 0 &&',
+    rule: 'A leader whose quorum needs a late path asks its other followers to support a challenge.',
+    source: FITNESS_DOC,
+    code: 'GAP',
+  },
 ];
