@@ -13,6 +13,8 @@ export interface Message {
   readonly target?: number;
   readonly domain?: string;
   readonly token?: string;
+  readonly dueAtMs?: number;
+  readonly attempt?: number;
   readonly valid?: boolean;
   readonly remainingMs?: number;
   readonly value?: unknown;
@@ -66,7 +68,7 @@ export class Adapter extends Child {
     return this.#find(({ event }) => event === 'ready')?.complete === true;
   }
 
-  /** The events of a watch, a group or an election, oldest first. */
+  /** The events of a watch, a group, an election or a schedule, oldest first. */
   events({ id }: Pending): Message[] {
     return this.#messages().filter(({ target }) => target === id);
   }

@@ -23,6 +23,7 @@ import { outcomes } from './outcomes.js';
 import { cutOffAddress, cutOnSlowLink, keepsLeaseThroughPicks, manyWaiters } from './one-address.js';
 import { permanentSemaphores } from './permanent-semaphores.js';
 import * as scenarios from './scenarios.js';
+import { schedules } from './schedules.js';
 import { serviceAccounts } from './service-accounts.js';
 import { shortTimeout } from './short-timeout.js';
 import { Stage, type Subject } from './stage.js';
@@ -285,6 +286,13 @@ describe.concurrent('a release carries the outcome of its work', () => {
   it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
     await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
     await outcomes(stage, cluster);
+  });
+});
+
+describe.concurrent('a scheduled run is repeated until its job has succeeded', () => {
+  it.for(CANDIDATES)('$name', async ({ name, missing = INCOMPLETE }, context) => {
+    await using stage = await Stage.start(cluster, completeSubjects.get(name) ?? context.skip(missing));
+    await schedules(stage, cluster);
   });
 });
 

@@ -28,6 +28,8 @@ const client = connect({
 });
 const leases = new Map();
 const cancels = new Map();
+/** Ends the running job of each schedule. */
+const jobEnds = new Map();
 const write = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
 
 const refOf = ({ domain, token }) => ({ domain, token: String(token) });
@@ -119,6 +121,18 @@ const OPERATIONS = {
     client.elect(domain, { ttlMs, crashGraceMs, progressTimeoutMs, signal: signalOf(id) }, (lease, stop) =>
       work({ target: id }, lease, stop),
     ),
+  schedule: ({ id, domain, ttlMs, cron, timeZone, everyMs, latestOnly }) =>
+    client.schedule(
+      domain,
+      { ttlMs, cron, timeZone, everyMs, latestOnly, signal: signalOf(id) },
+      async (lease, run) => {
+        const { promise: fails, resolve } = Promise.withResolvers();
+        jobEnds.set(id, resolve);
+        write({ event: 'started', target: id, ...refOf(lease), dueAtMs: run.dueAt.getTime(), attempt: run.attempt });
+        if (await fails) throw new Error('the job failed');
+      },
+    ),
+  endJob: ({ target, fails }) => jobEnds.get(target)(fails),
   shardOf: ({ key, shards }) => ({ shard: shardOf(key, shards) }),
 };
 
