@@ -8,6 +8,7 @@ import { requireObject, throwIfInvalid } from '../client/options.js';
 import { RealTimeScope } from '../client/real-time.js';
 import { ControlClient } from './control-client.js';
 import { SUCCESSOR, supersede } from './supersede.js';
+import { trigger } from './trigger.js';
 
 /** The options of {@link startTestCluster}. */
 export interface TestClusterOptions {
@@ -56,6 +57,8 @@ export interface TestCluster extends AsyncDisposable {
   expire(domain: string): Promise<void>;
   /** Makes the holder of a domain stale, and returns its successor's lease, like {@link TestServer.supersede}. */
   supersede(domain: string): Promise<Lease>;
+  /** Does the next run of a schedule now, and returns its due time, like {@link TestServer.trigger}. */
+  trigger(domain: string): Promise<Date>;
   /** Kills the nodes and deletes their folder. Idempotent. */
   stop(): Promise<void>;
 }
@@ -105,6 +108,11 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     async supersede(domain) {
       await leader();
       return await supersede((client ??= connect({ endpoints, holder: SUCCESSOR })), domain);
+    },
+    async trigger(domain) {
+      await leader();
+      // The control process takes one command at a time, and the job may want to inject a fault.
+      return await scope.run(() => trigger(endpoints, domain));
     },
     stop,
     [Symbol.asyncDispose]: stop,

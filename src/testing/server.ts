@@ -5,6 +5,7 @@ import { RealTimeScope, requireRealTimers } from '../client/real-time.js';
 import { type EmbeddedNode, startEmbeddedNode } from '../node/embedded.js';
 import { createMemoryDisk, openMemoryStore } from './memory-store.js';
 import { SUCCESSOR, supersede, TEST_CLUSTER } from './supersede.js';
+import { trigger } from './trigger.js';
 
 /**
  * A single-node cluster that runs in this process. It runs the production code over an in-memory store, and serves the
@@ -31,6 +32,14 @@ export interface TestServer extends AsyncDisposable {
    * {@link expire} to hand the domain to it.
    */
   supersede(domain: string): Promise<Lease>;
+  /**
+   * Starts the oldest unfinished run of a schedule now, waits for the end of that attempt, and returns the run's due
+   * time. The run keeps its due time, which is usually in the future, so each successful call moves on by one run. The
+   * call first waits until the schedule exists and no job of it is running.
+   *
+   * Rejects if the attempt does not succeed, if no replica appears within 20 s, or if the job still runs after 90 s.
+   */
+  trigger(domain: string): Promise<Date>;
   /** Stops the server and discards its leases. Clients that are still open can no longer reach it. Idempotent. */
   stop(): Promise<void>;
 }
@@ -68,6 +77,7 @@ export async function startTestServer(): Promise<TestServer> {
     endpoints,
     expire: (domain) => scope.run(() => expire(node, domain)),
     supersede: (domain) => supersede(client, domain),
+    trigger: (domain) => scope.run(() => trigger(endpoints, domain)),
     stop,
     [Symbol.asyncDispose]: stop,
   };
