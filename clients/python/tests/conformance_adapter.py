@@ -5,6 +5,7 @@ import asyncio
 import contextlib
 import json
 import os
+import queue
 import re
 import signal
 import socket
@@ -21,6 +22,7 @@ ERRORS = {
 
 output_lock = threading.Lock()
 leases = {}
+job_ends = {}
 
 
 def with_test_name(host, *rest, look_up=_socket.getaddrinfo):
@@ -50,9 +52,14 @@ def write(**message):
         print(json.dumps(message), flush=True)
 
 
+def snake_case(name):
+    return re.sub("([A-Z])", r"_\1", name).lower()
+
+
 def options_of(command):
-    times = {re.sub("([A-Z])", r"_\1", key[:-2]).lower(): command[key] / 1000 for key in command if key.endswith("Ms")}
-    return times | {name: command[name] for name in ("slots", "shared", "shards") if name in command}
+    times = {snake_case(key[:-2]): command[key] / 1000 for key in command if key.endswith("Ms")}
+    names = ("slots", "shared", "shards", "cron", "timeZone", "latestOnly")
+    return times | {snake_case(name): command[name] for name in names if name in command}
 
 
 def ref_of(lease):
@@ -100,6 +107,11 @@ def ends_at_once(command, shard):
     return command.get("work") == "returns"
 
 
+def on_job(command, lease, run):
+    due_at_ms = round(run.due_at.timestamp() * 1000)
+    write(event="started", target=command["id"], **ref_of(lease), dueAtMs=due_at_ms, attempt=run.attempt)
+
+
 def on_error(command, error):
     write(id=command["id"], error=ERRORS.get(type(error), "failed"), message=str(error))
 
@@ -140,6 +152,15 @@ def run_threads():
             raise fencepost.StaleTokenError("the token is stale", "stale")
 
         client.elect(command["domain"], lead, **options_of(command))
+
+    def schedule(command, abort):
+        def job(lease, run):
+            ends = job_ends[command["id"]] = queue.SimpleQueue()
+            on_job(command, lease, run)
+            if ends.get():
+                raise RuntimeError("the job failed")
+
+        client.schedule(command["domain"], job, abort=abort, **options_of(command))
 
     def terminate(*_):
         client.close()
@@ -208,6 +229,12 @@ def run_threads():
                 case "elect":
                     client.elect(command["domain"], lead, abort=abort, **options_of(command))
                     write(id=command["id"])
+                case "schedule":
+                    schedule(command, abort)
+                    write(id=command["id"])
+                case "endJob":
+                    job_ends[command["target"]].put(command["fails"])
+                    write(id=command["id"])
         except Exception as error:
             on_error(command, error)
 
@@ -250,6 +277,15 @@ async def run_tasks():
             raise fencepost.StaleTokenError("the token is stale", "stale")
 
         await client.elect(command["domain"], lead, **options_of(command))
+
+    async def schedule(command):
+        async def job(lease, run):
+            ends = job_ends[command["id"]] = asyncio.Queue()
+            on_job(command, lease, run)
+            if await ends.get():
+                raise RuntimeError("the job failed")
+
+        await client.schedule(command["domain"], job, **options_of(command))
 
     async def terminate():
         await client.close()
@@ -312,6 +348,12 @@ async def run_tasks():
                 case "elect":
                     with contextlib.suppress(asyncio.CancelledError):
                         await client.elect(command["domain"], lambda lease: work(None, lease), **options_of(command))
+                    write(id=command["id"])
+                case "schedule":
+                    await schedule(command)
+                    write(id=command["id"])
+                case "endJob":
+                    job_ends[command["target"]].put_nowait(command["fails"])
                     write(id=command["id"])
         except (Exception, asyncio.CancelledError) as error:
             on_error(command, error)

@@ -38,9 +38,20 @@ from ._guard.write import write, write_async
 from ._lease import AsyncLease, Lease
 from ._listener import LeaseEvent, LeaseListener
 from ._names import encode_domain, shard_of
-from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions
+from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, ScheduleOptions
 from ._settings import Tls
-from ._views import Change, DomainInfo, DomainSummary, Ended, Granted, LeaseInfo, Observation, QueueChanged, Successor
+from ._views import (
+    Change,
+    DomainInfo,
+    DomainSummary,
+    Ended,
+    Granted,
+    LeaseInfo,
+    Observation,
+    QueueChanged,
+    Run,
+    Successor,
+)
 
 __version__ = "0.9.0"
 
@@ -84,6 +95,8 @@ __all__ = [
     "QueueChanged",
     "RedisCommandError",
     "RedisFence",
+    "Run",
+    "ScheduleOptions",
     "SharedLeaseError",
     "StaleInstanceError",
     "StaleTokenError",

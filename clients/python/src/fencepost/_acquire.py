@@ -121,6 +121,7 @@ class Acquisition:
             shared=wanted.shared,
             crash_grace_ms=milliseconds(wanted.crash_grace),
             lifeline_id=self._lifeline.id if wanted.crash_grace else None,
+            schedule=wanted.schedule,
         )
 
     async def _poll(self, request: pb.AcquireRequest) -> Reply[pb.AcquireResponse] | None:
@@ -174,6 +175,10 @@ class Acquisition:
         name = lease.domain if request.slots == 1 else lease.domain.partition("#")[0]
         if response.request_id != request.request_id or name != request.domain:
             raise UnexpectedResponseError(f"The response to the acquire of {request.domain} belongs to another call.")
+        if request.HasField("schedule") and not lease.HasField("run"):
+            # The error is retryable, so that the job starts when the upgrade has ended.
+            message = f"{request.domain}: a node ignored the schedule, so the grant was withdrawn. Upgrade all members."
+            raise ClusterError(message, "NODE_BEHIND", "not-done", _times.CAMPAIGN_PAUSE)
         if lease.min_hold_ms != request.min_hold_ms or (request.shared and not lease.HasField("share")):
             option = "shared" if request.shared else "min_hold"
             raise UnexpectedResponseError(

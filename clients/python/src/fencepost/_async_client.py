@@ -8,14 +8,24 @@ from typing import Unpack
 from ._base_client import BaseClient
 from ._cancel import cancelled_on_loss
 from ._elect import campaign_job, next_leader
-from ._errors import LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
+from ._errors import ClosedError, LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
 from ._group.runners import TaskRunner
 from ._holding import recording_work
 from ._lease import AsyncLease, release_all_async
 from ._observe import Observer, list_page
-from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
+from ._options import (
+    AcquireAllOptions,
+    AcquireOptions,
+    GroupOptions,
+    LeaseOptions,
+    ScheduleOptions,
+    campaign_request,
+    lease_request,
+    schedule_request,
+)
+from ._schedule import Replica, exact_cancellation, stop_schedules
 from ._several import acquire_all
-from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, domain_summary
+from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, Run, domain_summary
 from ._work import check_work, checked_decorator, run_work_async
 
 
@@ -96,6 +106,34 @@ class AsyncClient(BaseClient):
                 if not lease._was_deposed():
                     raise
 
+    async def schedule(
+        self, domain: str, job: Callable[[AsyncLease, Run], Awaitable[object]], **options: Unpack[ScheduleOptions]
+    ) -> None:
+        """Works like `Client.schedule`, but awaits `job` in this task, and cancels it when its lease is lost.
+
+        To shut down, close the client. The close waits for a running job, and this call then returns. Cancelling this
+        call also cancels a running job, whose run is then repeated.
+        """
+        check_work(job, awaited=True)
+        wanted = schedule_request(domain, options)
+        engine = self._engine()
+        with Replica(engine, wanted, options.get("on_error"), asyncio.current_task()) as replica:
+            while True:
+                try:
+                    lease = AsyncLease(engine, await engine.run_async(replica.next_run()))
+                except ClosedError:
+                    return
+                try:
+                    with (
+                        replica.attempt(lease) as run,
+                        self._around_work([lease]),
+                        exact_cancellation(),
+                        cancelled_on_loss([lease]),
+                    ):
+                        await run_work_async(job, lease, run)
+                finally:
+                    await lease.release()
+
     async def group(
         self,
         name: str,
@@ -148,9 +186,13 @@ class AsyncClient(BaseClient):
 
     async def close(self) -> None:
         """Works like `Client.close`."""
-        if engine := self._mark_closed():
-            for duration in engine.close(asyncio.current_task()):
-                await engine.closed.wait_async(duration)
+        try:
+            for ended, duration in stop_schedules(self._started_engine(), asyncio.current_task()):
+                await ended.wait_async(duration)
+        finally:
+            if engine := self._mark_closed():
+                for duration in engine.close(asyncio.current_task()):
+                    await engine.closed.wait_async(duration)
 
     async def __aenter__(self) -> AsyncClient:
         return self

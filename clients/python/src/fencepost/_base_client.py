@@ -82,6 +82,9 @@ class BaseClient:
         if self._closed:
             raise ClosedError
 
+    def _started_engine(self) -> Engine | None:
+        return self._engines.get(this_process())
+
     def _mark_closed(self) -> Engine | None:
         """Returns the engine that the caller must close, if this process has one."""
         process = this_process()

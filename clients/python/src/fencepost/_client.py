@@ -7,14 +7,24 @@ from typing import Unpack
 
 from ._base_client import BaseClient
 from ._elect import campaign_job, next_leader
-from ._errors import AbortedError, LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
+from ._errors import AbortedError, ClosedError, LeaseLostError, NotGrantedError, StaleTokenError, WorkTimeoutError
 from ._group.runners import ThreadRunner
 from ._holding import recording_work
 from ._lease import Lease, release_all
 from ._observe import Observer, list_page
-from ._options import AcquireAllOptions, AcquireOptions, GroupOptions, LeaseOptions, campaign_request, lease_request
+from ._options import (
+    AcquireAllOptions,
+    AcquireOptions,
+    GroupOptions,
+    LeaseOptions,
+    ScheduleOptions,
+    campaign_request,
+    lease_request,
+    schedule_request,
+)
+from ._schedule import Replica, stop_schedules
 from ._several import acquire_all
-from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, domain_summary
+from ._views import DomainInfo, DomainSummary, LeaseInfo, Observation, Run, domain_summary
 from ._work import check_work, checked_decorator, run_work
 
 
@@ -115,6 +125,40 @@ class Client(BaseClient):
                 if not lease._was_deposed():
                     raise
 
+    def schedule(
+        self,
+        domain: str,
+        job: Callable[[Lease, Run], object],
+        *,
+        abort: threading.Event | None = None,
+        **options: Unpack[ScheduleOptions],
+    ) -> None:
+        """Calls `job(lease, run)` in this thread whenever a run is due, in one of the processes that make this call.
+
+        A run counts as done when `job` returns. After an exception, a crash or a lost lease, the cluster grants the
+        same run again, so `job` must be safe to repeat for one `run.due_at`. Missed runs follow in order, and runs
+        never overlap. A previous attempt in a paused process may still be running, and only a guard stops its writes.
+        `ScheduleOptions` describes the options. See docs/guides/schedules.md.
+
+        The call returns after `abort` or `close`, once a running job has ended. A signal handler that interrupts this
+        thread must set `abort`, because its `close` could not wait for the job. An interrupt, such as Ctrl-C, ends the
+        job and is raised. A schedule that the cluster rejects raises `ClusterError` with the code `INVALID_REQUEST`.
+        """
+        check_work(job, awaited=False)
+        wanted = schedule_request(domain, options)
+        engine = self._engine()
+        with Replica(engine, wanted, options.get("on_error"), threading.get_ident()) as replica:
+            while True:
+                try:
+                    lease = Lease(engine, engine.run(replica.next_run(), abort))
+                except AbortedError, ClosedError:
+                    return
+                try:
+                    with replica.attempt(lease) as run, self._around_work([lease]):
+                        run_work(job, lease, run)
+                finally:
+                    lease.release()
+
     def group(
         self,
         name: str,
@@ -183,14 +227,20 @@ class Client(BaseClient):
     def close(self) -> None:
         """Ends open calls with `ClosedError`, and releases all leases.
 
-        The leases count as ended at once. Blocks, leaders and the work of groups then have two seconds to end before
-        their release is sent. Work that still runs, such as the caller's own, causes a warning.
+        Before that, it stops all schedules, and waits up to a minute for their running jobs.
+
+        The leases then count as ended. Blocks, leaders and the work of groups have two seconds to end before their
+        release is sent. Work that still runs, such as the caller's own, causes a warning.
 
         It waits for the releases in steps of two seconds, and gives up after a step in which none has succeeded.
         """
-        if engine := self._mark_closed():
-            for duration in engine.close(threading.get_ident()):
-                engine.closed.wait(duration)
+        try:
+            for ended, duration in stop_schedules(self._started_engine(), threading.get_ident()):
+                ended.wait(duration)
+        finally:
+            if engine := self._mark_closed():
+                for duration in engine.close(threading.get_ident()):
+                    engine.closed.wait(duration)
 
     def __enter__(self) -> Client:
         return self

@@ -18,7 +18,7 @@ from ._acquire import Acquisition
 from ._errors import AbortedError, ClosedError, FencepostError, InvalidOptionsError, LeaseLostError, UnreachableError
 from ._gevent import native
 from ._grpc.tls import public_roots
-from ._holding import Holding
+from ._holding import Holding, Work
 from ._lifeline import Lifeline
 from ._listener import Dispatcher, LeaseListener
 from ._options import LeaseRequest, valid_domain
@@ -65,6 +65,9 @@ class Engine:
         self.call_timeout = settings.call_timeout
         self._holder = settings.holder or f"{socket.gethostname()[:200]}/pid-{os.getpid()}"
         self.transport = Transport(settings)
+        self.schedules: set[Work] = set()
+        """The calls of `schedule`. A close stops them and waits for their jobs, before it ends anything else."""
+        self.schedules_stopped = False
         self._tasks: set[asyncio.Future[Any]] = set()
         self._cleanups: set[asyncio.Future[Any]] = set()
         self._flushes: set[asyncio.Future[None]] = set()

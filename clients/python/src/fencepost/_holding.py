@@ -48,6 +48,7 @@ class Holding:
         self.reporter = reporter
         self.info = lease_info(grant.granted)
         self.ref = ref_of(grant.granted)
+        self.run: pb.Run = grant.granted.run
         self.cluster: str = grant.header.cluster
         self.incarnation: str = grant.header.incarnation
         self.request_id: str = grant.request_id
@@ -66,6 +67,9 @@ class Holding:
         self.ended = Latch()
         self.work: Work | None = None
         self._work_failed = False
+        self.reported_failure: Exception | None = None
+        self.run_succeeded = False
+        """Whether the job of a schedule has returned while the lease was held."""
         self.has_written = False
         """Whether a write under this lease may have committed."""
 
@@ -212,8 +216,10 @@ class Holding:
             request.outcome = pb.WORK_OUTCOME_NO_PROGRESS
         elif self.state() == "lost":
             request.outcome = pb.WORK_OUTCOME_ABANDONED
-        elif self._work_failed:
+        elif self._work_failed or self.reported_failure is not None:
             request.outcome = pb.WORK_OUTCOME_FAILED
+        elif self.run_succeeded:
+            request.outcome = pb.WORK_OUTCOME_SUCCEEDED
         return request
 
     def _clocks_jumped(self, now: float, skew: float) -> bool:

@@ -94,6 +94,16 @@ class BaseLease:
         """Restarts the `progress_timeout`, from any thread. It has no effect without it, or once it has passed."""
         self._holding.progress()
 
+    def report_failure(self, error: Exception) -> None:
+        """Marks the work as failed, so that the history does not show it as a success. Call it before the release.
+
+        A `with` block, `elect`, `group` and `schedule` notice an exception themselves, but `release` cannot. The
+        listener gets `error`, and the cluster never does.
+        """
+        self._holding.reported_failure = error
+        if reporter := self._holding.reporter:
+            reporter.work_ended(error)
+
     def check(self) -> None:
         """Raises `LeaseLostError` unless the lease is surely held.
 
@@ -134,7 +144,7 @@ class BaseLease:
     def _end_work(self, error: BaseException | None) -> None:
         self._holding.record_work(error)
         if reporter := self._holding.reporter:
-            reporter.work_ended(error)
+            reporter.work_ended(self._holding.reported_failure if error is None else error)
 
     def _was_deposed(self) -> bool:
         """Whether an election continues. A child that was forked during a term does not campaign."""

@@ -3,15 +3,21 @@
 import math
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, TypedDict
 
 from . import _times
 from ._errors import InvalidOptionsError
+from ._views import Run
+from .v1 import lease_pb2 as pb
+
+type OnJobError = Callable[[Exception, Run], object]
 
 DAY = 86_400
 MAX_SLOTS = 1_000
+_MIN_INTERVAL = 0.1
+_MAX_INTERVAL = (2**32 - 1) / 1000
 _MAX_SHARED_BYTES = 247
 _MAX_METADATA_BYTES = 4_096
 _DOMAIN = re.compile(r"[A-Za-z0-9._~:@+=-]+(/[A-Za-z0-9._~:@+=-]+)*(?P<slot>#[0-9]+)?")
@@ -81,6 +87,34 @@ class GroupOptions(TypedDict, total=False):
     """
 
 
+class ScheduleOptions(TypedDict, total=False):
+    """The arguments of a schedule: either `cron` and `time_zone`, or `every`. A time is seconds or a `timedelta`."""
+
+    cron: str
+    """A cron expression with five fields, or with six if the first is the seconds. `@daily` and the like work too."""
+    time_zone: str
+    """The IANA time zone of `cron`, such as `Europe/Berlin` or `UTC`."""
+    every: float | timedelta
+    """An interval from 0.1 seconds to 49 days. Runs are due at its multiples, counted from the Unix epoch."""
+    latest_only: bool
+    """Of several missed runs, does only the latest. Default: no, which does all of them in order."""
+    on_error: OnJobError
+    """Gets each error of the job, with its run, which the cluster grants again. Default: a warning with the traceback.
+
+    It runs in the caller of `schedule`, and must not be async. If it raises, so does `schedule`.
+    """
+    ttl: float | timedelta
+    """The TTL of each run's lease. After a crash, the run is repeated after about this time. Default: 15."""
+    cool_down: float | timedelta
+    """Applies to each run's lease, as in `LeaseOptions`. Default: 0."""
+    crash_grace: float | timedelta
+    """Applies to each run's lease. Read its conditions in `LeaseOptions`. Default: 0 (off)."""
+    progress_timeout: float | timedelta
+    """Applies to each run's lease, as in `LeaseOptions`. A timeout is a failed attempt. Default: 0 (off)."""
+    metadata: Mapping[str, str]
+    """Labels for operators, as in `LeaseOptions`. Default: none."""
+
+
 @dataclass(frozen=True)
 class LeaseRequest:
     """A validated acquire. Times are in seconds."""
@@ -97,6 +131,7 @@ class LeaseRequest:
     metadata: Mapping[str, str]
     yields_to_quota: bool = False
     """Whether a full quota ends the retries of a call."""
+    schedule: pb.ScheduleSpec | None = None
 
 
 def lease_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:
@@ -137,6 +172,21 @@ def campaign_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:
     if options.get("shared"):
         raise InvalidOptionsError("A leader cannot share its lease. Use lease() instead of elect().")
     return lease_request(domain, {**options, "wait": math.inf})
+
+
+def schedule_request(domain: str, options: Mapping[str, Any]) -> LeaseRequest:
+    """Validates the types and ranges of a schedule's arguments. The cluster has the other rules."""
+    reject_unknown(options, ScheduleOptions.__optional_keys__)
+    cron, time_zone = options.get("cron", ""), options.get("time_zone", "")
+    if math.inf in (utf8_length(cron), utf8_length(time_zone)):
+        raise InvalidOptionsError(f"cron and time_zone must be strings, not {cron!r:.300} and {time_zone!r:.300}.")
+    latest_only = options.get("latest_only", False)
+    if type(latest_only) is not bool:
+        raise InvalidOptionsError(f"latest_only must be True or False, not {latest_only!r}.")
+    every = seconds("every", options["every"], _MIN_INTERVAL, _MAX_INTERVAL) if "every" in options else 0
+    spec = pb.ScheduleSpec(cron=cron, time_zone=time_zone, every_ms=milliseconds(every), latest_only=latest_only)
+    lease_options = {name: value for name, value in options.items() if name in LeaseOptions.__optional_keys__}
+    return replace(campaign_request(domain, lease_options), schedule=spec)
 
 
 def reject_unknown(options: Mapping[str, Any], known: frozenset[str]) -> None:

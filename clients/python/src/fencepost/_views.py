@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 from .v1 import lease_pb2 as pb
 
@@ -94,6 +94,16 @@ class Observation:
 
 
 @dataclass(frozen=True)
+class Run:
+    """One attempt at a run of a schedule."""
+
+    due_at: datetime
+    """When the run was due, in UTC. It is the same in every attempt, so use it as a unique key, and as the clock."""
+    attempt: int
+    """The number of this attempt, from 1."""
+
+
+@dataclass(frozen=True)
 class Successor:
     """The lease with which a test cluster has superseded a holder. Guards accept it. See `Lease` for the fields."""
 
@@ -114,6 +124,12 @@ def lease_info(lease: pb.Lease) -> LeaseInfo:
     return LeaseInfo(
         lease.domain, lease.token, lease.holder, dict(lease.metadata), lease.ttl_ms / 1000, granted_at, lease.shared
     )
+
+
+def run_of(run: pb.Run) -> Run:
+    # A key must be exact, so the time is never a float.
+    due_at = datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=run.due_at_unix_ms)
+    return Run(due_at, run.attempt)
 
 
 def optional_lease_info(lease: pb.Lease) -> LeaseInfo | None:

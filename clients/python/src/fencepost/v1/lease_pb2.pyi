@@ -44,6 +44,7 @@ class WorkOutcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     WORK_OUTCOME_NO_PROGRESS: _ClassVar[WorkOutcome]
     WORK_OUTCOME_TIME_LIMIT: _ClassVar[WorkOutcome]
     WORK_OUTCOME_ABANDONED: _ClassVar[WorkOutcome]
+    WORK_OUTCOME_SUCCEEDED: _ClassVar[WorkOutcome]
 
 class Freshness(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -57,6 +58,15 @@ class ListSort(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     LIST_SORT_AGE: _ClassVar[ListSort]
     LIST_SORT_WAIT: _ClassVar[ListSort]
     LIST_SORT_QUEUE: _ClassVar[ListSort]
+
+class ScheduleState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    SCHEDULE_STATE_UNSPECIFIED: _ClassVar[ScheduleState]
+    SCHEDULE_STATE_IDLE: _ClassVar[ScheduleState]
+    SCHEDULE_STATE_DUE: _ClassVar[ScheduleState]
+    SCHEDULE_STATE_RUNNING: _ClassVar[ScheduleState]
+    SCHEDULE_STATE_RETRYING: _ClassVar[ScheduleState]
+    SCHEDULE_STATE_SUSPENDED: _ClassVar[ScheduleState]
 LIFELINE_STATE_UNSPECIFIED: LifelineState
 LIFELINE_STATE_OPEN: LifelineState
 LIFELINE_STATE_MISSING: LifelineState
@@ -83,6 +93,7 @@ WORK_OUTCOME_FAILED: WorkOutcome
 WORK_OUTCOME_NO_PROGRESS: WorkOutcome
 WORK_OUTCOME_TIME_LIMIT: WorkOutcome
 WORK_OUTCOME_ABANDONED: WorkOutcome
+WORK_OUTCOME_SUCCEEDED: WorkOutcome
 FRESHNESS_UNSPECIFIED: Freshness
 FRESHNESS_LINEARIZABLE: Freshness
 FRESHNESS_LOCAL: Freshness
@@ -90,6 +101,12 @@ LIST_SORT_UNSPECIFIED: ListSort
 LIST_SORT_AGE: ListSort
 LIST_SORT_WAIT: ListSort
 LIST_SORT_QUEUE: ListSort
+SCHEDULE_STATE_UNSPECIFIED: ScheduleState
+SCHEDULE_STATE_IDLE: ScheduleState
+SCHEDULE_STATE_DUE: ScheduleState
+SCHEDULE_STATE_RUNNING: ScheduleState
+SCHEDULE_STATE_RETRYING: ScheduleState
+SCHEDULE_STATE_SUSPENDED: ScheduleState
 
 class ResponseHeader(_message.Message):
     __slots__ = ("cluster", "incarnation", "revision", "node_id", "leader_id", "pace_ms")
@@ -116,7 +133,7 @@ class LeaseRef(_message.Message):
     def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ...) -> None: ...
 
 class Lease(_message.Message):
-    __slots__ = ("domain", "token", "holder", "metadata", "ttl_ms", "granted_at_unix_ms", "min_hold_ms", "shared", "share", "crash_grace_ms", "lifeline")
+    __slots__ = ("domain", "token", "holder", "metadata", "ttl_ms", "granted_at_unix_ms", "min_hold_ms", "shared", "share", "crash_grace_ms", "lifeline", "run")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -135,6 +152,7 @@ class Lease(_message.Message):
     SHARE_FIELD_NUMBER: _ClassVar[int]
     CRASH_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
     LIFELINE_FIELD_NUMBER: _ClassVar[int]
+    RUN_FIELD_NUMBER: _ClassVar[int]
     domain: str
     token: int
     holder: str
@@ -146,7 +164,8 @@ class Lease(_message.Message):
     share: LeaseRef
     crash_grace_ms: int
     lifeline: LifelineStatus
-    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ..., holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., ttl_ms: _Optional[int] = ..., granted_at_unix_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: _Optional[bool] = ..., share: _Optional[_Union[LeaseRef, _Mapping]] = ..., crash_grace_ms: _Optional[int] = ..., lifeline: _Optional[_Union[LifelineStatus, _Mapping]] = ...) -> None: ...
+    run: Run
+    def __init__(self, domain: _Optional[str] = ..., token: _Optional[int] = ..., holder: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., ttl_ms: _Optional[int] = ..., granted_at_unix_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: _Optional[bool] = ..., share: _Optional[_Union[LeaseRef, _Mapping]] = ..., crash_grace_ms: _Optional[int] = ..., lifeline: _Optional[_Union[LifelineStatus, _Mapping]] = ..., run: _Optional[_Union[Run, _Mapping]] = ...) -> None: ...
 
 class LifelineStatus(_message.Message):
     __slots__ = ("state", "crash_grace_ms", "closed_at_unix_ms", "explanation")
@@ -161,7 +180,7 @@ class LifelineStatus(_message.Message):
     def __init__(self, state: _Optional[_Union[LifelineState, str]] = ..., crash_grace_ms: _Optional[int] = ..., closed_at_unix_ms: _Optional[int] = ..., explanation: _Optional[str] = ...) -> None: ...
 
 class AcquireRequest(_message.Message):
-    __slots__ = ("domain", "request_id", "holder", "ttl_ms", "wait_ms", "metadata", "cool_down_ms", "slots", "seen_revision", "min_hold_ms", "shared", "wait_forever", "crash_grace_ms", "lifeline_id")
+    __slots__ = ("domain", "request_id", "holder", "ttl_ms", "wait_ms", "metadata", "cool_down_ms", "slots", "seen_revision", "min_hold_ms", "shared", "wait_forever", "crash_grace_ms", "lifeline_id", "schedule")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -183,6 +202,7 @@ class AcquireRequest(_message.Message):
     WAIT_FOREVER_FIELD_NUMBER: _ClassVar[int]
     CRASH_GRACE_MS_FIELD_NUMBER: _ClassVar[int]
     LIFELINE_ID_FIELD_NUMBER: _ClassVar[int]
+    SCHEDULE_FIELD_NUMBER: _ClassVar[int]
     domain: str
     request_id: str
     holder: str
@@ -197,7 +217,28 @@ class AcquireRequest(_message.Message):
     wait_forever: bool
     crash_grace_ms: int
     lifeline_id: str
-    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ..., holder: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., wait_ms: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., cool_down_ms: _Optional[int] = ..., slots: _Optional[int] = ..., seen_revision: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: _Optional[bool] = ..., wait_forever: _Optional[bool] = ..., crash_grace_ms: _Optional[int] = ..., lifeline_id: _Optional[str] = ...) -> None: ...
+    schedule: ScheduleSpec
+    def __init__(self, domain: _Optional[str] = ..., request_id: _Optional[str] = ..., holder: _Optional[str] = ..., ttl_ms: _Optional[int] = ..., wait_ms: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., cool_down_ms: _Optional[int] = ..., slots: _Optional[int] = ..., seen_revision: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., shared: _Optional[bool] = ..., wait_forever: _Optional[bool] = ..., crash_grace_ms: _Optional[int] = ..., lifeline_id: _Optional[str] = ..., schedule: _Optional[_Union[ScheduleSpec, _Mapping]] = ...) -> None: ...
+
+class ScheduleSpec(_message.Message):
+    __slots__ = ("cron", "time_zone", "every_ms", "latest_only")
+    CRON_FIELD_NUMBER: _ClassVar[int]
+    TIME_ZONE_FIELD_NUMBER: _ClassVar[int]
+    EVERY_MS_FIELD_NUMBER: _ClassVar[int]
+    LATEST_ONLY_FIELD_NUMBER: _ClassVar[int]
+    cron: str
+    time_zone: str
+    every_ms: int
+    latest_only: bool
+    def __init__(self, cron: _Optional[str] = ..., time_zone: _Optional[str] = ..., every_ms: _Optional[int] = ..., latest_only: _Optional[bool] = ...) -> None: ...
+
+class Run(_message.Message):
+    __slots__ = ("due_at_unix_ms", "attempt")
+    DUE_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    due_at_unix_ms: int
+    attempt: int
+    def __init__(self, due_at_unix_ms: _Optional[int] = ..., attempt: _Optional[int] = ...) -> None: ...
 
 class LifelineRequest(_message.Message):
     __slots__ = ("id", "number", "route", "resumed")
@@ -459,6 +500,60 @@ class ListResponse(_message.Message):
     next_page_token: str
     scan: ListScan
     def __init__(self, header: _Optional[_Union[ResponseHeader, _Mapping]] = ..., domains: _Optional[_Iterable[_Union[Domain, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., scan: _Optional[_Union[ListScan, _Mapping]] = ...) -> None: ...
+
+class RunEnd(_message.Message):
+    __slots__ = ("due_at_unix_ms", "at_unix_ms", "by", "note")
+    DUE_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    BY_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    due_at_unix_ms: int
+    at_unix_ms: int
+    by: str
+    note: str
+    def __init__(self, due_at_unix_ms: _Optional[int] = ..., at_unix_ms: _Optional[int] = ..., by: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
+
+class Schedule(_message.Message):
+    __slots__ = ("domain", "spec", "state", "explanation", "run", "next_due_at_unix_ms", "late", "replicas", "last_success", "last_error", "last_skip")
+    DOMAIN_FIELD_NUMBER: _ClassVar[int]
+    SPEC_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    EXPLANATION_FIELD_NUMBER: _ClassVar[int]
+    RUN_FIELD_NUMBER: _ClassVar[int]
+    NEXT_DUE_AT_UNIX_MS_FIELD_NUMBER: _ClassVar[int]
+    LATE_FIELD_NUMBER: _ClassVar[int]
+    REPLICAS_FIELD_NUMBER: _ClassVar[int]
+    LAST_SUCCESS_FIELD_NUMBER: _ClassVar[int]
+    LAST_ERROR_FIELD_NUMBER: _ClassVar[int]
+    LAST_SKIP_FIELD_NUMBER: _ClassVar[int]
+    domain: str
+    spec: ScheduleSpec
+    state: ScheduleState
+    explanation: str
+    run: Run
+    next_due_at_unix_ms: int
+    late: bool
+    replicas: int
+    last_success: RunEnd
+    last_error: RunEnd
+    last_skip: RunEnd
+    def __init__(self, domain: _Optional[str] = ..., spec: _Optional[_Union[ScheduleSpec, _Mapping]] = ..., state: _Optional[_Union[ScheduleState, str]] = ..., explanation: _Optional[str] = ..., run: _Optional[_Union[Run, _Mapping]] = ..., next_due_at_unix_ms: _Optional[int] = ..., late: _Optional[bool] = ..., replicas: _Optional[int] = ..., last_success: _Optional[_Union[RunEnd, _Mapping]] = ..., last_error: _Optional[_Union[RunEnd, _Mapping]] = ..., last_skip: _Optional[_Union[RunEnd, _Mapping]] = ...) -> None: ...
+
+class ListSchedulesRequest(_message.Message):
+    __slots__ = ("prefix", "page_token")
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    prefix: str
+    page_token: str
+    def __init__(self, prefix: _Optional[str] = ..., page_token: _Optional[str] = ...) -> None: ...
+
+class ListSchedulesResponse(_message.Message):
+    __slots__ = ("schedules", "next_page_token")
+    SCHEDULES_FIELD_NUMBER: _ClassVar[int]
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    schedules: _containers.RepeatedCompositeFieldContainer[Schedule]
+    next_page_token: str
+    def __init__(self, schedules: _Optional[_Iterable[_Union[Schedule, _Mapping]]] = ..., next_page_token: _Optional[str] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ("prefix", "start_revision")
